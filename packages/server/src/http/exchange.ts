@@ -9,19 +9,28 @@ export interface Exchange {
   readonly peer: string
   /** The common name in the client's certificate, if it presented one. */
   readonly certificateName: string | undefined
-  /** Whether the response has been sent, or the client has disconnected. */
+  /**
+   * Whether the response has been sent, or the client has disconnected. It may be true once a streamed one has begun.
+   */
   readonly isOver: boolean
-  /** The response's claim on the member's memory budget. It is released when the request is closed. */
+  /**
+   * Accounts for the response's size in the member's memory budget, which keeps slow clients from filling the heap. It
+   * is released when the request is closed.
+   */
   readonly memory: MemoryClaim
   /** Headers that are added to the response, whoever sends it. */
   readonly addedHeaders: Record<string, string>
   /** `name` must be in lower case. */
   header(name: string): string | undefined
   /**
-   * Reads the whole body, and rejects one that is too large. `done` is not called then, or if the client disconnects.
+   * Reads the whole body, and passes it to `done`. If the body is too large, the client gets an error instead, and
+   * `done` is not called. Nor is it called if the client disconnects.
    */
   readBody(done: (body: Buffer) => void): void
-  /** Only the first call has an effect. A response to HEAD has no body, but the same content length as for GET. */
+  /**
+   * Sends a complete response. Only the first call has an effect. A response to HEAD has no body, but the same content
+   * length as for GET.
+   */
   respond(status: number, headers: Readonly<Record<string, string>>, body: string): void
   /** Starts a streamed response. After `write` has returned false, `writable` is called when the buffer has drained. */
   begin(status: number, headers: Readonly<Record<string, string>>, writable: () => void): AnswerInParts
@@ -34,7 +43,7 @@ export interface Exchange {
   guard(work: () => void | Promise<void>): void
 }
 
-/** A response of unknown length. */
+/** The body of a streamed response, as returned by `Exchange.begin`. */
 export interface AnswerInParts {
   /** Sends the text at once. Returns false if the client is slow, and the caller should wait for `writable`. */
   write(text: string): boolean
@@ -44,6 +53,7 @@ export interface AnswerInParts {
 /** Extracts the path and the query from a request target, which a proxy may send as an absolute URL. */
 export function targetOf(url: string): Pick<Exchange, 'path' | 'query'> {
   const withoutOrigin = url.replace(/^https?:\/\/[^/?]*/i, '')
+  // The query may itself contain question marks.
   const [path = '', ...queryParts] = withoutOrigin.split('?')
   return { path, query: new URLSearchParams(queryParts.join('?')) }
 }
@@ -79,7 +89,7 @@ export function answerJson(
   answer(exchange, status, 'application/json', JSON.stringify(value), headers)
 }
 
-/** Uses the same text as Go's HTTP server, and so as etcd. */
+/** Responds with 404, and with the text that etcd's HTTP server uses. */
 export function answerNotFound(exchange: Exchange): void {
   answerText(exchange, 404, '404 page not found\n')
 }

@@ -14,20 +14,25 @@ import { statusOf } from './status.ts'
 const metadataPrefix = 'grpc-metadata-'
 
 /**
- * The base of the JSON gateway's unary and streaming calls. It presents an HTTP request to a gRPC handler as if it were
- * a gRPC call, and counts it in the method's metrics.
+ * The JSON gateway serves HTTP requests with the ordinary gRPC handlers. To that end, it presents each request to its
+ * handler as if it were a gRPC call. This base class has what unary calls (`GatewayCall`, below) and streaming calls
+ * have in common: the client's identity, the metadata, and the counting for the method's metrics.
  */
 export class GatewayExchange {
+  /** The gRPC method, such as `/etcdserverpb.KV/Range`. */
   readonly path: string
   readonly peer: string
-  /** The gateway never ends a call at a deadline. See `GatewayCall.timeLeft`. */
+  /** A gRPC call may have a deadline at which the transport ends it. The gateway never does that. */
   readonly deadline = undefined
+  /** The HTTP request and its response. */
   protected readonly exchange: Exchange
+  /** The schema of the gRPC method. */
   protected readonly route: Method
   protected readonly counts: MethodCounts
   protected readonly log: Logger
   protected readonly began: number = performance.now()
-  private hasEnded = false
+  /** Set by `markEnded`. */
+  protected hasEnded = false
 
   constructor(exchange: Exchange, route: Method, counts: MethodCounts, log: Logger) {
     this.log = log
@@ -39,26 +44,24 @@ export class GatewayExchange {
 
     counts.started++
     exchange.onClose(() => {
-      if (this.markEnded(Code.cancelled)) this.abandoned()
+      // If the connection closes before the call has ended, the client has given up.
+      const wasInProgress = this.markEnded(Code.cancelled)
+      if (wasInProgress) this.abandoned()
     })
   }
 
-  /** Called if the client disconnects before the response. */
+  /** Called if the client disconnects before the call has ended. */
   protected abandoned(): void {
-    // There is nothing to stop.
+    // Subclasses override this to tell the handler.
   }
 
   get certificateName(): string | undefined {
     return this.exchange.certificateName
   }
 
-  /** The token comes from the standard `Authorization` header. */
+  /** Looks up gRPC metadata in the HTTP headers. The authentication token comes from the standard header instead. */
   metadata(name: string): string | undefined {
     return this.exchange.header(name === 'token' ? 'authorization' : `${metadataPrefix}${name}`)
-  }
-
-  protected get isEnded(): boolean {
-    return this.hasEnded
   }
 
   /** Counts the call as ended. Returns false if it had already ended. */
@@ -80,7 +83,10 @@ export class GatewayCall extends GatewayExchange implements Unary {
     counts.messagesReceived++
   }
 
-  /** A `Grpc-Timeout` header, as in etcd's gateway, keeps a write from being proposed too late. A malformed one is ignored. */
+  /**
+   * The milliseconds that remain of the client's `Grpc-Timeout` header, which etcd's gateway honors too. It keeps a
+   * write from being proposed after the client has given up. Undefined if the header is missing or malformed.
+   */
   get timeLeft(): number | undefined {
     const header = this.exchange.header('grpc-timeout')
     if (header === undefined) return undefined
@@ -101,13 +107,14 @@ export class GatewayCall extends GatewayExchange implements Unary {
     this.cancelListener?.()
   }
 
-  /** Returns true if memory for the response is reserved. Otherwise calls `granted` later, when it is. */
+  /** Reserves memory for the response, and returns true. If none is free, returns false, and calls `granted` later. */
   reserve(bytes: number, granted: () => void): boolean {
     return this.exchange.memory.reserveResponse(bytes, () => {
       try {
         granted()
       } catch (error) {
         this.log.error('a handler failed', { path: this.path, peer: this.peer, error })
+        // The handler may already have proposed a write, so the outcome is reported as unknown.
         const reachedHandler = true
         this.fail(Code.internal, 'internal error', outcomeOf('write', reachedHandler))
       }
@@ -118,12 +125,14 @@ export class GatewayCall extends GatewayExchange implements Unary {
   respond(message: Uint8Array, tail: readonly Uint8Array[] = []): void {
     const { exchange, route } = this
     const length = tail.reduce((sum, part) => sum + part.length, message.length)
-    // `holdResponse` returns false if the memory budget has aborted the request.
+
+    // `holdResponse` charges the response to the memory budget. It returns false if the budget has aborted the request.
     if (exchange.isOver || !exchange.memory.holdResponse(length)) return
 
     this.counts.messagesSent++
     this.markEnded(Code.ok)
 
+    // A small response is converted at once.
     if (length <= pieceBytes) {
       exchange.guard(() => {
         const json = readAsJson(route.response, Buffer.concat([message, ...tail]))

@@ -14,37 +14,50 @@ import { writeJson } from './json-to-proto.ts'
 import { JsonWriter } from './json-writer.ts'
 import { statusOf } from './status.ts'
 
-/** A body can hold millions of messages. Other requests are served in between. */
+/**
+ * A body can hold millions of messages. They are delivered in batches, so that other requests are served in between.
+ */
 const messagesPerTick = 1024
 
 /**
- * A streaming call through the JSON gateway, such as a watch. The request body, which has already arrived, is a
- * sequence of JSON values. The response has one line per message: `{"result":…}`, or `{"error":…}` at the end.
+ * A streaming call through the JSON gateway, such as a watch. It presents an HTTP request (`exchange`) to a gRPC stream
+ * handler.
+ *
+ * The request body has already arrived in full. It is a sequence of JSON values, and each is passed to the handler as
+ * one protobuf message. The response has one line per message that the handler sends, `{"result":…}`, and a last line
+ * `{"error":…}` if the call fails.
  */
 export class GatewayStream extends GatewayExchange implements Streaming {
-  private readonly text: JsonReader
+  private readonly requestJson: JsonReader
+  /** Encodes each request message. */
   private readonly out = new ProtoWriter()
+  /** A placeholder until `open` is called. */
   private handler: StreamHandler = { message: () => {} }
-  /** Created with the first response message. */
+  /** Writes the response body. It is created with the first message, which also sends the HTTP status. */
   private writer: JsonWriter | undefined
+  /** Whether the handler has asked for a pause in the client's messages. */
   private isPaused = false
-  /** Whether `readSome` is running, or is scheduled for the next tick. */
-  private isReading = false
+  /** Whether `deliverBatch` is running, or is scheduled for the next tick. */
+  private isDelivering = false
   private hasReadAll = false
 
-  constructor(exchange: Exchange, route: Method, counts: MethodCounts, text: JsonReader, log: Logger) {
+  constructor(exchange: Exchange, route: Method, counts: MethodCounts, requestJson: JsonReader, log: Logger) {
     super(exchange, route, counts, log)
-    this.text = text
+    this.requestJson = requestJson
   }
 
-  open(route: StreamRoute): void {
-    this.handler = route.stream(this)
-    this.read()
+  /** Creates the handler, and begins to deliver the client's messages to it. */
+  open(streamRoute: StreamRoute): void {
+    this.handler = streamRoute.stream(this)
+    this.startDelivering()
   }
 
-  /** `exchange.isOver` can be true as soon as the response has begun, so it counts only before that. */
+  /**
+   * `exchange.isOver` may turn true as soon as a response begins, so it indicates a disconnected client only until
+   * then. A later disconnection sets `hasEnded`.
+   */
   get isOver(): boolean {
-    return this.isEnded || (this.writer === undefined && this.exchange.isOver)
+    return this.hasEnded || (this.writer === undefined && this.exchange.isOver)
   }
 
   get unsentBytes(): number {
@@ -52,38 +65,40 @@ export class GatewayStream extends GatewayExchange implements Streaming {
   }
 
   /** Delivers the client's messages as long as the handler accepts them. */
-  private read(): void {
-    if (this.isReading) return
-    this.isReading = true
-    this.readSome()
+  private startDelivering(): void {
+    if (this.isDelivering) return
+    this.isDelivering = true
+    this.deliverBatch()
   }
 
-  private readSome(): void {
+  private deliverBatch(): void {
     let delivered = 0
     while (!this.isPaused && !this.hasReadAll && !this.isOver) {
       if (delivered === messagesPerTick) {
-        setImmediate(() => this.exchange.guard(() => this.readSome()))
+        setImmediate(() => this.exchange.guard(() => this.deliverBatch()))
         return
       }
 
-      this.readOne()
+      this.deliverOne()
       delivered++
     }
 
-    this.isReading = false
+    this.isDelivering = false
   }
 
-  private readOne(): void {
+  private deliverOne(): void {
     try {
-      // `writeJson` returns false at the end of the body.
-      this.hasReadAll = !writeJson(this.out.reset(), this.route.request, this.text)
+      const hasMessage = writeJson(this.out.reset(), this.route.request, this.requestJson)
+      this.hasReadAll = !hasMessage
+      // To the handler, the end of the body looks like a gRPC client that has closed its side of the stream.
       if (this.hasReadAll) return this.handler.halfClosed?.()
 
       this.counts.messagesReceived++
       this.handler.message(this.out.finish())
     } catch (error) {
+      // These two errors mean that the client's JSON is malformed, or exceeds a limit.
       if (error instanceof JsonError || error instanceof TooMany)
-        return this.breakOff(Code.invalidArgument, error.message)
+        return this.failAndCancel(Code.invalidArgument, error.message)
       this.handlerFailed(error)
     }
   }
@@ -97,13 +112,15 @@ export class GatewayStream extends GatewayExchange implements Streaming {
     const bytes = parts.reduce((sum, part) => sum + part.length, message.length)
     this.counts.messagesSent++
 
+    // The writer calls back when it has caught up with its queue.
     this.writer ??= new JsonWriter(exchange, () => {
-      // Everything is written, so no message holds memory any more.
       exchange.memory.holdMessages(0)
       this.notifyWritable()
     })
+
     const line = lineOf(joinedJson(this.route.response, message, parts))
     const isWritable = this.writer.write(line, bytes)
+    // Tell the memory budget how much is queued now.
     exchange.memory.holdMessages(this.unsentBytes)
     return isWritable
   }
@@ -123,7 +140,7 @@ export class GatewayStream extends GatewayExchange implements Streaming {
 
   private handlerFailed(error: unknown): void {
     this.log.error('a handler failed', { path: this.path, peer: this.peer, error })
-    this.breakOff(Code.internal, 'internal error')
+    this.failAndCancel(Code.internal, 'internal error')
   }
 
   pause(): void {
@@ -132,10 +149,11 @@ export class GatewayStream extends GatewayExchange implements Streaming {
 
   resume(): void {
     this.isPaused = false
-    this.read()
+    this.startDelivering()
   }
 
   end(trailers?: Readonly<Record<string, string>>): void {
+    // `markEnded` returns false if the call had already ended.
     if (!this.markEnded(Code.ok)) return
     if (this.writer === undefined) answer(this.exchange, 200, 'application/json', '', trailers)
     else this.writer.end()
@@ -147,17 +165,19 @@ export class GatewayStream extends GatewayExchange implements Streaming {
     const error = { error: { code, message } }
     if (this.writer === undefined) return answerJson(this.exchange, statusOf(code), error, trailers)
 
-    // The HTTP status has already been sent.
-    this.writer.write([`${JSON.stringify(error)}\n`], 0)
+    // The HTTP status has already been sent, so the error becomes the last line. No protobuf message is held for it.
+    const messageBytes = 0
+    this.writer.write([`${JSON.stringify(error)}\n`], messageBytes)
     this.writer.end()
   }
 
-  /** Fails the call and cancels its handler. */
-  private breakOff(code: number, message: string): void {
+  /** Fails the call for a reason that the handler does not know of, and so tells the handler to stop. */
+  private failAndCancel(code: number, message: string): void {
     this.fail(code, message)
     this.handler.cancelled?.()
   }
 
+  /** Called by the base class if the client disconnects. */
   protected override abandoned(): void {
     this.handler.cancelled?.()
   }

@@ -23,7 +23,7 @@ const prefixes = ['/v3/', '/v3beta/'] as const
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 
 export interface GatewayOptions {
-  /** The gRPC handlers, which also serve the gateway. */
+  /** The gRPC handlers, by method. They also serve the gateway. */
   readonly routes: ReadonlyMap<string, Route>
   readonly log: Logger
   /** The maximum message size, as for gRPC. */
@@ -37,17 +37,18 @@ export interface GatewayOptions {
  */
 export class Gateway {
   private readonly options: GatewayOptions
-  /** The counters of each method. */
-  private readonly methods: ReadonlyMap<string, MethodCounts>
+  /** The counters for the metrics, by gRPC method. */
+  private readonly countsByMethod: ReadonlyMap<string, MethodCounts>
   private readonly out = new ProtoWriter()
 
   constructor(options: GatewayOptions) {
     this.options = options
 
-    const served = [...gatewayRoutes.values()].map(({ method }) => method)
+    // `gatewayRoutes` maps each URL path, such as `/v3/kv/put`, to the schema of its gRPC method.
+    const grpcMethods = [...gatewayRoutes.values()].map(({ method }) => method)
     const kindOf = (method: string): 'unary' | 'stream' =>
       options.routes.get(method)?.stream === undefined ? 'unary' : 'stream'
-    this.methods = new Map(served.map((method) => [method, new MethodCounts(method, kindOf(method))]))
+    this.countsByMethod = new Map(grpcMethods.map((method) => [method, new MethodCounts(method, kindOf(method))]))
   }
 
   /** Whether the path belongs to the gateway, even if there is no such route. */
@@ -57,10 +58,13 @@ export class Gateway {
 
   /** The counters of the methods that were called. */
   get called(): readonly MethodCounts[] {
-    return [...this.methods.values()].filter(({ started }) => started > 0)
+    return [...this.countsByMethod.values()].filter(({ started }) => started > 0)
   }
 
-  /** `isOriginAllowed` says whether `--cors` lists the request's origin. */
+  /**
+   * Checks a request's path, HTTP method and origin, and handles it. `isOriginAllowed` says if `--cors` lists its
+   * origin.
+   */
   serve(exchange: Exchange, isOriginAllowed: boolean): void {
     const { method, path } = exchange
     const route = gatewayRoutes.get(path.replace(/^\/v3beta\//, '/v3/'))
@@ -79,14 +83,15 @@ export class Gateway {
     this.answer(exchange, route)
   }
 
-  /** Reads the request and passes it to the method's handler. The caller must have checked its origin. */
+  /** Handles a request without the checks of `serve`. The caller must have checked the request's origin. */
   answer(exchange: Exchange, route: Method): void {
-    exchange.readBody((body) => this.call(exchange, route, body))
+    exchange.readBody((body) => this.dispatch(exchange, route, body))
   }
 
-  private call(exchange: Exchange, route: Method, body: Buffer): void {
+  private dispatch(exchange: Exchange, route: Method, body: Buffer): void {
     const { routes, log } = this.options
-    const counts = this.methods.get(route.method) ?? new MethodCounts(route.method, 'unary')
+    // A method that has no gateway path, but is passed to `answer`, gets counters that are not reported.
+    const counts = this.countsByMethod.get(route.method) ?? new MethodCounts(route.method, 'unary')
     const source = decodeUtf8(body)
     if (source === undefined) return refuse(exchange, code.invalidArgument, 'invalid UTF-8')
 
@@ -104,23 +109,30 @@ export class Gateway {
       return call.fail(code.unimplemented, `unknown method ${method} for service ${service}`)
     }
 
+    // An error's trailers tell the client whether the request may have been applied. That depends on whether the
+    // request has reached the handler.
+    const beforeHandler = false
+    const afterHandler = true
+
     const { out } = this
-    // The argument of `trailers` says whether the request has reached the handler, and so may have been applied.
     try {
       writeJson(out.reset(), route.request, json)
       const message = out.finish()
       if (message.length > messageBytesMax) {
         const sizes = `${message.length} vs. ${messageBytesMax}`
         const text = `grpc: received message larger than max (${sizes})`
-        return call.fail(code.resourceExhausted, text, handler.trailers?.(false))
+        return call.fail(code.resourceExhausted, text, handler.trailers?.(beforeHandler))
       }
 
       handler.unary(call, message)
     } catch (error) {
+      // The request has more elements than the limits allow. Some methods have their own error for that.
       if (error instanceof TooMany) return refuseTooMany(call, error, rpcAt(route.method).tooManyError)
-      if (error instanceof JsonError) return call.fail(code.invalidArgument, error.message, handler.trailers?.(false))
+      if (error instanceof JsonError)
+        return call.fail(code.invalidArgument, error.message, handler.trailers?.(beforeHandler))
+
       log.error('a handler failed', { path: route.method, peer: call.peer, error })
-      call.fail(code.internal, 'internal error', handler.trailers?.(true))
+      call.fail(code.internal, 'internal error', handler.trailers?.(afterHandler))
     }
   }
 }

@@ -35,7 +35,8 @@ export abstract class GuardedExchange {
     this.log.error('a handler failed', { path: this.path, peer: this.peer, error })
     this.breakOff()
 
-    // The handler may already have proposed a write, so the outcome is reported as unknown.
+    // The handler may already have proposed a write, so add a header that reports the outcome as unknown. If a response
+    // has already begun, `respond` ignores this one.
     const reachedHandler = true
     answerJson(this, 500, { code: Code.internal, message: 'internal error' }, outcomeOf('write', reachedHandler))
   }

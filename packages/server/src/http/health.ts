@@ -10,19 +10,19 @@ type Parts = Needs<'member' | 'leader'>
 
 /** The reason why a check fails, or undefined if it passes. */
 type Finding = string | undefined
-type Kind = 'livez' | 'readyz'
-type Check = (kind: Kind) => Promise<Finding>
+type Endpoint = 'livez' | 'readyz'
+type Check = (endpoint: Endpoint) => Promise<Finding>
 
-/** Each endpoint's checks, in output order. */
-const checks = {
+/** The names of each endpoint's checks, in output order. */
+const checkNames = {
   livez: ['serializable_read'],
   readyz: ['non_learner', 'data_corruption', 'serializable_read', 'linearizable_read'],
 } as const
-type CheckName = (typeof checks)[Kind][number]
+type CheckName = (typeof checkNames)[Endpoint][number]
 
 /** The counters for one check on one endpoint. */
 export interface CheckCount {
-  readonly kind: Kind
+  readonly kind: Endpoint
   readonly name: CheckName
   success: number
   error: number
@@ -36,11 +36,11 @@ export interface CheckCount {
  * not be used as a liveness probe.
  */
 export class Health {
-  /** How often `/health` succeeded. */
+  // The counters for the metrics. `/health` has two, and each check of the other endpoints has its own.
   successes = 0
   failures = 0
   readonly counts: readonly CheckCount[] = (['livez', 'readyz'] as const).flatMap((kind) =>
-    checks[kind].map((name) => ({ kind, name, success: 0, error: 0, healthy: true })),
+    checkNames[kind].map((name) => ({ kind, name, success: 0, error: 0, healthy: true })),
   )
   private readonly etcd: Parts
   private readonly checks: Readonly<Record<CheckName, Check>>
@@ -50,15 +50,16 @@ export class Health {
     this.checks = {
       non_learner: async () => (etcd.member.isLearner ? 'not supported for learner' : undefined),
       data_corruption: async () => this.corruption(),
-      // A restart does not help a member that waits for its peers, so that must not fail `/livez`.
-      serializable_read: async (kind) => (kind === 'livez' ? this.stopped() : this.serializableRead()),
+      // A member may be unable to read because it is waiting for its peers. A restart would not help then, so `/livez`
+      // does not really read.
+      serializable_read: async (endpoint) => (endpoint === 'livez' ? this.removal() : this.serializableRead()),
       linearizable_read: async () => this.linearizableRead(),
     }
   }
 
-  /** Serves the request and returns true if its path is a health endpoint. */
+  /** If the path belongs to a health endpoint, serves the request and returns true. Otherwise returns false. */
   serve(exchange: Exchange): boolean {
-    const [, page = '', checkName, ...more] = exchange.path.split('/')
+    const [, page = '', checkName, ...furtherSegments] = exchange.path.split('/')
     const serveGet = (respond: () => Promise<void>): void => onlyGet(exchange, () => exchange.guard(respond))
 
     if (page === 'health' && checkName === undefined) {
@@ -67,11 +68,15 @@ export class Health {
     }
     if (page !== 'livez' && page !== 'readyz') return false
 
-    // `/readyz` runs all its checks, and `/readyz/NAME` runs one.
-    const check = checks[page].find((name) => name === checkName)
-    if (checkName === undefined) serveGet(async () => this.serveChecks(exchange, page))
-    else if (check !== undefined && more.length === 0) serveGet(async () => this.serveChecks(exchange, page, [check]))
-    else answerNotFound(exchange)
+    // `/readyz` runs all its checks, and `/readyz/NAME` runs one. `/livez` works likewise.
+    const namedCheck = checkNames[page].find((name) => name === checkName)
+    if (checkName === undefined) {
+      serveGet(async () => this.serveChecks(exchange, page, checkNames[page]))
+    } else if (namedCheck !== undefined && furtherSegments.length === 0) {
+      serveGet(async () => this.serveChecks(exchange, page, [namedCheck]))
+    } else {
+      answerNotFound(exchange)
+    }
     return true
   }
 
@@ -84,6 +89,7 @@ export class Health {
     if (healthy) this.successes++
     else this.failures++
 
+    // As in etcd, the JSON is sent as plain text, and only a failure ends with a newline.
     const text = JSON.stringify({ health: String(healthy), reason })
     if (healthy) answer(exchange, 200, 'text/plain; charset=utf-8', text)
     else answerText(exchange, 503, `${text}\n`)
@@ -94,32 +100,34 @@ export class Health {
     const alarm = this.etcd.member.alarms().find((name) => !excluded.includes(name))
     if (alarm !== undefined) return `ALARM ${alarm}`
 
+    // `leader.problem` is set if this member has a more specific reason why it cannot serve.
     const { problem } = this.etcd.leader
     if (!serializable && problem !== undefined) return problem
     if (!serializable && !this.etcd.leader.isPresent) return 'RAFT NO LEADER'
 
-    const failed = serializable ? this.stopped() : await this.linearizableRead()
+    const failed = serializable ? this.removal() : await this.linearizableRead()
     return failed === undefined ? undefined : `RANGE ERROR:${failed}`
   }
 
-  private async serveChecks(exchange: Exchange, kind: Kind, names: readonly CheckName[] = checks[kind]): Promise<void> {
+  private async serveChecks(exchange: Exchange, endpoint: Endpoint, names: readonly CheckName[]): Promise<void> {
     const excluded = exchange.query.getAll('exclude')
     const selected = names.filter((name) => !excluded.includes(name))
-    const findings = await Promise.all(selected.map(async (name) => this.runCheck(kind, name)))
+    const findings = await Promise.all(selected.map(async (name) => this.runCheck(endpoint, name)))
 
     const lines = selected.map((name, i) =>
       findings[i] === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${findings[i]}\n`,
     )
     const report = lines.join('')
+
     const hasFailure = findings.some((finding) => finding !== undefined)
     if (hasFailure) answerText(exchange, 503, `${report}\n`)
     else answerText(exchange, 200, exchange.query.has('verbose') ? `${report}ok\n` : 'ok\n')
   }
 
-  private async runCheck(kind: Kind, name: CheckName): Promise<Finding> {
-    const finding = await this.checks[name](kind)
+  private async runCheck(endpoint: Endpoint, name: CheckName): Promise<Finding> {
+    const finding = await this.checks[name](endpoint)
 
-    const count = this.counts.find((candidate) => candidate.kind === kind && candidate.name === name)
+    const count = this.counts.find((candidate) => candidate.kind === endpoint && candidate.name === name)
     assert(count !== undefined, 'every check is counted')
     count.healthy = finding === undefined
     if (count.healthy) count.success++
@@ -137,25 +145,30 @@ export class Health {
     return repairRefusal + wait
   }
 
-  /** A member is live as long as it runs and has not been removed. */
-  private stopped(): Finding {
+  /** Fails if this member has been removed from the cluster. Any other member that can respond counts as live. */
+  private removal(): Finding {
     return this.etcd.member.replica.isRemoved ? 'this member was removed from the cluster' : undefined
   }
 
-  /** A member refuses even local reads while it cannot tell which permissions are in force. */
+  /**
+   * A serializable read uses only local data, so it almost always works. The exception is a member that may have missed
+   * a change to the permissions. Such a member refuses all reads until it has caught up with the cluster.
+   */
   private async serializableRead(): Promise<Finding> {
     const { member } = this.etcd
-    const stopped = this.stopped()
-    if (stopped !== undefined || member.knowsPermissions) return stopped
+    const removal = this.removal()
+    if (removal !== undefined) return removal
+    if (member.knowsPermissions) return undefined
 
-    // A client's call also makes the member try this first.
+    // A client's read would make the member try to catch up first, so the check does the same.
     await new Promise<void>((resolve) => tryToCatchUp(member, resolve))
     if (member.knowsPermissions) return undefined
     return member.replica.status.repairing ? repairRefusal : catchUpRefusal
   }
 
   /**
-   * Reads as a client would. Checks `isServing` first: on an idle cluster, the read succeeds even if apply is stuck.
+   * Reads as a client would. On an idle cluster, that read succeeds even if this member is unable to apply new entries.
+   * `isServing` detects that case, so it is checked first.
    */
   private async linearizableRead(): Promise<Finding> {
     const { member, leader } = this.etcd

@@ -41,17 +41,24 @@ export const defaultHttpLimits: HttpLimits = {
   stallTimeoutMs: 60_000,
 }
 
-/** The names of the limits in `synod_limit_hits_total`. The first two stay 0, and are kept for existing dashboards. */
+/**
+ * The labels of the metric `synod_limit_hits_total`. The first two are never counted here, because the listener limits
+ * connections. They are kept for existing dashboards.
+ */
 export type HttpLimitName =
   | 'http_connections'
   | 'http_connections_per_address'
   | 'http_pipelined'
   | 'http_headers_timeout'
   | 'http_body_timeout'
+  /** One body was too large. */
   | 'http_body_bytes'
+  /** A connection was closed because all request bodies together used too much memory. */
   | 'http_bodies_bytes'
+  /** A connection was closed because all unread responses together used too much memory. */
   | 'http_answers_bytes'
   | 'http_stall_timeout'
+  /** A request had to wait for memory. */
   | 'http_waited'
 
 /** Raw counters for the metrics. */
@@ -64,31 +71,35 @@ export interface HttpCounters {
 
 /** How often the timeouts are checked. */
 const tickMs = 250
-/** How long the rest of an oversized request is drained before it is rejected. */
+/** How long the rest of an oversized request is read and discarded before it is rejected. */
 const lingerMs = 1000
 /** A body of up to this size is read without a reservation in the memory budget. */
 const smallBodyBytes = 64 * 1024
 
 /** The state of one connection. */
 interface Client extends ClientIdentity {
+  /** This connection's share of the memory budget. */
   readonly account: MemoryAccount
-  /** The number of requests in flight. */
+  /** The number of requests whose response is not complete, including those that are being refused. */
   inFlight: number
   /** When the client connected or last got a response. */
-  since: number
-  /** When the current request body started to arrive. */
+  idleSince: number
+  /** When the wait for the current request's body began. Undefined while no body is being read. */
   bodySince: number | undefined
-  /** Pipelined requests. Only the first is being handled, and the next starts when its response has been sent. */
-  readonly waiting: (() => void)[]
+  /**
+   * The handlers of the accepted requests, in order. A client may pipeline requests, but only the first is being
+   * handled. The next starts when the first one's response has been sent.
+   */
+  readonly pipeline: (() => void)[]
 }
 
 /**
- * Serves HTTP/1.1 on sockets that another server has accepted: the client port hands over those that do not start with
- * the HTTP/2 preface. Node.js's HTTP server enforces header and body timeouts only when it listens itself, so this
- * class enforces them.
+ * Serves HTTP/1.1 on connections that another server has accepted. A member's port is opened by its gRPC server, which
+ * hands over every connection that does not start with the HTTP/2 preface. Node.js's HTTP server enforces its timeouts
+ * for headers and bodies only when it listens itself, so this class has to enforce them.
  *
- * Large request bodies and unread responses count against the member's memory budget. When memory is short, the budget
- * delays a claim, or aborts one whose client makes no progress.
+ * Large request bodies and unread responses count against the member's memory budget. Each has a claim on the budget.
+ * When memory is short, the budget makes new claims wait, and aborts those whose clients make no progress.
  */
 export class HttpPort implements ExchangeKeeper {
   readonly counters: HttpCounters = {
@@ -131,20 +142,21 @@ export class HttpPort implements ExchangeKeeper {
 
     const { headerBytesMax: maxHeaderSize, keepAliveTimeoutMs: keepAliveTimeout } = this.limits
     this.server = createServer({ maxHeaderSize, keepAliveTimeout, noDelay: true })
-    // Node.js would drop further headers silently. Their total size is limited instead.
+    // By default, Node.js silently drops headers beyond a certain count. 0 turns that off. Their size is still limited.
     this.server.maxHeadersCount = 0
     this.server.timeout = this.limits.stallTimeoutMs
-    this.server.on('timeout', (socket) => this.stalled(socket))
+    this.server.on('timeout', (socket) => this.onSilence(socket))
 
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
       const client = this.clients.get(request.socket)
       if (client === undefined) return
 
       const exchange = new Http1Exchange(request, response, client, this)
-      this.begin(client, exchange, () => exchange.guard(() => handle(exchange)))
+      this.enqueue(client, exchange, () => exchange.guard(() => handle(exchange)))
     }
     this.server.on('request', onRequest)
-    // curl waits for "100 Continue" before it sends a large body. Send that only when the body is wanted.
+    // curl waits for "100 Continue" before it sends a large body. With a listener for this event, Node.js does not send
+    // that by itself, so `body` can first check the announced size.
     this.server.on('checkContinue', onRequest)
   }
 
@@ -159,14 +171,15 @@ export class HttpPort implements ExchangeKeeper {
       certificateName: certificateNameOf(socket),
       account,
       inFlight: 0,
-      since: performance.now(),
+      idleSince: performance.now(),
       bodySince: undefined,
-      waiting: [],
+      pipeline: [],
     })
     this.counters.connections++
     this.counters.connectionsTotal++
 
     socket.on('close', () => this.forget(socket))
+    // Pass the socket to Node.js's HTTP server, and put back the bytes that were read to identify the protocol.
     this.server.emit('connection', socket)
     if (firstBytes.length > 0) socket.unshift(firstBytes)
     socket.resume()
@@ -178,10 +191,8 @@ export class HttpPort implements ExchangeKeeper {
     if (this.clients.size === 0) this.whenEmpty?.()
   }
 
-  /**
-   * Runs `handle` when the connection's earlier requests have finished, or refuses the request if there are too many.
-   */
-  private begin(client: Client, exchange: Http1Exchange, handle: () => void): void {
+  /** Runs `handle` when the connection's earlier requests have finished. Refuses the request if there are too many. */
+  private enqueue(client: Client, exchange: Http1Exchange, handle: () => void): void {
     const { request, response } = exchange
     this.counters.requestsTotal++
     client.inFlight++
@@ -191,15 +202,15 @@ export class HttpPort implements ExchangeKeeper {
       if (ended) return
       ended = true
       client.inFlight--
-      client.since = performance.now()
+      client.idleSince = performance.now()
       this.finishRequest(client, request.socket, handle)
       if (this.draining && client.inFlight === 0) request.socket.destroySoon()
     })
 
     if (this.draining) response.setHeader('connection', 'close')
     if (client.inFlight <= this.limits.pipelinedMax) {
-      client.waiting.push(handle)
-      if (client.waiting.length === 1) handle()
+      client.pipeline.push(handle)
+      if (client.pipeline.length === 1) handle()
       return
     }
 
@@ -209,16 +220,19 @@ export class HttpPort implements ExchangeKeeper {
 
   /** Removes a finished request, and handles the next one if the client is still connected. */
   private finishRequest(client: Client, socket: Socket, handle: () => void): void {
-    const position = client.waiting.indexOf(handle)
+    const position = client.pipeline.indexOf(handle)
     if (position < 0) return
 
-    client.waiting.splice(position, 1)
+    client.pipeline.splice(position, 1)
     // Only the first request was being handled. If another has ended, the first is still running.
     if (position > 0) return
-    if (!socket.destroyed) client.waiting[0]?.()
+    if (!socket.destroyed) client.pipeline[0]?.()
   }
 
-  /** Opens a response's claim on the memory budget. Its getters tell the budget whether the client is still reading. */
+  /**
+   * Opens a claim on the memory budget for a response. The budget reads the two getters to see whether the client makes
+   * progress. It calls `delayed` if the claim has to wait, and `abort` to take the memory back from a stuck client.
+   */
   claimResponse(socket: Socket): MemoryClaim {
     const account = this.clients.get(socket)?.account ?? this.budget.account()
     return account.claim({
@@ -238,11 +252,17 @@ export class HttpPort implements ExchangeKeeper {
     })
   }
 
-  /** Called when no byte has been sent or received for a while. */
-  private stalled(socket: Socket): void {
+  /**
+   * Called when a connection has sent and received nothing for a while. Closes it, unless the silence is legitimate.
+   */
+  private onSilence(socket: Socket): void {
     const hasRequests = (this.clients.get(socket)?.inFlight ?? 0) > 0
-    // The client is waiting for the server: a watch may have no events for days, and a lock may be held as long.
-    if (hasRequests && socket.writableLength === 0) return
+
+    // A client may wait for the server indefinitely: a watch may have no events for days, and a lock may be held as
+    // long.
+    const isWaitingForServer = hasRequests && socket.writableLength === 0
+    if (isWaitingForServer) return
+
     if (hasRequests) this.counters.limitHits.http_stall_timeout++
     socket.destroy()
   }
@@ -253,7 +273,10 @@ export class HttpPort implements ExchangeKeeper {
     answerJson(exchange, status, { code: Code.resourceExhausted, message })
   }
 
-  /** Reads the body, and rejects one that is too large. `done` is not called then, or if the client disconnects. */
+  /**
+   * Reads the body, and passes it to `done`. If the body is too large, the client gets an error instead, and `done` is
+   * not called. Nor is it called if the client disconnects.
+   */
   body(exchange: Http1Exchange, done: (body: Buffer) => void): void {
     const { request } = exchange
     const { bodyBytesMax } = this.limits
@@ -267,8 +290,9 @@ export class HttpPort implements ExchangeKeeper {
 
     const chunks: Buffer[] = []
     let length = 0
-    let isReserved = false
+    let hasAskedForMemory = false
 
+    // The body's timeout runs only while `bodySince` is set.
     const resume = (): void => {
       client.bodySince = performance.now()
       request.resume()
@@ -284,12 +308,14 @@ export class HttpPort implements ExchangeKeeper {
       if (length > bodyBytesMax) {
         stop()
         this.refuseTooLarge(exchange, length)
-      } else if (length > smallBodyBytes && !isReserved && !request.complete) {
-        // The body is large, so reserve memory for it. If there is none, stop reading, and the timeout, until there is.
-        isReserved = true
+      } else if (length > smallBodyBytes && !hasAskedForMemory && !request.complete) {
+        // The body is large, and more is to come. Reserve its announced size, or else the largest size that it may
+        // have.
+        hasAskedForMemory = true
         const isGranted = this.claimBody(client, exchange).reserveRequest(announced || bodyBytesMax, resume)
         if (isGranted) return
 
+        // Pause until the budget calls `resume`. The delay is not the client's fault, so the timeout stops too.
         client.bodySince = undefined
         request.pause()
       }
@@ -304,7 +330,10 @@ export class HttpPort implements ExchangeKeeper {
     resume()
   }
 
-  /** The reservation lasts until the response is sent, so large bodies arrive no faster than they are handled. */
+  /**
+   * Like `claimResponse`, for a request's body. The claim lasts until the response has been sent, so that large bodies
+   * arrive no faster than they are handled.
+   */
   private claimBody({ account }: Client, exchange: Http1Exchange): MemoryClaim {
     const { request } = exchange
     const claim = account.claim({
@@ -314,7 +343,7 @@ export class HttpPort implements ExchangeKeeper {
       waitsForClient: true,
       delayed: () => void this.counters.limitHits.http_waited++,
       abort: () => {
-        // A complete request, such as one that waits for a lock, only loses its reservation.
+        // A request that has arrived in full, and waits for a lock, say, is not stuck. It only loses its reservation.
         if (request.complete) return
         this.counters.limitHits.http_bodies_bytes++
         request.socket.destroy()
@@ -332,22 +361,25 @@ export class HttpPort implements ExchangeKeeper {
 
     // A client that waits for "100 Continue" has not sent the body.
     if (request.headers.expect !== undefined && request.readableLength === 0) refuse()
-    else this.afterDraining(request, refuse)
+    else this.afterDiscardingBody(request, refuse)
   }
 
-  /** Drains the request briefly, because closing a connection with unread bytes resets it and loses the response. */
-  private afterDraining(request: IncomingMessage, then: () => void): void {
-    let answered = false
-    const once = (): void => {
-      if (answered) return
-      answered = true
+  /**
+   * Reads and discards the rest of a request for at most `lingerMs`, and then calls `then`. Closing a connection with
+   * unread bytes would reset it, and the client would lose the response.
+   */
+  private afterDiscardingBody(request: IncomingMessage, then: () => void): void {
+    let isFinished = false
+    const finish = (): void => {
+      if (isFinished) return
+      isFinished = true
       clearTimeout(timer)
       then()
     }
 
-    const timer = setTimeout(once, lingerMs)
-    request.on('end', once)
-    request.on('close', once)
+    const timer = setTimeout(finish, lingerMs)
+    request.on('end', finish)
+    request.on('close', finish)
     request.resume()
   }
 
@@ -358,21 +390,23 @@ export class HttpPort implements ExchangeKeeper {
       this.ticker = undefined
     }
 
-    const { headersTimeoutMs, keepAliveTimeoutMs, bodyTimeoutMs } = this.limits
-    for (const [socket, { inFlight, since, bodySince }] of this.clients) {
-      if (bodySince !== undefined && now - bodySince >= bodyTimeoutMs) {
+    for (const [socket, { inFlight, idleSince, bodySince }] of this.clients) {
+      if (bodySince !== undefined && now - bodySince >= this.limits.bodyTimeoutMs) {
         this.counters.limitHits.http_body_timeout++
         socket.destroy()
-      } else if (inFlight === 0 && now - since >= headersTimeoutMs + this.idleAllowanceMs(socket, keepAliveTimeoutMs)) {
+      } else if (inFlight === 0 && now - idleSince >= this.nextHeadersTimeoutMs(socket)) {
         this.counters.limitHits.http_headers_timeout++
         socket.destroy()
       }
     }
   }
 
-  /** The allowed idle time. The keep-alive timeout applies only between requests, not before the first one. */
-  private idleAllowanceMs(socket: Socket, keepAliveTimeoutMs: number): number {
-    return socket.bytesWritten > 0 ? keepAliveTimeoutMs : 0
+  /** How long a connection without requests has to complete the headers of its next one. */
+  private nextHeadersTimeoutMs(socket: Socket): number {
+    const { headersTimeoutMs, keepAliveTimeoutMs } = this.limits
+    // A client may stay idle between requests, but must send its first request promptly.
+    const hasHadResponse = socket.bytesWritten > 0
+    return hasHadResponse ? headersTimeoutMs + keepAliveTimeoutMs : headersTimeoutMs
   }
 
   /** Lets requests in flight finish for at most `graceMs`, then closes all connections. */

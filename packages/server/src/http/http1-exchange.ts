@@ -6,18 +6,21 @@ import { targetOf } from './exchange.ts'
 import type { AnswerInParts, Exchange } from './exchange.ts'
 import { GuardedExchange } from './guarded-exchange.ts'
 
-/** What a request needs from its port. */
+/** What a request needs from the `HttpPort` that received it. */
 export interface ExchangeKeeper {
   readonly log: Logger
-  /** Reads the body, and rejects one that is too large. `done` is not called then, or if the client disconnects. */
+  /** Reads the body, and passes it to `done`, unless the body is too large or the client disconnects. */
   body(exchange: Http1Exchange, done: (body: Buffer) => void): void
+  /** Opens a claim on the member's memory budget, which limits the total size of unread responses. */
   claimResponse(socket: Socket): MemoryClaim
 }
 
-/** Read when the client connects, because a closed socket has neither an address nor a certificate. */
+/** Who the client is. This is recorded when it connects, because a closed socket has no address or certificate. */
 export type ClientIdentity = Pick<Exchange, 'peer' | 'certificateName'>
 
-/** A request over HTTP/1.1. */
+/**
+ * A request over HTTP/1.1. The base class adds `guard`, which turns an exception in a handler into an error response.
+ */
 export class Http1Exchange extends GuardedExchange implements Exchange {
   readonly method: string
   readonly path: string
@@ -48,11 +51,12 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
     return this.response.headersSent || this.response.destroyed
   }
 
-  /** The claim is opened on first use. */
+  /** The response's claim on the memory budget. It is opened on first use, and released when the request closes. */
   get memory(): MemoryClaim {
     if (this.claim !== undefined) return this.claim
 
     const claim = this.port.claimResponse(this.request.socket)
+    // If the request has already closed, `onClose` would never fire.
     if (this.response.destroyed || this.request.socket.destroyed) claim.release()
     else this.onClose(() => claim.release())
     this.claim = claim
@@ -73,7 +77,7 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
     if (this.isOver) return
 
     const length = Buffer.byteLength(body)
-    // `holdResponse` returns false if the memory budget has closed the connection.
+    // `holdResponse` charges the bytes to the memory budget. It returns false if the budget has closed the connection.
     if (!this.memory.holdResponse(length)) return
     this.response.writeHead(status, { ...this.addedHeaders, ...headers, 'content-length': length })
     this.response.end(this.method === 'HEAD' ? undefined : body)
@@ -90,6 +94,9 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
     this.response.on('close', () => this.guard(listener))
   }
 
+  /**
+   * Called by `guard` after an exception. Cuts a streamed response off, so that the client cannot take it for complete.
+   */
   protected breakOff(): void {
     if (this.response.headersSent && !this.response.writableEnded) this.response.destroy()
   }

@@ -4,7 +4,10 @@ import { targetOf } from './exchange.ts'
 import type { AnswerInParts, Exchange } from './exchange.ts'
 import { GuardedExchange } from './guarded-exchange.ts'
 
-/** A request over HTTP/2. The transport has already received its body and enforced the size limit. */
+/**
+ * A request over HTTP/2. The gRPC transport has already received its body and enforced the size limit. The base class
+ * adds `guard`, which turns an exception in a handler into an error response.
+ */
 export class Http2Exchange extends GuardedExchange implements Exchange {
   readonly method: string
   readonly path: string
@@ -13,7 +16,7 @@ export class Http2Exchange extends GuardedExchange implements Exchange {
   readonly addedHeaders: Record<string, string> = {}
   private readonly request: PageRequest
   /** Set while a streamed response is in progress. */
-  private parts: ReturnType<PageRequest['begin']> | undefined
+  private streamedBody: ReturnType<PageRequest['begin']> | undefined
 
   constructor(request: PageRequest, log: Logger) {
     super(log)
@@ -53,22 +56,22 @@ export class Http2Exchange extends GuardedExchange implements Exchange {
   }
 
   begin(status: number, headers: Readonly<Record<string, string>>, writable: () => void): AnswerInParts {
-    this.parts = this.request.begin(status, { ...this.addedHeaders, ...headers }, writable)
-    return { write: (text) => this.parts?.write(Buffer.from(text)) ?? false, end: () => this.end() }
+    this.streamedBody = this.request.begin(status, { ...this.addedHeaders, ...headers }, writable)
+    return { write: (text) => this.streamedBody?.write(Buffer.from(text)) ?? false, end: () => this.end() }
   }
 
   private end(): void {
-    const { parts } = this
-    this.parts = undefined
-    parts?.end()
+    const { streamedBody } = this
+    this.streamedBody = undefined
+    streamedBody?.end()
   }
 
   /**
-   * Ends a streamed response with an error line (13 is gRPC's INTERNAL), so that the client cannot take it for
-   * complete.
+   * Called by `guard` after an exception. Ends a streamed response with an error line, so that the client cannot take
+   * it for complete. 13 is gRPC's code INTERNAL.
    */
   protected breakOff(): void {
-    this.parts?.write(Buffer.from('\n{"error":{"code":13,"message":"internal error"}}\n'))
+    this.streamedBody?.write(Buffer.from('\n{"error":{"code":13,"message":"internal error"}}\n'))
     this.end()
   }
 

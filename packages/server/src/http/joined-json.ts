@@ -5,17 +5,18 @@ import { jsonPieces } from './proto-to-json.ts'
 const joinedPerTick = 2 * 1024 * 1024
 
 /**
- * Returns the JSON text of a protobuf response, in pieces for a `JsonWriter`. The response is `message` followed by the
- * parts in `tail`. `message` is copied at once, because its buffer is reused.
+ * Converts a protobuf response to JSON, and returns the text in pieces. The response consists of `message` followed by
+ * the parts in `tail`.
  *
- * The parts are first joined into one buffer, which may take several ticks of the event loop. A piece that is undefined
- * has no text, and tells the writer to continue in the next tick.
+ * The parts must first be joined into one buffer, which is too much work for one tick of the event loop if they are
+ * large. So the result may contain undefined in place of a piece. It tells the consumer to continue in the next tick.
  */
 export function joinedJson(
   type: Message,
   message: Uint8Array,
   tail: readonly Uint8Array[],
 ): Iterable<string | undefined> {
+  // The generator runs later, when the buffer of `message` may have been reused. So copy the message now.
   return joinAndConvert(type, [new Uint8Array(message), ...tail])
 }
 
@@ -25,7 +26,8 @@ function* joinAndConvert(type: Message, parts: Uint8Array[]): Generator<string |
   let offset = 0
   let offsetAtTickStart = 0
 
-  // Each part is removed from the list as it is copied, so that it can be freed.
+  // Remove each part from the list as it is copied, so that it can be freed. Removing is cheap only at the end of an
+  // array, hence the reversal.
   parts.reverse()
   for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
     whole.set(part, offset)

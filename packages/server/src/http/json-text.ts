@@ -6,9 +6,11 @@ import { jsonLimits, type JsonLimits } from '../config/decoding-limits.ts'
 /** A JSON value, with its position in the text. */
 export type JsonValue = JsonObject | JsonArray | JsonString | JsonLiteral
 
-/** The offsets of a value's first character, and of the one after its last. */
+/** Where a value is in the text. */
 interface Placed {
+  /** The offset of its first character. */
   readonly at: number
+  /** The offset after its last character. */
   readonly end: number
 }
 
@@ -28,7 +30,10 @@ interface JsonString extends Placed {
   readonly text: string
 }
 
-/** Numbers stay unconverted, because they may have more digits than a JavaScript number can hold. */
+/**
+ * A literal has no converted value, and must be read from the text at its position. A number may have more digits than
+ * a JavaScript number can hold.
+ */
 interface JsonLiteral extends Placed {
   readonly kind: 'number' | 'boolean' | 'null'
 }
@@ -38,15 +43,16 @@ export class JsonError extends Error {
   override readonly name = 'JsonError'
 }
 
-/** The start of the protobuf error messages. It ends with a no-break space, as in the responses recorded from etcd. */
-export const prefix = 'proto:\u00a0'
+/** The start of protobuf error messages. It ends with a no-break space, as it does in etcd's responses. */
+export const protoErrorPrefix = 'proto:\u00a0'
 
-/** No API message nests deeper. Each level of a transaction takes three levels of JSON. */
+/** No valid request nests deeper, although each level of a transaction takes three levels of JSON. */
 const depthMax = 1000
 
 /** The kind of each keyword. */
 const literals = { true: 'boolean', false: 'boolean', null: 'null' } as const
 const numberPattern = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
+
 // Character codes.
 const tab = 0x09
 const lineFeed = 0x0a
@@ -54,17 +60,19 @@ const carriageReturn = 0x0d
 const space = 0x20
 
 /**
- * The JSON gateway's parser for request bodies. It reads a sequence of JSON values, and keeps their positions for error
- * messages. `JSON.parse` would lose both the positions and the precision of 64-bit numbers. The error messages match
- * Go's, as in etcd. Throws `TooMany` as soon as a value exceeds the limits.
+ * The JSON gateway's parser for request bodies. It reads a sequence of JSON values. `JSON.parse` cannot be used,
+ * because it loses the precision of 64-bit numbers, and the positions that error messages need. The messages match
+ * those of Go's parser, which etcd uses.
+ *
+ * Throws `JsonError` for malformed text, and `TooMany` as soon as a value exceeds the limits.
  */
 export class JsonReader {
   readonly source: string
   /** The offset of the next character to read. */
-  private at = 0
+  private offset = 0
   private depth = 0
   /** The number of values that have been read within the current top-level one. */
-  private values = 0
+  private valueCount = 0
   private readonly limits: JsonLimits
 
   constructor(source: string, limits: JsonLimits = jsonLimits(startDefaults)) {
@@ -72,102 +80,103 @@ export class JsonReader {
     this.source = source
   }
 
-  /** Returns the next value, if any. As in Go, the text after a value is not read until the next call. */
+  /** Returns the next top-level value, if any. As in Go, the text after a value is not read until the next call. */
   next(): JsonValue | undefined {
-    this.values = 0
+    this.valueCount = 0
     this.skipWhitespace()
-    return this.at < this.source.length ? this.value() : undefined
+    return this.offset < this.source.length ? this.readValue() : undefined
   }
 
-  private value(): JsonValue {
-    this.values++
-    if (this.values > this.limits.valuesMax)
+  private readValue(): JsonValue {
+    this.valueCount++
+    if (this.valueCount > this.limits.valuesMax)
       throw new TooMany(`the member's heap allows ${this.limits.valuesMax} JSON values in one request: split it`)
 
     this.skipWhitespace()
-    const { at } = this
-    switch (this.source[at]) {
+    switch (this.source[this.offset]) {
       case '{':
-        return this.nested(() => this.object())
+        return this.nested(() => this.readObject())
       case '[':
-        return this.nested(() => this.array())
+        return this.nested(() => this.readArray())
       case '"':
-        return this.string()
+        return this.readString()
       case 't':
-        return this.literal('true')
+        return this.readKeyword('true')
       case 'f':
-        return this.literal('false')
+        return this.readKeyword('false')
       case 'n':
-        return this.literal('null')
+        return this.readKeyword('null')
+      // Anything else must be a number. If it is not, or the text has ended, `readNumber` throws the right error.
       case undefined:
       default:
-        return this.number()
+        return this.readNumber()
     }
   }
 
   private nested<Value>(read: () => Value): Value {
     this.depth++
-    if (this.depth > depthMax) throw new JsonError(`${prefix}exceeded max recursion depth`)
+    if (this.depth > depthMax) throw new JsonError(`${protoErrorPrefix}exceeded max recursion depth`)
 
     const value = read()
     this.depth--
     return value
   }
 
-  private object(): JsonObject {
-    const { at } = this
-    this.at++
+  private readObject(): JsonObject {
+    const at = this.offset
+    this.offset++
     const fields: { name: JsonString; value: JsonValue }[] = []
 
     this.skipWhitespace()
-    if (!this.skip('}')) {
+    if (!this.accept('}')) {
       do {
         this.skipWhitespace()
-        if (this.source[this.at] !== '"') throw this.unexpected('looking for beginning of object key string')
-        const name = this.string()
+        if (this.source[this.offset] !== '"') throw this.unexpected('looking for beginning of object key string')
+        const name = this.readString()
 
         this.skipWhitespace()
-        if (!this.skip(':')) throw this.unexpected('after object key')
-        fields.push({ name, value: this.value() })
+        if (!this.accept(':')) throw this.unexpected('after object key')
+        fields.push({ name, value: this.readValue() })
         this.skipWhitespace()
-      } while (this.skip(','))
-      if (!this.skip('}')) throw this.unexpected('after object key:value pair')
+      } while (this.accept(','))
+      if (!this.accept('}')) throw this.unexpected('after object key:value pair')
     }
 
-    return { kind: 'object', at, end: this.at, fields }
+    return { kind: 'object', at, end: this.offset, fields }
   }
 
-  private array(): JsonArray {
-    const { at } = this
-    this.at++
+  private readArray(): JsonArray {
+    const at = this.offset
+    this.offset++
     const elements: JsonValue[] = []
 
     this.skipWhitespace()
-    if (!this.skip(']')) {
+    if (!this.accept(']')) {
       do {
         if (elements.length === this.limits.arrayLengthMax)
           throw new TooMany(`the array at ${position(this.source, at)} has more than ${elements.length} elements`)
-        elements.push(this.value())
+        elements.push(this.readValue())
         this.skipWhitespace()
-      } while (this.skip(','))
-      if (!this.skip(']')) throw this.unexpected('after array element')
+      } while (this.accept(','))
+      if (!this.accept(']')) throw this.unexpected('after array element')
     }
 
-    return { kind: 'array', at, end: this.at, elements }
+    return { kind: 'array', at, end: this.offset, elements }
   }
 
-  private string(): JsonString {
-    const { source, at } = this
+  private readString(): JsonString {
+    const { source, offset: at } = this
 
-    // Find the closing quote, and leave the escape sequences to `JSON.parse`.
-    let end = at + 1
-    for (; source[end] !== '"'; end++) {
-      if (source[end] === '\\') end++
-      if (end >= source.length) throw new JsonError('unexpected EOF')
+    // Find the closing quote. The character after a backslash is skipped, because it may be an escaped quote.
+    let closingQuote = at + 1
+    for (; source[closingQuote] !== '"'; closingQuote++) {
+      if (source[closingQuote] === '\\') closingQuote++
+      if (closingQuote >= source.length) throw new JsonError('unexpected EOF')
     }
-    end++
-    this.at = end
+    const end = closingQuote + 1
+    this.offset = end
 
+    // Leave the escape sequences to `JSON.parse`.
     try {
       return { kind: 'string', at, end, text: String(JSON.parse(source.slice(at, end))) }
     } catch (error) {
@@ -176,39 +185,41 @@ export class JsonReader {
     }
   }
 
-  private literal(word: keyof typeof literals): JsonLiteral {
-    const { at } = this
-    for (const letter of word)
-      if (!this.skip(letter)) throw this.unexpected(`in literal ${word} (expecting '${letter}')`)
-    return { kind: literals[word], at, end: this.at }
+  private readKeyword(word: keyof typeof literals): JsonLiteral {
+    const at = this.offset
+    for (const letter of word) {
+      if (!this.accept(letter)) throw this.unexpected(`in literal ${word} (expecting '${letter}')`)
+    }
+    return { kind: literals[word], at, end: this.offset }
   }
 
-  private number(): JsonLiteral {
-    const { at } = this
+  private readNumber(): JsonLiteral {
+    const at = this.offset
+    // The pattern is sticky, so it matches only at `lastIndex`.
     numberPattern.lastIndex = at
     const digits = numberPattern.exec(this.source)?.[0]
     if (digits === undefined) throw this.unexpected('looking for beginning of value')
 
-    this.at += digits.length
-    return { kind: 'number', at, end: this.at }
+    this.offset += digits.length
+    return { kind: 'number', at, end: this.offset }
   }
 
   private skipWhitespace(): void {
-    for (; ; this.at++) {
-      const code = this.source.charCodeAt(this.at)
+    for (; ; this.offset++) {
+      const code = this.source.charCodeAt(this.offset)
       if (code !== space && code !== lineFeed && code !== carriageReturn && code !== tab) return
     }
   }
 
-  /** Consumes the next character and returns true if it is this one. */
-  private skip(character: string): boolean {
-    if (this.source[this.at] !== character) return false
-    this.at++
+  /** If `character` comes next, consumes it and returns true. */
+  private accept(character: string): boolean {
+    if (this.source[this.offset] !== character) return false
+    this.offset++
     return true
   }
 
   private unexpected(where: string): JsonError {
-    const character = this.source.codePointAt(this.at)
+    const character = this.source.codePointAt(this.offset)
     if (character === undefined) return new JsonError('unexpected EOF')
     return new JsonError(`invalid character '${String.fromCodePoint(character)}' ${where}`)
   }

@@ -3,77 +3,88 @@ import type { AnswerInParts, Exchange } from './exchange.ts'
 /** The number of characters to write per tick, in a single write. */
 const lengthPerTick = 128 * 1024
 
+/** One JSON text that has not been written completely. */
 interface Queued {
+  /** Produces the text on demand. Undefined in place of a piece means that the work for this tick should end. */
   readonly pieces: Iterator<string | undefined>
-  /** The size of the message from which the text is produced. */
+  /** The size of the protobuf message from which the text is produced. */
   readonly bytes: number
 }
 
 /**
- * Streams the body of a gateway response. It writes JSON texts in order, and produces them only as fast as the client
- * reads. Only the binary messages are kept in memory, outside V8's heap.
+ * Streams the body of a gateway response, which consists of one or more JSON texts. A slow client must not make the
+ * member hold a large text in V8's heap. So each text is produced from its protobuf message, which is outside the heap,
+ * only as fast as the client reads.
+ *
+ * The writer works in steps. After a step it waits, if there is more to write or the client is slow. The wait ends in
+ * the next tick of the event loop, or, for a slow client, in the tick after the client has caught up.
  */
 export class JsonWriter {
   private readonly exchange: Pick<Exchange, 'guard'>
-  private readonly parts: AnswerInParts
+  private readonly body: AnswerInParts
   private readonly drained: () => void
   private readonly queue: Queued[] = []
-  /** Waiting for the client, or for the next tick. */
+  /** Whether the writer is between two steps. */
   private isWaiting = false
+  /** Whether `end` has been called. */
   private isEnding = false
-  /** The size of the messages that are not completely written. */
+  /** The size of the protobuf messages in the queue. */
   queuedBytes = 0
 
-  /** Starts the response. `drained` is called when everything is written after `write` returned false. */
+  /** Starts the response. After `write` has returned false, `drained` is called when everything has been written. */
   constructor(exchange: Pick<Exchange, 'begin' | 'guard'>, drained: () => void = () => {}) {
     this.exchange = exchange
-    this.parts = exchange.begin(200, { 'content-type': 'application/json' }, () => this.resume())
+    const onClientCaughtUp = (): void => this.resumeInNextTick()
+    this.body = exchange.begin(200, { 'content-type': 'application/json' }, onClientCaughtUp)
     this.drained = drained
   }
 
-  /**
-   * Queues one JSON text. A piece that is undefined has no text, and ends the work for this tick. `bytes` is the size
-   * of the protobuf message behind the text. Returns false if the caller should wait for `drained`.
-   */
+  /** Queues one JSON text, as described by `Queued`. Returns false if the caller should wait for `drained`. */
   write(pieces: Iterable<string | undefined>, bytes: number): boolean {
     this.queue.push({ pieces: pieces[Symbol.iterator](), bytes })
     this.queuedBytes += bytes
     if (!this.isWaiting) this.exchange.guard(() => this.step())
+
+    // The step sets `isWaiting` if it could not finish.
     return !this.isWaiting
   }
 
-  /** Ends the response after all texts. */
+  /** Ends the response after all queued texts. */
   end(): void {
     this.isEnding = true
-    if (this.queue.length === 0) this.parts.end()
+    if (this.queue.length === 0) this.body.end()
   }
 
-  private resume(): void {
+  /** Writes one tick's worth of text. */
+  private step(): void {
+    if (this.queue.length === 0) return
+
+    const text = this.takeText()
+    const isWritable = text === '' || this.body.write(text)
+    const hasMore = this.queue.length > 0
+    if (!hasMore && this.isEnding) return this.body.end()
+
+    // If the client is slow, `onClientCaughtUp` resumes the writer instead.
+    this.isWaiting = !isWritable || hasMore
+    if (isWritable) this.resumeInNextTick()
+  }
+
+  /** Ends a wait, if there is one. Resuming at once would let a client that reads at full speed hog the event loop. */
+  private resumeInNextTick(): void {
     if (!this.isWaiting) return
 
-    // Yield first. Otherwise a client that reads at full speed would monopolize the event loop.
     setImmediate(() => {
+      // The writer may have been resumed twice for the same wait.
       if (!this.isWaiting) return
+
       this.isWaiting = false
       this.exchange.guard(() => this.step())
       if (!this.isWaiting && !this.isEnding) this.drained()
     })
   }
 
-  /** Writes one tick's worth of text. The next step follows in a later tick, or when the client has read this one. */
-  private step(): void {
-    if (this.queue.length === 0) return
-
-    const text = this.nextText()
-    const isWritable = text === '' || this.parts.write(text)
-
-    if (this.queue.length === 0 && this.isEnding) return this.parts.end()
-    this.isWaiting = !isWritable || this.queue.length > 0
-    if (isWritable) this.resume()
-  }
-
-  /** Takes one tick's worth of text from the queue. It may be empty. */
-  private nextText(): string {
+  /** Takes one tick's worth of text from the queue. The result may be empty. */
+  private takeText(): string {
     let text = ''
     while (text.length < lengthPerTick) {
       const first = this.queue[0]
@@ -86,7 +97,8 @@ export class JsonWriter {
         continue
       }
 
-      if (piece.value === undefined) break
+      const endsTick = piece.value === undefined
+      if (endsTick) break
       text += piece.value
     }
     return text

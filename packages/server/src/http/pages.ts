@@ -10,13 +10,13 @@ export interface ConsolePages {
   close(): void
 }
 
-/** Everything that is served over plain HTTP, next to gRPC. */
+/** What one port serves over plain HTTP, as opposed to gRPC. A metrics port serves less than a client port. */
 export interface Pages {
   /** Undefined on a metrics port. */
   readonly gateway: Gateway | undefined
   /** Undefined on a metrics port, or if the console is turned off. */
   readonly console: ConsolePages | undefined
-  /** The origins whose web pages may use everything but the console. */
+  /** The origins (`--cors`) whose web pages may use everything but the console. `*` stands for any origin. */
   readonly origins: readonly string[]
   readonly health: Health
   /** The text of /metrics, and its content type. */
@@ -51,7 +51,7 @@ export function servePage(pages: Pages, exchange: Exchange): void {
   if (gateway !== undefined && console !== undefined && /^\/console(\/|$)/.test(exchange.path))
     return console.serve(exchange, gateway)
 
-  const isOriginAllowed = allowOrigin(exchange, pages.origins)
+  const isOriginAllowed = applyCors(exchange, pages.origins)
   if (isOriginAllowed && exchange.method === 'OPTIONS') return answerPreflight(exchange)
 
   if (Gateway.owns(exchange.path)) {
@@ -96,18 +96,19 @@ async function serveMetrics({ metrics, log }: Pages, exchange: Exchange): Promis
   }
 }
 
-/** Uses the names from Go's runtime, where they apply. */
+/**
+ * The page `/debug/vars`, in which etcd shows statistics of the Go runtime. Node.js's numbers get the closest Go names.
+ */
 function debugVariables(): string {
   const { rss, heapTotal, heapUsed } = process.memoryUsage()
   return JSON.stringify({ cmdline: process.argv, memstats: { Alloc: heapUsed, HeapSys: heapTotal, Sys: rss } })
 }
 
-/**
- * Returns whether the request comes from a web page of one of these origins, and adds the CORS headers to the response.
- */
-function allowOrigin(exchange: Exchange, origins: readonly string[]): boolean {
+/** If the request comes from a web page of one of these origins, adds the header that allows it, and returns true. */
+function applyCors(exchange: Exchange, origins: readonly string[]): boolean {
   if (origins.length === 0) return false
 
+  // The response depends on the origin, even if this one is not allowed, and caches must know that.
   const { addedHeaders } = exchange
   addedHeaders['vary'] = 'origin'
   const origin = exchange.header('origin')
@@ -120,7 +121,7 @@ function allowOrigin(exchange: Exchange, origins: readonly string[]): boolean {
   return true
 }
 
-/** A browser asks first before it sends JSON or a token. */
+/** Before a browser sends JSON or a token to another origin, it asks for permission with an OPTIONS request. */
 function answerPreflight(exchange: Exchange): void {
   const allowed = {
     'access-control-allow-methods': 'GET, POST, OPTIONS',

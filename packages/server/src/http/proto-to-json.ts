@@ -1,7 +1,9 @@
 import { ProtoReader } from 'synod/internal/wire'
 import type { Field, Message } from '../proto/interface.ts'
 
-// Converts protobuf responses to the JSON of etcd's gateway: a small one at once, and a large one in pieces.
+// Converts protobuf responses to the JSON of etcd's gateway. There are two converters with the same output.
+// `readAsJson` builds an object, which suits a small message. `jsonPieces` generates text piece by piece, so that a
+// large message never has to be in the heap as a whole.
 
 /** A message as etcd's gateway writes it. */
 export type JsonMessage = { readonly [name: string]: unknown }
@@ -15,8 +17,8 @@ export function readAsJson(type: Message, bytes: Uint8Array): JsonMessage {
 export const pieceBytes: number = 48 * 1024
 
 /**
- * The text of `readAsJson` in pieces of bounded length, for a message of any size. The elements of a repeated field must
- * be adjacent, as they are in every message that Synod writes.
+ * The text of `readAsJson` in pieces of bounded length, for a message of any size. The elements of a repeated field
+ * must be adjacent, as they are in every message that Synod writes.
  */
 export function* jsonPieces(type: Message, bytes: Uint8Array): Generator<string> {
   if (bytes.length <= pieceBytes) {
@@ -24,6 +26,8 @@ export function* jsonPieces(type: Message, bytes: Uint8Array): Generator<string>
     return
   }
 
+  // Each element of a list is a separate field on the wire. Comparing a field with the previous one shows where a list
+  // begins and ends.
   const input = new ProtoReader(bytes)
   let previous: Field | undefined
   yield '{'
@@ -46,9 +50,10 @@ export function* jsonPieces(type: Message, bytes: Uint8Array): Generator<string>
   yield previous?.repeated === true ? ']}' : '}'
 }
 
-/** The text between the previous value and the next value of this field. */
+/** The text that comes before a value of `field`. For example, after the list `kvs`, it may be `],"count":`. */
 function separator(previous: Field | undefined, field: Field): string {
-  if (previous === field) return ','
+  const continuesList = previous === field
+  if (continuesList) return ','
 
   let closing = ''
   if (previous !== undefined) closing = previous.repeated ? '],' : ','
@@ -56,7 +61,7 @@ function separator(previous: Field | undefined, field: Field): string {
   return `${closing}"${field.name}":${opening}`
 }
 
-/** Returns undefined if the value is left out. */
+/** Reads one value, and returns its text in pieces. Returns undefined for a default value that JSON omits. */
 function valuePieces(field: Field, input: ProtoReader): Iterable<string> | undefined {
   const { type } = field
   if (type.kind === 'message') return jsonPieces(type.message(), input.bytes())
@@ -69,12 +74,12 @@ function valuePieces(field: Field, input: ProtoReader): Iterable<string> | undef
   return isDefault(field, value) && !showsDefault(field) ? undefined : [JSON.stringify(value)]
 }
 
-/** Whether a zero or empty value is written. It is in a list, and as the chosen field of a oneof. */
+/** A zero or empty value is normally omitted. It is shown only as an element of a list, or as the field of a oneof. */
 function showsDefault({ repeated, oneof }: Field): boolean {
   return repeated || oneof !== undefined
 }
 
-/** `pieceBytes` is a multiple of three, so only the last piece is padded. */
+/** Base64 encodes three bytes at a time. `pieceBytes` is a multiple of three, so only the last piece gets padding. */
 function* base64Pieces(bytes: Uint8Array): Generator<string> {
   yield '"'
   for (let at = 0; at < bytes.length; at += pieceBytes) yield base64(bytes.subarray(at, at + pieceBytes))
@@ -89,7 +94,7 @@ function readMessage(type: Message, input: ProtoReader): JsonMessage {
   const json: Record<string, unknown> = {}
   for (let number = input.next(); number !== 0; number = input.next()) {
     const field = type.byNumber.get(number)
-    // Synod's extensions to etcd's messages are available only over gRPC, by field number.
+    // The fields that Synod has added to etcd's messages are not in `byNumber`. They are available only over gRPC.
     if (field === undefined) {
       input.skip()
       continue
@@ -110,9 +115,10 @@ function readMessage(type: Message, input: ProtoReader): JsonMessage {
 function readField({ type }: Field, input: ProtoReader): unknown {
   switch (type.kind) {
     case 'message': {
-      const outer = input.enter()
+      // `enter` confines the reader to the nested message, and `leave` restores the outer bound.
+      const outerEnd = input.enter()
       const value = readMessage(type.message(), input)
-      input.leave(outer)
+      input.leave(outerEnd)
       return value
     }
     case 'enum': {

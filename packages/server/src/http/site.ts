@@ -4,7 +4,7 @@ import { packageFilesIn, packagePath, readPackageFile } from '../base/package-fi
 /** The static files of a web page that the command serves, such as the console, by URL path. */
 export type Site = ReadonlyMap<string, { readonly type: string; readonly bytes: Uint8Array }>
 
-const types: Readonly<Record<string, string>> = {
+const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
@@ -31,8 +31,9 @@ export function siteOf(folder: string): Site {
   return new Map(
     packageFilesIn(folder).map((file) => {
       const relativePath = file.slice(folder.length).split(sep).join('/')
+      // A URL path begins with exactly one slash, whether or not `folder` ends with one.
       const urlPath = relativePath.replace(/^\/*/, '/')
-      const type = types[extname(file)] ?? 'application/octet-stream'
+      const type = contentTypes[extname(file)] ?? 'application/octet-stream'
       return [urlPath, { type, bytes: readPackageFile(file) }]
     }),
   )
@@ -40,9 +41,14 @@ export function siteOf(folder: string): Site {
 
 const builtSites = new Map<string, Site>()
 
-/** Loads a site, once, from where `npm run build:pages` puts it. Returns undefined if it is not built. */
+/** Loads a site from where `npm run build:pages` puts it, and caches it. Returns undefined if it has not been built. */
 export function builtSite(name: string): Site | undefined {
-  const site = builtSites.get(name) ?? siteOf(packagePath(`dist/${name}/`))
-  if (site.size > 0) builtSites.set(name, site)
-  return builtSites.get(name)
+  const cached = builtSites.get(name)
+  if (cached !== undefined) return cached
+
+  const site = siteOf(packagePath(`dist/${name}/`))
+  if (site.size === 0) return undefined
+
+  builtSites.set(name, site)
+  return site
 }

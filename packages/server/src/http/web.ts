@@ -21,15 +21,16 @@ import type { ConsolePages, Pages } from './pages.ts'
 
 export interface WebOptions {
   readonly etcd: Needs<'config' | 'member' | 'leader'>
+  /** The gRPC handlers, which the JSON gateway calls. */
   readonly routes: ReadonlyMap<string, Route>
   /** The maximum gRPC message size. */
   readonly messageBytesMax: number
   readonly log: Logger
-  /** Shared with gRPC on the client ports. */
+  /** The limit on the memory that clients may tie up. gRPC on the client ports uses the same budget. */
   readonly budget: MemoryBudget
   readonly limits?: Partial<HttpLimits>
   readonly console?: ConsolePages | undefined
-  /** Shared by all metrics ports. */
+  /** The limit on connections, shared by all metrics ports. */
   readonly metricsQuota?: ConnectionQuota | undefined
 }
 
@@ -39,15 +40,24 @@ const bodyAllowance = 64 * 1024
 const clientPort = 0
 const metricsPort = 1
 
-/** Everything that a member serves over plain HTTP: on its client ports and, without the gateway, on metrics ports. */
+/**
+ * Everything that a member serves over plain HTTP. Its client ports offer all of it. Its metrics ports offer the health
+ * endpoints and the metrics, but neither the JSON gateway nor the console.
+ *
+ * Every port is opened by a gRPC server, which passes on what is not gRPC: HTTP/1.1 connections go to an `HttpPort`,
+ * and HTTP/2 requests go to an `Http2Pages` handler. Both end up in `servePage`.
+ */
 export class Web {
   readonly health: Health
   readonly gateway: Gateway
+  /** The HTTP/1.1 servers: one for all client ports, and one for all metrics ports. */
   readonly ports: readonly [clients: HttpPort, metrics: HttpPort]
-  /** Serves HTTP/2 requests on the client port that are not gRPC calls. */
+  /** The HTTP/2 handler for the client ports. */
   readonly http2: Http2Pages
+  /** The HTTP/2 handler for the metrics ports. */
   private readonly http2Metrics: Http2Pages
   private readonly console: ConsolePages | undefined
+  /** The gRPC servers that `listen` has opened for the metrics ports. */
   private readonly listeners: GrpcServer[] = []
   private readonly log: Logger
   private readonly metricsQuota: ConnectionQuota | undefined
@@ -63,29 +73,29 @@ export class Web {
     this.console = options.console
     this.health = new Health(etcd)
 
-    const { health } = this
-    const clients: HttpPort = new HttpPort((exchange) => servePage(clientPages, exchange), log, options.budget, limits)
     this.gateway = new Gateway({ routes, log, messageBytesMax, jsonLimits: jsonLimits(etcd.config) })
+
+    const { health } = this
     const origins = etcd.config.corsOrigins
     const clientPages: Pages = { gateway: this.gateway, console: this.console, origins, health, metrics, log }
     const metricsPages: Pages = { ...clientPages, gateway: undefined, console: undefined, origins: [] }
 
-    const overHttp2 = (served: Pages, port: typeof clientPort | typeof metricsPort): Http2Pages => ({
+    // Metrics have their own memory budget, so that they are still served when clients have exhausted theirs.
+    const clientHttp1 = new HttpPort((exchange) => servePage(clientPages, exchange), log, options.budget, limits)
+    const metricsHttp1 = new HttpPort((exchange) => servePage(metricsPages, exchange), log, new MemoryBudget(), limits)
+    this.ports = [clientHttp1, metricsHttp1]
+
+    // HTTP/2 requests are counted together with the HTTP/1.1 requests on the same kind of port.
+    const overHttp2 = (pages: Pages, { counters }: HttpPort): Http2Pages => ({
       bodyBytesMax: limits.bodyBytesMax,
       answer: (request) => {
-        this.ports[port].counters.requestsTotal++
+        counters.requestsTotal++
         const exchange = new Http2Exchange(request, log)
-        exchange.guard(() => servePage(served, exchange))
+        exchange.guard(() => servePage(pages, exchange))
       },
     })
-    this.http2 = overHttp2(clientPages, clientPort)
-    this.http2Metrics = overHttp2(metricsPages, metricsPort)
-
-    // Metrics have their own budget, so that they are served while clients exhaust theirs.
-    this.ports = [
-      clients,
-      new HttpPort((exchange) => servePage(metricsPages, exchange), log, new MemoryBudget(), limits),
-    ]
+    this.http2 = overHttp2(clientPages, clientHttp1)
+    this.http2Metrics = overHttp2(metricsPages, metricsHttp1)
   }
 
   /** Takes a connection at the client port that does not speak HTTP/2. */
@@ -94,8 +104,8 @@ export class Web {
   }
 
   /**
-   * Opens a metrics listener. It is the same kind of server as the client port, without RPCs, so both have the same TLS
-   * handling and the same limits for unidentified clients. Rejects if the address cannot be used.
+   * Opens a metrics port. It uses a gRPC server without any methods, in order to get the same TLS handling as a client
+   * port, and the same limits for clients that have not identified themselves. Rejects if the address cannot be used.
    */
   async listen(host: string, port: number, tls?: ServerTls): Promise<{ port: number }> {
     // The listener hands over the connections that do not speak HTTP/2.

@@ -3,14 +3,17 @@ import { defaultLimits } from 'synod/internal/grpc'
 import type { ConnectionQuota } from 'synod/internal/grpc'
 
 /**
- * File descriptors that a member reserves for its journal and snapshots, peer connections (identified or not) and
- * metrics. Without the reserve, it would halt the next time it opens a file. If the limit is small, half is reserved.
+ * The number of file descriptors that clients may not use. The member needs them for its journal and snapshots, for
+ * peer connections (identified or not) and for metrics. If clients took them all, it would halt the next time it opens
+ * a file.
  */
 const reserveMax = 192
 /** The connection limit if the system does not report its open file limit. It is below the usual system defaults. */
 const connectionsIfUnknown = 4096
 
-/** The connection limits, shared by all client ports and by all metrics ports. */
+/**
+ * All client ports share one quota, and all metrics ports another. A quota counts the `open` connections up to `max`.
+ */
 export interface ConnectionQuotas {
   readonly clients: ConnectionQuota
   readonly metrics: ConnectionQuota
@@ -21,8 +24,10 @@ export interface ConnectionQuotas {
  * limit is unknown.
  */
 export function connectionQuotas(wanted: number | undefined, fileLimit: number, log: Logger): ConnectionQuotas {
-  const reserve = fileLimit === 0 ? reserveMax : Math.min(reserveMax, Math.ceil(fileLimit / 2))
-  const available = fileLimit === 0 ? Number.POSITIVE_INFINITY : fileLimit - reserve
+  // Under a small limit, the member reserves only half, to leave something for clients.
+  const isLimitKnown = fileLimit !== 0
+  const reserve = isLimitKnown ? Math.min(reserveMax, Math.ceil(fileLimit / 2)) : reserveMax
+  const available = isLimitKnown ? fileLimit - reserve : Number.POSITIVE_INFINITY
   if (wanted !== undefined && wanted > available) {
     log.warn(
       `--max-client-connections ${wanted}: the open file limit is ${fileLimit} and the member reserves ${reserve}, ` +
@@ -30,7 +35,7 @@ export function connectionQuotas(wanted: number | undefined, fileLimit: number, 
     )
   }
 
-  const defaultMax = fileLimit === 0 ? connectionsIfUnknown : defaultLimits.connectionsMax
+  const defaultMax = isLimitKnown ? defaultLimits.connectionsMax : connectionsIfUnknown
   const max = Math.min(wanted ?? defaultMax, available)
   // The metrics ports get a quarter of the reserve.
   return { clients: { max, open: 0 }, metrics: { max: Math.ceil(reserve / 4), open: 0 } }

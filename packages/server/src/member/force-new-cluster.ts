@@ -16,17 +16,24 @@ import type { SalvagedData } from '../snapshots/salvage-directory.ts'
 import { writeSnapshot } from '../snapshots/write-snapshot.ts'
 
 // `--force-new-cluster` turns a surviving member into the only member of a new cluster, after the old one has lost its
-// quorum for good. The data directory may be a mount point, so everything happens inside it:
+// quorum for good. The data directory may be a mount point, which cannot be renamed, so everything happens inside it:
 //
-// 1. The files of the new cluster are written to `new-cluster.tmp`.
+// 1. The files of the new cluster are written to the subdirectory `new-cluster.tmp`.
 // 2. That directory is renamed to `new-cluster`. From here on, any start finishes the remaining steps.
-// 3. The old files move to `old-cluster-ID`, and `identity` moves last.
-// 4. The new files move up, and `identity` moves first. So step 3 is complete once `new-cluster` has no `identity`.
+// 3. The old files move to the subdirectory `old-cluster-ID`. The file `identity` moves last.
+// 4. The new files move up into the data directory. The file `identity` moves first.
+//
+// After a crash, the two `identity` files show how far this got. While `new-cluster` still has its `identity`, step 4
+// has not begun, and an `identity` in the data directory is the old one, which means that step 3 is unfinished.
 
-const stagingName = 'new-cluster.tmp'
-const stagedName = 'new-cluster'
+/** The subdirectory of step 1. */
+const incompleteName = 'new-cluster.tmp'
+/** The same subdirectory after step 2. */
+const completeName = 'new-cluster'
 const identityName = 'identity'
-/** Exists from a forced start until the next start without the flag. It holds the revision bump. */
+/**
+ * This file exists from a forced start until the next start without the flag. It holds the value of `--bump-revision`.
+ */
 const markerName = 'forced'
 const alreadyApplied = '--force-new-cluster was already applied to this directory'
 
@@ -45,7 +52,8 @@ export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger):
       return false
     }
 
-    // If the flag took effect again, leaving it in a unit file would split the new cluster at each restart.
+    // The flag takes effect only once. An operator may forget it in a unit file, and then add members. If it took
+    // effect again at the next restart, this member would split off from them.
     if (existsSync(join(directory, markerName))) {
       checkSameBump(config)
       log.warn(`${alreadyApplied}, and is ignored: remove the flag. ${howToRepeat(directory)}`)
@@ -56,6 +64,7 @@ export async function forceNewClusterIfAsked(config: ServerConfig, log: Logger):
     await replaceFiles(directory, log)
     return false
   } catch (error) {
+    // Errors of the file system, such as a full disk, are for the operator to fix.
     if (!isError(error) || !('syscall' in error)) throw error
     throw new CommandError(
       `--force-new-cluster: ${messageOf(error)}. No data was lost: fix the cause, and start the member again`,
@@ -73,8 +82,9 @@ function checkSameBump({ directory, bumpRevision }: ServerConfig): void {
 }
 
 /**
- * The error for a member that has ignored the flag and finds no quorum. Only the operator knows whether this is a second
- * disaster, or a power failure with the flag left on. In the latter case, forcing would split the cluster.
+ * The error for a member that has ignored the flag because it was already applied, and then finds no quorum. The
+ * cluster may have been lost a second time. Or all members may merely be restarting after a power failure, and forcing
+ * would then split the cluster. Only the operator can tell.
  */
 export function forcedWithoutQuorum(directory: string): CommandError {
   return new CommandError(
@@ -99,11 +109,11 @@ export function forgetForcedStart(directory: string): void {
 async function salvageOwnData(config: ServerConfig): Promise<SalvagedData> {
   const { directory, engine } = config
 
-  const old = await memberOnDisk(directory)
-  if (old.protocol !== engine)
-    throw new CommandError(`--data-dir ${directory} was written by ${old.protocol}: add --engine ${old.protocol}`)
+  const { protocol, self } = await memberOnDisk(directory)
+  if (protocol !== engine)
+    throw new CommandError(`--data-dir ${directory} was written by ${protocol}: add --engine ${protocol}`)
 
-  const owner = config.cluster.members.find(({ node }) => node === old.self)
+  const owner = config.cluster.members.find(({ node }) => node === self)
   if (owner !== undefined && owner.name !== config.name) {
     throw new CommandError(
       `--data-dir ${directory} has the data of member ${owner.name}, but --name is ${config.name}: use the settings of ${owner.name}`,
@@ -125,31 +135,31 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
   const { directory, engine, bumpRevision = 0 } = config
   const data = await salvageOwnData(config)
 
-  // The new cluster has only this member, and an ID with a random half, so that the old members reject it.
+  // The new cluster has only this member. Its ID is partly random, so that the old members reject its messages.
   const { self, membership } = initialMemberIdentity(config)
   const alone = simpleMembership([self], { [self]: membership.contacts[self] ?? '' })
   const cluster = restoredCluster(config.cluster, randomUUID())
 
-  const staging = join(directory, stagingName)
-  rmSync(staging, { recursive: true, force: true })
+  const incomplete = join(directory, incompleteName)
+  rmSync(incomplete, { recursive: true, force: true })
   const backup = join(directory, 'snapshot-aside')
   try {
-    // Pass the data through a backup file. That leaves out what belongs only to the old cluster: its alarms, and the
-    // term of the leader that may expire leases.
+    // Write the data to a backup file, and restore it from there. A backup leaves out what belongs only to the old
+    // cluster: its alarms, and the record of which leader may expire leases.
     writeSnapshot(data.machine.store, backup)
     const { machine } = await readSnapshot(backup, {
       skipHashCheck: false,
       bumpRevision,
       markCompacted: bumpRevision > 0,
     })
-    await restoreDirectory({ directory: staging, engine, cluster, self, membership: alone, state: machine })
+    await restoreDirectory({ directory: incomplete, engine, cluster, self, membership: alone, state: machine })
 
-    writeFileSync(join(staging, markerName), String(bumpRevision), { mode: 0o600, flush: true })
-    syncDirectory(staging)
-    renameSync(staging, join(directory, stagedName))
+    writeFileSync(join(incomplete, markerName), String(bumpRevision), { mode: 0o600, flush: true })
+    syncDirectory(incomplete)
+    renameSync(incomplete, join(directory, completeName))
   } finally {
     rmSync(backup, { force: true })
-    rmSync(staging, { recursive: true, force: true })
+    rmSync(incomplete, { recursive: true, force: true })
   }
   syncDirectory(directory)
 
@@ -162,17 +172,18 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
 
 /** Steps 3 and 4. Each rename is atomic, and they can be resumed after a crash. */
 async function replaceFiles(directory: string, log: Logger): Promise<void> {
-  const staged = join(directory, stagedName)
-  if (!existsSync(staged)) return
+  const newFiles = join(directory, completeName)
+  if (!existsSync(newFiles)) return
 
-  const isStep3Unfinished = existsSync(join(staged, identityName))
-  if (isStep3Unfinished) {
-    if (existsSync(join(directory, identityName))) await setOldFilesAside(directory, log)
-    move(staged, directory, [identityName])
+  const isBeforeStep4 = existsSync(join(newFiles, identityName))
+  if (isBeforeStep4) {
+    const hasOldIdentity = existsSync(join(directory, identityName))
+    if (hasOldIdentity) await setOldFilesAside(directory, log)
+    move(newFiles, directory, [identityName])
   }
 
-  move(staged, directory, filesIn(staged))
-  rmSync(staged, { recursive: true })
+  move(newFiles, directory, filesIn(newFiles))
+  rmSync(newFiles, { recursive: true })
   syncDirectory(directory)
 }
 

@@ -5,7 +5,8 @@ import type { ServerConfig } from '../config/server-config.ts'
 import { finishesWithin } from '../base/output/finishes-within.ts'
 
 /**
- * How long to stay connected after the transfer: twice the interval at which the others' event logs look for a leader.
+ * How long to stay connected after the transfer. The other members look for a new leader every 100 ms, in order to log
+ * it. If this member disconnected before they had looked, they would log the lost connection as the election's cause.
  */
 const stayMs = 200
 
@@ -16,9 +17,10 @@ interface StoppingMember {
 }
 
 /**
- * Transfers leadership when the member stops, and stays connected while the successor takes over. Closed connections
- * would delay its first commit, and the other members would log them as the cause of the election. `drained` resolves
- * when no client waits any more.
+ * Transfers leadership when the member stops. The member then stays connected while its successor takes over, because
+ * closing the connections would delay the successor's first commit.
+ *
+ * `graceMs` is the time available for the transfer. `drained` resolves when all client calls have ended.
  */
 export async function handOver(
   running: StoppingMember,
@@ -31,26 +33,30 @@ export async function handOver(
   const deadline = performance.now() + graceMs
   const needsSuccessor = member.status.leading && member.status.membership.voters.length > 1
 
-  // `resignAfter` is an election timeout plus the time for round trips to the others. Give up on the transfer that long
-  // after the clients have gone.
-  const { resignAfter } = member.leadership
-  const noSuccessor = drained.then(async () => sleep(resignAfter, undefined, { ref: false }))
+  // The time that a transfer may need: one election timeout, plus an allowance for round trips to the other members.
+  const transferMs = member.leadership.resignAfter
+  const roundTripsMs = transferMs - electionTimeout
 
-  // The cluster commits nothing during the election. To keep that short, first let the clients' connections close.
+  // While clients are still being served, waiting costs nothing. Once they are gone, wait only for `transferMs` more.
+  const giveUp = drained.then(async () => sleep(transferMs, undefined, { ref: false }))
+
+  // The cluster commits nothing during the election. To keep that pause short, first give the clients' connections a
+  // moment to close.
   if (needsSuccessor) await finishesWithin(Math.min(heartbeatInterval, graceMs / 10), drained)
-  await running.handOver(Math.max(0, deadline - performance.now()), noSuccessor)
+
+  await running.handOver(Math.max(0, deadline - performance.now()), giveUp)
   if (!needsSuccessor) return
 
-  // This member has stepped down. Wait until it knows the new leader, for at most the time of those round trips.
+  // If this member has stepped down, it should hear from the new leader within the round trips. Poll until then.
   if (!member.status.leading) {
-    const electedBy = Math.min(deadline, performance.now() + resignAfter - electionTimeout)
-    while (member.status.leader === undefined && performance.now() < electedBy) await sleep(stayMs)
+    const pollUntil = Math.min(deadline, performance.now() + roundTripsMs)
+    while (member.status.leader === undefined && performance.now() < pollUntil) await sleep(stayMs)
     await sleep(stayMs)
   }
 
   const hasSuccessor = member.status.leader !== undefined && !member.status.leading
+  const lackedTime = transferMs > graceMs
   if (hasSuccessor) log.info('transferred leadership')
-  else if (resignAfter > graceMs)
-    log.warn('stopping before a successor has taken over: the disks or the network are slow')
+  else if (lackedTime) log.warn('stopping before a successor has taken over: the disks or the network are slow')
   else log.warn('stopping without a successor: the other members may be down or stopping too')
 }

@@ -9,8 +9,8 @@ import { peerAddressesOf, type ServerConfig } from '../config/server-config.ts'
 
 // Opens a member's client and metrics ports at startup, and turns a failure into advice that names the flag.
 
-/** Listens, and returns the URL for clients. Throws a `CommandError` that names the flag. */
-async function listen(
+/** Listens on a TCP address, and returns its URL. `flag` is the option that gave the address, for error messages. */
+async function listenOnTcp(
   server: Pick<GrpcServer, 'listen'>,
   address: Address,
   flag: string,
@@ -28,6 +28,7 @@ async function listen(
         `${flag}: port ${address.port} on ${host} is in use: stop the process that uses it, or choose another port`,
       )
     }
+    // The table has an explanation for each other error code that the operator can fix.
     const why = whyUnusable[code]
     if (why !== undefined) throw new CommandError(`${flag}: ${address.url} ${why}`)
     throw error
@@ -36,7 +37,7 @@ async function listen(
 
 type Listener = Pick<GrpcServer, 'listen' | 'listenOnSocket'>
 
-/** Like `listen`, for an address that may be a Unix domain socket. */
+/** Like `listenOnTcp`, but a client address may also be a Unix domain socket. Only then does it have a `path`. */
 async function listenOnClientAddress(
   server: Listener,
   address: Address,
@@ -44,7 +45,7 @@ async function listenOnClientAddress(
   config: ServerConfig,
 ): Promise<string> {
   const { path, url } = address
-  if (path === undefined) return listen(server, address, flag, config)
+  if (path === undefined) return listenOnTcp(server, address, flag, config)
 
   try {
     await removeStaleSocket(path)
@@ -55,7 +56,10 @@ async function listenOnClientAddress(
   }
 }
 
-/** A process that is killed leaves its socket's file behind. Throws if the file is anything else. */
+/**
+ * A process that is killed leaves its socket's file behind, and that file must be removed before the path can be used
+ * again. Throws if the file is not a socket, or if a process still listens on it.
+ */
 async function removeStaleSocket(path: string): Promise<void> {
   const found = lstatSync(path, { throwIfNoEntry: false })
   if (found === undefined) return
@@ -72,10 +76,13 @@ async function removeStaleSocket(path: string): Promise<void> {
   rmSync(path)
 }
 
-/** The options that differ between the client ports of a member. */
+/** What a client port serves. `routes` are the gRPC methods, and `other` and `pages` handle plain HTTP. */
 export type ClientPort = Pick<ServeOptions, 'routes' | 'tls' | 'other' | 'pages'>
 
-/** Opens the client ports, and returns the URLs that serve gRPC. They serve HTTP too, unless that has its own URLs. */
+/**
+ * Opens the client ports with `open`, and returns the URLs that serve gRPC. Normally the same ports serve HTTP too. If
+ * `--listen-client-http-urls` is given, HTTP is served only on those addresses, and gRPC only on the others.
+ */
 export async function listenForClients(
   config: ServerConfig,
   { routes, tls, ...http }: ClientPort,
@@ -85,7 +92,6 @@ export async function listenForClients(
   const urls: string[] = []
 
   for (const address of clientAddresses) {
-    // Routes are the gRPC methods, and `http` holds the handlers for everything else.
     const httpHandlers = httpAddresses.length === 0 ? http : {}
     const server = open({ routes, tls: address.secure ? tls : undefined, ...httpHandlers })
     urls.push(await listenOnClientAddress(server, address, '--listen-client-urls', config))
@@ -113,37 +119,26 @@ export async function listenForMetrics(
   for (const address of config.metricsAddresses) {
     const addressTls = address.secure ? tls : undefined
     const server = { listen: async (host: string, port: number) => web.listen(host, port, addressTls) }
-    urls.push(await listen(server, address, '--listen-metrics-urls', config))
+    urls.push(await listenOnTcp(server, address, '--listen-metrics-urls', config))
   }
   return urls
 }
 
-/** Checks all listen addresses early, before the directory is formatted or recovered, which can take minutes. */
+/**
+ * Opens and closes every listen address once, to find mistakes early. The client ports are really opened only after the
+ * data directory has been formatted or recovered, which can take minutes.
+ */
 export async function checkListenAddresses(config: ServerConfig): Promise<void> {
   for (const address of config.clientAddresses)
     await listenOnClientAddress(trialListener, address, '--listen-client-urls', config)
   for (const address of config.httpAddresses)
     await listenOnClientAddress(trialListener, address, '--listen-client-http-urls', config)
-  for (const address of config.metricsAddresses) await listen(trialListener, address, '--listen-metrics-urls', config)
-  for (const address of peerAddressesOf(config)) await listen(trialListener, address, '--listen-peer-urls', config)
+  for (const address of config.metricsAddresses)
+    await listenOnTcp(trialListener, address, '--listen-metrics-urls', config)
+  for (const address of peerAddressesOf(config)) await listenOnTcp(trialListener, address, '--listen-peer-urls', config)
 }
 
-/**
- * The client URLs that a member publishes. Only its own machine can use a Unix domain socket, so sockets come last.
- * Unless `--advertise-client-urls` names them, they are left out if there is any other URL.
- */
-export function advertisedUrls({ advertisedClientUrls }: ServerConfig, listening: readonly string[]): string[] {
-  const urls = advertisedClientUrls ?? listening
-  const sockets = urls.filter(isSocketUrl)
-  const networkUrls = urls.filter((url) => !isSocketUrl(url))
-
-  const omitsSockets = advertisedClientUrls === undefined && networkUrls.length > 0
-  return omitsSockets ? networkUrls : [...networkUrls, ...sockets]
-}
-
-/**
- * Only tests that an address can be used. It closes the port at once, or the member would look as if it were serving.
- */
+/** Only tests that an address can be used. It closes the port at once, or the member would seem to be serving. */
 const trialListener: Listener = {
   listen: async (host, port) => listenBriefly({ host, port }).then(() => ({ port })),
   listenOnSocket: async (path) => listenBriefly({ path }),
@@ -155,4 +150,19 @@ async function listenBriefly(at: ListenOptions): Promise<void> {
     server.once('error', reject)
     server.listen({ ...at, exclusive: true }, () => server.close(() => resolve()))
   })
+}
+
+/**
+ * The client URLs that a member publishes: those of `--advertise-client-urls`, or else those that it listens on.
+ *
+ * A Unix domain socket is useless to clients on other machines. So sockets are listed last, and are left out altogether
+ * if the operator has not named them explicitly and there is a network URL to publish instead.
+ */
+export function advertisedUrls({ advertisedClientUrls }: ServerConfig, listening: readonly string[]): string[] {
+  const urls = advertisedClientUrls ?? listening
+  const sockets = urls.filter(isSocketUrl)
+  const networkUrls = urls.filter((url) => !isSocketUrl(url))
+
+  const omitsSockets = advertisedClientUrls === undefined && networkUrls.length > 0
+  return omitsSockets ? networkUrls : [...networkUrls, ...sockets]
 }

@@ -11,9 +11,14 @@ import { hasSameMembers, memberWithKey, peerUrlsOf } from '../base/identity.ts'
 import { signerText, type SigningSettings } from '../config/signers.ts'
 
 // A member's identity is its own ID and its cluster's. At startup it is read from the data directory. On the first
-// start, an initial member derives it from the flags, and a joining member asks the seed peers, which are the other
-// members in `--initial-cluster`.
-
+// A member's identity consists of its own ID and its cluster's ID. It is normally read from the data directory. On the
+// first start, the directory is empty, and there are two cases:
+//
+// - An initial member (`--initial-cluster-state=new`) derives its identity from the flags.
+// - A member that joins an existing cluster asks the seed peers, which are the other members in `--initial-cluster`.
+//
+// In the settings, `cluster` is the parsed `--initial-cluster`, and `cluster.text` is the cluster ID derived from it.
+// `self` is this member's entry in it, and an entry's `node` is that member's ID. `signing` is set only with PBFT.
 type InitialMemberSettings = Pick<ServerConfig, 'cluster' | 'self'> & {
   readonly signing?: Pick<SigningSettings, 'publicKeys'> | undefined
 }
@@ -24,6 +29,7 @@ export function initialMemberIdentity({
   self,
   signing,
 }: InitialMemberSettings): MemberIdentity & { readonly membership: Membership } {
+  // A contact is the text in which the membership stores a member's addresses and, with PBFT, its public key.
   const contacts = cluster.members.map((member) => {
     const key = signing?.publicKeys[member.node]
     const peerUrls = peerUrlsOf(member)
@@ -59,7 +65,8 @@ export async function identifyMember(
   const identity = await resolveIdentity(ports, {
     ...discoveryOf(config, tls),
     initial: config.state === 'new' ? initialMemberIdentity(config) : undefined,
-    // A member that was just added is a learner. If this one already votes, it has run before with another disk.
+    // Normally a member joins right after it was added, and is still a learner. If the cluster already has it as a
+    // voter, it must have run before, with a disk that has since been lost or replaced.
     checkJoin: (self, { learners }) => {
       if (!learners.includes(self)) throw new CommandError(explainJoinFailure({ code: 'other-disk', self }, config))
     },
@@ -69,6 +76,7 @@ export async function identifyMember(
     throw isUnusable ? new CommandError(`--data-dir: ${error.message}`) : error
   })
 
+  // Other engines tolerate changed settings, and use them only as addresses.
   if (faultModels[config.engine].isByzantine && hasOtherSettings(config, identity)) {
     throw new CommandError(
       `--data-dir ${config.directory} belongs to another cluster: with --engine ${config.engine}, --initial-cluster, its token and ` +
@@ -76,18 +84,20 @@ export async function identifyMember(
     )
   }
 
-  // `voters` is set only if this start has joined the cluster.
+  // `identity.voters` comes from the seed peers, so it is set only on the start that joins the cluster.
   if (identity.voters !== undefined) log.info(`joining cluster ${identity.cluster} as member ${identity.self}`)
   return identity
 }
 
 /**
- * Whether the flags describe different initial members than the data directory does, for example because addresses have
- * changed. It is false for a member that joined later. It is also false if the `--initial-*` flags are missing: as in
- * etcd, they may be removed after the first start.
+/**
+ * Whether the flags describe other initial members than the data directory does, for example after a change of address.
  */
 export function hasOtherSettings(config: ServerConfig, { cluster }: MemberIdentity): boolean {
-  return config.state === 'new' && !config.hasDefaultPeerUrl && !hasSameMembers(cluster, config.cluster.text)
+  // There is nothing to compare for a member that joined later. Nor is there if the `--initial-*` flags have been
+  // removed after the first start, which etcd allows. The peer URL then has its default value.
+  const describesInitialMembers = config.state === 'new' && !config.hasDefaultPeerUrl
+  return describesInitialMembers && !hasSameMembers(cluster, config.cluster.text)
 }
 
 /** Whom this member asks for the membership, and how it recognizes itself in it. */
@@ -100,10 +110,12 @@ export function discoveryOf(
     engine,
     tls,
     peerUrl: self.peerUrl,
-    // With PBFT, each URL's response counts as one vote for the membership, so each member is asked at only one URL.
+    // With PBFT, several seeds must agree on the membership. A member with two URLs would count twice, so each member
+    // is asked at only one URL.
     seeds: cluster.members
       .filter(({ peerUrl }) => peerUrl !== self.peerUrl)
       .flatMap((member) => (faultModels[engine].isByzantine ? member.peerUrl : peerUrlsOf(member))),
+    // A Byzantine member could publish this member's peer URL as its own. The ID, derived from the key, settles that.
     isSelf: (id) => key !== undefined && id === memberWithKey(signerText(key)),
   }
 }
@@ -147,8 +159,11 @@ function explainJoinFailure(
 }
 
 /**
- * Returns `halt`, or a more helpful one if another member has since been added at the removed member's address. The new
- * member has a new ID and can never reuse the old directory, which holds the old member's promises.
+ * Improves the message for a member that halts because it was removed from the cluster.
+ *
+ * The operator may have added a new member at the same address, and started it on the old directory by mistake. The new
+ * member has a new ID, and can never use that directory, which holds the old member's votes and promises. If the seed
+ * peers know such a member, this function returns a halt that says so. Otherwise it returns `halt` unchanged.
  */
 export async function explainRemoval(
   config: ServerConfig,

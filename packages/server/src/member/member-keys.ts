@@ -9,9 +9,14 @@ import { hasSameMembers, type FirstMember } from '../base/identity.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { publicKey, signerText, type SigningSettings } from '../config/signers.ts'
 
-// With `--engine pbft`, members sign their messages. This file finds the keys that a member starts with. A member has
-// "moved" if the initial members' addresses in its settings have changed since its first start. Only a member that was
-// added later has `introducers`: the metadata ("contacts") of its seed peers, by their IDs.
+// With `--engine pbft`, members sign their messages. This file finds the keys that a member needs at startup.
+//
+// The settings assign keys to the IDs of the initial members, and those IDs are derived from the members' addresses. If
+// the addresses in the settings have changed since the first start, the member has "moved". The IDs in the settings
+// then differ from the real ones in `identity`, which comes from the data directory.
+//
+// A member that was added later has `introducers` in its identity: the peers that it learned the membership from, each
+// with its "contact". A contact is the text in which the membership stores a member's addresses and public key.
 
 /** This member's private key, and the public keys that it needs before it can read the rest from the membership. */
 export function keysOf(
@@ -21,10 +26,12 @@ export function keysOf(
 ): SigningKeys {
   const { cluster, self, introducers = {} } = identity
 
-  // IDs are derived from addresses. After a move, an ID from the settings belongs to no member, or to the wrong one, so
-  // the configured keys cannot be assigned by ID.
+  // After a move, an ID from the settings belongs to no member, or to the wrong one. The configured public keys are
+  // then useless, and this member's own key has to be looked up under the ID that the settings give it.
   const areIdsValid = hasSameMembers(cluster, settings.cluster.text)
-  const privateKey = readSigningKey(signing, hasMoved(settings, identity) ? settings.self.node : self)
+  const idInSettings = hasMoved(settings, identity) ? settings.self.node : self
+  const privateKey = readSigningKey(signing, idInSettings)
+
   const publicKeys = {
     ...(areIdsValid ? signing.publicKeys : {}),
     ...keysOfSeedPeers(introducers, settings.cluster.members, signing.publicKeys),
@@ -35,12 +42,14 @@ export function keysOf(
 
 /** Whether this is an initial member whose configured members or addresses have changed since its first start. */
 function hasMoved({ cluster }: Pick<ServerConfig, 'cluster'>, identity: MemberIdentity): boolean {
-  return !hasSameMembers(identity.cluster, cluster.text) && Object.keys(identity.introducers ?? {}).length === 0
+  const isInitialMember = Object.keys(identity.introducers ?? {}).length === 0
+  return isInitialMember && !hasSameMembers(identity.cluster, cluster.text)
 }
 
 /**
- * Returns an error if a member that has moved is configured with another key than the membership has for it. Its peers
- * would ignore its messages. Without a move, `keysOf` has already checked the key.
+ * Returns an error if a member that has moved is configured with a key other than its key in the membership. Its peers
+ * would ignore its messages. Without a move, no check is needed here, because `keysOf` has read the key under the
+ * member's real ID, which fails if the key does not match.
  */
 export function wrongKey(
   settings: Pick<ServerConfig, 'cluster' | 'self' | 'signing' | 'directory'>,
@@ -48,10 +57,10 @@ export function wrongKey(
   { contacts }: Membership,
 ): CommandError | undefined {
   const { signing, directory } = settings
-  const key = signing?.publicKeys[settings.self.node]
+  const configuredKey = signing?.publicKeys[settings.self.node]
   const contact = contacts[identity.self]
-  if (key === undefined || contact === undefined || !hasMoved(settings, identity)) return undefined
-  if (signerIn(contact) === signerText(key)) return undefined
+  if (configuredKey === undefined || contact === undefined || !hasMoved(settings, identity)) return undefined
+  if (signerIn(contact) === signerText(configuredKey)) return undefined
 
   return new CommandError(
     `--signing-key-file is not the key of the member in --data-dir ${directory}: ` +
@@ -60,21 +69,27 @@ export function wrongKey(
 }
 
 /**
- * The public keys of the seed peers that a joining member contacts. A key in the member metadata cannot be changed, so
- * it is preferred. Otherwise the key comes from the settings, by ID and only then by address, because a Byzantine
- * member can publish another member's address as its own.
+ * The public keys of the peers that introduced a joining member. `configuredMembers` and `publicKeys` are its settings.
  */
 export function keysOfSeedPeers(
   introducers: Readonly<Record<NodeId, string>>,
-  named: readonly Pick<FirstMember, 'node' | 'peerUrl'>[],
+  configuredMembers: readonly Pick<FirstMember, 'node' | 'peerUrl'>[],
   publicKeys: Readonly<Record<NodeId, KeyObject>>,
 ): Readonly<Record<NodeId, KeyObject>> {
   const keys: Record<NodeId, KeyObject> = {}
   for (const [id, contact] of Object.entries(introducers)) {
     const { peerUrls } = readContact(contact)
-    const signer = signerIn(contact)
-    const byAddress = publicKeys[named.find(({ peerUrl }) => peerUrls.includes(peerUrl))?.node ?? '']
-    const key = signer === undefined ? (publicKeys[id] ?? byAddress) : publicKey(signer, `the metadata of member ${id}`)
+
+    // A key in the contact is the best source, because it can never be changed.
+    const keyInContact = signerIn(contact)
+    if (keyInContact !== undefined) {
+      keys[id] = publicKey(keyInContact, `the metadata of member ${id}`)
+      continue
+    }
+
+    // Otherwise use the settings. Prefer a match by ID, because a Byzantine member can claim another member's address.
+    const memberAtAddress = configuredMembers.find(({ peerUrl }) => peerUrls.includes(peerUrl))
+    const key = publicKeys[id] ?? (memberAtAddress && publicKeys[memberAtAddress.node])
     if (key !== undefined) keys[id] = key
   }
   return keys

@@ -46,22 +46,30 @@ export async function openMember(
   log: Logger,
   halted: (reason: Halt) => void,
 ): Promise<OpenedMember & { readonly meters: MemberMeters }> {
+  // In Byzantine mode, a budget limits what one command may cost, because a faulty member could propose anything.
   const budget = faultModels[config.engine].isByzantine ? new Budget() : undefined
-  const machine = new ReplicatedStore(nativeChecksum, undefined, budget)
+  const defaultKeysPerStep = undefined
+  const machine = new ReplicatedStore(nativeChecksum, defaultKeysPerStep, budget)
+
+  // Hooks and trackers that only observe the member, for its metrics, its log and its status.
   const applyMeters = new ApplyMeters()
   const hooks = { ...observingHooks(applyMeters, new SlowLog(config, log)), recovered: () => logRecovery(machine, log) }
   const peers = new PeerWatch(config.heartbeatInterval, () => performance.now())
-  // Parts of the server add themselves to this set while their timers must run even if the disk hangs. Meanwhile, the
-  // disk is synced off the main thread.
+
+  // The member may sync its disk on the main thread, so a hanging disk would stop all timers. A component whose timers
+  // must keep running adds itself to this set. While the set is not empty, syncs run on another thread.
   const needResponsiveness = new Set<object>()
 
-  const self = withResolvers<NodeId>()
-  // The callbacks below set these. `ignoresForce` means that `--force-new-cluster` is given, but was applied earlier.
-  const start = { ignoresForce: false, hasHalted: false }
-  // Only a removal waits for `self`, because other halts may occur before the member knows its identity.
-  const explainHalt = async (halt: Halt): Promise<Halt> =>
-    halt.code === 'removed' ? explainRemoval(config, tls, await self.promise, halt) : halt
+  // What the callbacks of `launchMember` find out during the start.
+  const ownId = withResolvers<NodeId>()
+  const start = { ignoredForceFlag: false, hasHalted: false }
 
+  // Explaining a removal requires the member's ID. Other halts must not wait for it, since it may never become known.
+  const explainHalt = async (halt: Halt): Promise<Halt> =>
+    halt.code === 'removed' ? explainRemoval(config, tls, await ownId.promise, halt) : halt
+
+  // The runtime opens the data directory and the peer port. Along the way, it calls back to `identify` this member,
+  // to get its signing `keys`, to `assemble` it, and to `check` the settings against the stored membership.
   const running = await launchMember({
     directory: config.directory,
     listen: { ...config.peerAddress, host: listenHost(config.peerAddress, config) },
@@ -79,12 +87,12 @@ export async function openMember(
     refuseFirstRelease: () => refuseFirstRelease(machine),
     identify: async (ports) => {
       await checkListenAddresses(config)
-      start.ignoresForce = await forceNewClusterIfAsked(config, log)
+      start.ignoredForceFlag = await forceNewClusterIfAsked(config, log)
       return identifyMember(config, ports, tls, log)
     },
     keys: (identity) => config.signing && keysOf(config.signing, config, identity),
     assemble: async (parts) => {
-      self.resolve(parts.settings.self)
+      ownId.resolve(parts.settings.self)
       return assemble(config, parts, machine, hooks)
     },
     check: (identity, membership) => checkDirectory(config, identity, membership, log),
@@ -96,8 +104,9 @@ export async function openMember(
   // Accept clients only after the member has recovered the data that it had before the restart.
   await new Promise<void>((resolve) => member.replay.whenSettled(resolve))
 
-  // A member that has ignored `--force-new-cluster` must not wait forever for peers that may be gone.
-  if (start.ignoresForce && !(await awaitQuorum(member, config)) && !start.hasHalted) {
+  // `--force-new-cluster` is ignored if it was applied before. But the operator may have given it again because the
+  // peers are gone once more. So without a quorum, fail with advice instead of waiting forever.
+  if (start.ignoredForceFlag && !(await awaitQuorum(member, config)) && !start.hasHalted) {
     await running.close()
     throw forcedWithoutQuorum(config.directory)
   }
@@ -122,7 +131,8 @@ export async function openMember(
 }
 
 /**
- * Returns why a peer that runs Synod's first release is refused, or undefined while the cluster level still allows one.
+ * Returns the reason to refuse a peer that runs Synod's first release, or undefined to accept it. The store's `level`
+ * starts at 0, and is raised when the cluster begins to use features that the first release does not know.
  */
 function refuseFirstRelease({ store }: ReplicatedStore): string | undefined {
   return store.level === 0
@@ -143,7 +153,7 @@ function observingHooks(meters: ApplyMeters, slow: SlowLog): MemberHooks<StoreCo
   }
 }
 
-/** Called after a recovery has raised the store's revision. */
+/** Called after a disaster recovery, which raises the store's revision above any that clients may have seen. */
 function logRecovery({ store }: ReplicatedStore, log: Logger): void {
   log.warn(`the revision was raised to ${store.revision}, and all earlier revisions were compacted`)
 }
@@ -164,7 +174,10 @@ const fetchBytesMax = 2 * budgetLimits.storeBytes + 2 ** 30
 
 interface Assembled {
   readonly member: MemberWithLeases<unknown, unknown, StoreContext>
-  /** Whether the permissions read from disk may lack a change that was acknowledged. Set when the engine starts. */
+  /**
+   * `mayLackUsersChange` is true if the users and permissions read from disk may lack a change that the cluster has
+   * acknowledged. It is filled in later, when the engine starts.
+   */
   readonly restored: { readonly mayLackUsersChange: boolean }
 }
 
@@ -176,13 +189,16 @@ async function assemble(
   hooks: MemberHooks<StoreContext>,
 ): Promise<Assembled> {
   const engine = await engineOf(config)
+
+  // The hooks below use `member`, which is created at the end of this function. They run only after that.
   const restored = { mayLackUsersChange: false }
   const started = (): void => {
     const undecided = engine.undecided(member.engine.state)
     restored.mayLackUsersChange = mayLackUsersChange(member.status.repairing, undecided)
   }
 
-  // With PBFT, a raise of the cluster level is checked when it is committed, and the store asks for that verdict later.
+  // The cluster level says which features all members support. With PBFT, a faulty member could propose to raise it too
+  // early. So the filter notes the membership when an entry is committed, and judges a raise by it when it is applied.
   const raises = new RaiseFilter()
   machine.admitsRaise = (index, level) => raises.admits(index, level)
   const decided = (index: Index): void => {
@@ -208,8 +224,8 @@ async function assemble(
       acceptRevertedMajority: config.acceptRevertedMajority,
       segmentBytes: config.journalSegmentBytes,
       changes: { learners: config.maxLearners },
-      // Write one piece of a snapshot per tick. It holds about 800 revisions, which take about as long as a tick's
-      // puts.
+      // Write one piece of a snapshot per tick, so that clients are not held up. A piece holds about 800 revisions, and
+      // takes about as long to write as the puts of one tick take to apply.
       snapshots: { entries: config.snapshotEntries, piecesPerTurn: 1, fetchBytesMax },
       proposals: pendingLimits(config.engine),
     },
@@ -219,7 +235,7 @@ async function assemble(
   return { member, restored }
 }
 
-/** The configured engine, or a faulty one if `cluster dev` has asked for an attack. */
+/** The configured engine. For demonstrations, `synod cluster dev` can set `attack` to get a PBFT engine that lies. */
 async function engineOf({ engine, attack }: ServerConfig): Promise<Engine> {
   if (attack === undefined) return engines[engine]
   const { LyingPbft } = await import('synod/internal/lab/pbft')
@@ -232,9 +248,12 @@ function checkDirectory(config: ServerConfig, identity: MemberIdentity, membersh
   const { cluster, self } = identity
   const { contacts } = membership
   const { name: storedName } = readContact(contacts[self])
+
+  // A member may be renamed, but not to the name of another member. The stored name is empty until it is first
+  // published.
+  const isRenamed = storedName !== '' && storedName !== name
   const isTaken = Object.entries(contacts).some(([id, contact]) => id !== self && readContact(contact).name === name)
-  // A member may be renamed, but not to the name of another member.
-  if (storedName !== '' && storedName !== name && isTaken) {
+  if (isRenamed && isTaken) {
     throw new CommandError(
       `--data-dir ${directory} has the data of member ${storedName}, but --name is ${name}, which is another ` +
         'member of the same cluster: start each member on its own directory',
@@ -283,7 +302,8 @@ async function awaitQuorum(
     applied: () => undefined,
   }
 
-  // A PBFT replica knows its primary without hearing from it, so only a read shows that there is a quorum.
+  // With other engines, knowing a leader shows that there is a quorum. A PBFT member computes who its leader is without
+  // hearing from anyone, so it has to complete a linearizable read instead. A failed read is tried again.
   const { isByzantine } = faultModels[engine]
   for (let waited = 0; waited < electionTimeoutsMax * electionTimeout; waited += heartbeatInterval) {
     const hasQuorum = isByzantine ? read.state === 'confirmed' : replica.status.leader !== undefined

@@ -67,6 +67,8 @@ export async function startServer(
   observe?: (member: LocalMember) => StoreObserver,
 ): Promise<RunningServer> {
   const log = guardedLogger(logger)
+  // A wrong path for backups or the audit log is fatal only at the first start. A member that already has data must
+  // start anyway, because the quorum may depend on it.
   const isRestart = hasMember(config.directory)
   if (!isRestart) checkRecordPaths(config)
 
@@ -77,28 +79,35 @@ export async function startServer(
     throw error
   })
 
-  // The services of etcd's API, and the background tasks that start once the member listens.
-  const etcd = createEtcdParts(opened, config, undefined, observe)
+  // `etcd` holds the components that serve etcd's API.
+  const defaultLeaseClock = undefined
+  const etcd = createEtcdParts(opened, config, defaultLeaseClock, observe)
   const grpcServers: GrpcServer[] = []
+
+  // The background tasks, which start once the member listens. `records` keeps the logs and backups for the operator.
+  // `levelRaiser` enables new features in the cluster when all members support them.
   const records = new RecordKeeping(etcd, opened.traffic, log)
   const readiness = new Readiness(etcd)
-  const raise = new AutomaticRaise(etcd.member)
-  const tasks = [readiness, etcd.lessor, etcd.leader, etcd.space, etcd.compactor, records, raise]
+  const levelRaiser = new AutomaticRaise(etcd.member)
+  const tasks = [readiness, etcd.lessor, etcd.leader, etcd.space, etcd.compactor, records, levelRaiser]
+
+  // The gRPC handlers, wrapped so that `records` sees each call.
   const routes = records.observe(etcdRoutes(etcd))
 
   const limits = clientLimits(config)
   const budget = clientMemoryBudget()
   const quotas = connectionQuotas(config.maxClientConnections, openFiles().limit, log)
 
-  // The HTTP side: JSON gateway, console and metrics. These refer to each other, so they are passed as callbacks.
-  const counters: Sources['grpc'] = () => grpcServers.map((server) => server.counters)
-  const methods = (): MethodCounters[] => [...counters().flatMap((port) => port.methods), ...web.gateway.called]
-  const console = openConsole({ etcd, peers: opened.traffic, backups: records.backups, methods, log })
-  const options = { etcd, routes, messageBytesMax: limits.messageBytesMax, budget, log, console }
+  // The HTTP side has a cycle: `web` serves the console and the metrics, and both report on `web`. So they reach each
+  // other through functions, which are called only after all three have been created.
+  const grpcCounters: Sources['grpc'] = () => grpcServers.map((server) => server.counters)
+  const methods = (): MethodCounters[] => [...grpcCounters().flatMap((port) => port.methods), ...web.gateway.called]
+  const webConsole = openConsole({ etcd, peers: opened.traffic, backups: records.backups, methods, log })
+  const options = { etcd, routes, messageBytesMax: limits.messageBytesMax, budget, log, console: webConsole }
   const web: Web = new Web({ ...options, metricsQuota: quotas.metrics }, async () => scrape(etcd, metrics))
 
   const { meters, traffic } = opened
-  const sources = { etcd, quota: quotas.clients, meters, traffic, web, grpc: counters, records, credentials }
+  const sources = { etcd, quota: quotas.clients, meters, traffic, web, grpc: grpcCounters, records, credentials }
   const metrics = new Exposition([...etcdMetrics(sources), ...synodMetrics(sources)])
 
   // Stop the background tasks, let the clients' requests finish while leadership is handed over, and then close the
@@ -120,10 +129,12 @@ export async function startServer(
   }
 
   try {
-    // Do not listen for clients if the start of the corruption checks, or anything else, halts the member.
+    // A member that has failed its last corruption check waits here until it passes one. It may halt instead, for that
+    // or any other reason, and must not listen for clients then.
     const halt = await Promise.race([etcd.corruption.start(log, opened.halt), halted.promise])
     if (halt !== undefined) throw new MemberHalted(`${config.directory}: ${halt.message}`, halt)
 
+    // Besides gRPC, a client port serves HTTP/1.1 (`other`) and plain HTTP/2 requests (`pages`).
     const served: ClientPort = { routes, tls: credentials.clients, other: web.take.bind(web), pages: web.http2 }
     const clientUrls = await listenForClients(config, served, openPort)
     const metricsUrls = await listenForMetrics(config, web, credentials.clients)
@@ -154,9 +165,9 @@ function publishMetadata(
   config: ServerConfig,
   listening: readonly string[],
 ): void {
-  const moved = hasOtherSettings(config, identity) ? { peerUrls: peerUrlsOf(config.self) } : {}
+  const changedPeerUrls = hasOtherSettings(config, identity) ? { peerUrls: peerUrlsOf(config.self) } : {}
   const clientUrls = advertisedUrls(config, listening)
-  replica.publish({ name: config.name, clientUrls, features: publishedFeatures(), ...moved })
+  replica.publish({ name: config.name, clientUrls, features: publishedFeatures(), ...changedPeerUrls })
 }
 
 /** Returns the metrics as text, once the store's size in use has been measured. */

@@ -4,12 +4,16 @@ import { message, method } from './interface.ts'
 import type { Field, Message, Scalar } from './interface.ts'
 import type { Decoded, Encodable, MessageName, RequestOf, ResponseOf, UnaryPath } from './message-types.ts'
 
-// Encodes and decodes any protobuf message of etcd's API, by interpreting the tables in schema.ts. Keys, watches and
-// keep-alives have faster, handwritten codecs in `synod/internal/wire`.
+// Encodes and decodes any protobuf message of etcd's API, by interpreting the tables in schema.ts. `message(name)` and
+// `method(path)` look up a definition there. Keys, watches and keep-alives also have faster, handwritten codecs in
+// `synod/internal/wire`.
+//
+// A `ProtoWriter` fills its buffer backwards, so whatever is written last comes first on the wire.
 
 /** Byte fields of the result are views into `bytes`: copy them to keep them. Throws `WireError`. */
 export function decode<Name extends MessageName>(name: Name, bytes: Uint8Array): Decoded<Name> {
-  // `RequestReader` enforces the limits on a client's request. Transactions have their own limits, in `decodeTxn`.
+  // `RequestReader` enforces the limits on a client's request. A transaction is exempt here, because it has limits of
+  // its own, which the KV service applies.
   const isLimited = name.endsWith('Request') && name !== 'TxnRequest'
   const input = isLimited ? new RequestReader(bytes) : new ProtoReader(bytes)
   return readMessage(input, message(name), 0) as Decoded<Name>
@@ -21,17 +25,19 @@ export function encode<Name extends MessageName>(name: Name, value: Encodable<Na
   return out.finish().slice()
 }
 
-/** Writes the fields in front of what `out` holds, so a response's header can be written separately, afterwards. */
+/** Writes the fields in front of what `out` holds. A response's header can then be added in front of them. */
 export function write<Name extends MessageName>(out: ProtoWriter, name: Name, value: Encodable<Name>): void {
   writeMessage(out, message(name), value)
 }
 
-/** `write` as a callback. */
+/** Returns a function that calls `write` with these arguments. */
 export function writer<Name extends MessageName>(name: Name, value: Encodable<Name>): (out: ProtoWriter) => void {
   return (out) => write(out, name, value)
 }
 
-/** The arguments with which the client makes a call. */
+/**
+ * The arguments of the client's `ask` method: what to call, how to encode the request, and how to decode the response.
+ */
 export type Rpc<Response> = readonly [
   path: string,
   write: (out: ProtoWriter) => void,
@@ -50,7 +56,7 @@ export function rpc<Path extends UnaryPath>(path: Path, fields?: RequestOf<Path>
 
 type Properties = Record<string, unknown>
 
-/** Only transactions nest without bound, and their own codec has its own limit. */
+/** Bounds the recursion. Only transactions can nest this deeply, and their handwritten codec has a limit of its own. */
 const depthMax = 100
 
 function readMessage(input: ProtoReader, { fields }: Message, depth: number): Properties {
@@ -80,7 +86,7 @@ function clearOneof(result: Properties, fields: readonly Field[], oneof: string)
 }
 
 function readElements(input: ProtoReader, field: Field, list: unknown[], depth: number): void {
-  // Numbers may be packed into one field.
+  // A list of numbers may arrive as one field per element, or packed into a single field. `enumerations` reads both.
   if (field.type.kind === 'enum' || field.type.kind === 'int32') input.enumerations(list as number[])
   else list.push(readValue(input, field, depth))
 }
@@ -89,9 +95,10 @@ function readValue(input: ProtoReader, { type }: Field, depth: number): unknown 
   if (type.kind === 'enum') return input.enumeration()
   if (type.kind !== 'message') return scalarCodecs[type.name].read(input)
 
-  const outer = input.enter()
+  // `enter` confines the reader to the nested message, and `leave` restores the outer bound.
+  const outerEnd = input.enter()
   const value = readMessage(input, type.message(), depth + 1)
-  input.leave(outer)
+  input.leave(outerEnd)
   return value
 }
 
@@ -105,7 +112,7 @@ function defaultOf({ type, repeated, oneof }: Field): unknown {
   return type.kind === 'enum' ? 0 : scalarCodecs[type.name].zero
 }
 
-/** The writer goes backwards: from the last field to the first, and from the last element to the first. */
+/** Because the writer goes backwards, fields and the elements of lists are written from last to first. */
 function writeMessage(out: ProtoWriter, { fields }: Message, properties: Properties): void {
   for (const field of fields.toReversed()) {
     const value = properties[field.property]
@@ -127,22 +134,30 @@ function writeValue(out: ProtoWriter, { type, number, repeated, oneof }: Field, 
   const isDefault = value === zero || (isInstance(value, Uint8Array) && value.length === 0)
   if (!isDefault) return writeScalar(out, number, value as never)
 
-  // A default is sent only as an element of a list, or as the chosen field of a oneof.
-  if (!repeated && oneof === undefined) return
+  // Protobuf omits a field that has its default value, and so do the scalar writers. But an element of a list must keep
+  // its place, and a field of a oneof must show that it was chosen. `element` and `chosen` write even an empty value.
+  const mustBeSent = repeated || oneof !== undefined
+  if (!mustBeSent) return
+
   if (type.kind === 'bytes' || type.kind === 'string') out.element(number, noBytes)
   else out.chosen(number, 0n)
 }
 
 interface ScalarCodec {
+  /** The default value. */
   readonly zero: unknown
   readonly read: (input: ProtoReader) => unknown
+  /** The type of `value` differs between codecs, and `never` lets all of them fit this signature. */
   readonly write: (out: ProtoWriter, field: number, value: never) => void
 }
 
 const writeNumber: ScalarCodec['write'] = (out, field, value) => out.number(field, value)
 const writeId: ScalarCodec['write'] = (out, field, value) => out.bigint(field, value)
 
-/** Besides protobuf's types, there are `id` and `leaseId` (64 bits, as a bigint) and `thousandths` (a fraction). */
+/**
+ * Besides protobuf's types, the schema has three of its own. `id` and `leaseId` are 64-bit integers that are decoded as
+ * bigints. `thousandths` is a fraction that is multiplied by 1,000 to be sent as an integer.
+ */
 const scalarCodecs: Readonly<Record<Scalar['name'], ScalarCodec>> = {
   bool: { zero: false, read: (input) => input.flag(), write: (out, field, value) => out.flag(field, value) },
   bytes: { zero: noBytes, read: (input) => input.bytes(), write: (out, field, value) => out.bytes(field, value) },

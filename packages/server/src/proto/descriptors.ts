@@ -3,8 +3,13 @@ import { apiEnums, apiMessages, apiMethods } from './interface.ts'
 import type { EnumType, Field, Message, Method } from './interface.ts'
 import type { Encodable } from './message-types.ts'
 
-/** The API as the file descriptors that clients of gRPC reflection read. Each package is a file of its own. */
+/**
+ * Describes the API for gRPC reflection, with which tools such as grpcurl discover a server's methods. Reflection
+ * returns file descriptors, which are .proto files in encoded form. Synod has no such files, so this class builds one
+ * descriptor for each protobuf package from the schema.
+ */
 export class Descriptors {
+  /** The full names of the services, sorted. */
   readonly services: readonly string[]
   private readonly messages: readonly Message[] = apiMessages()
   private readonly methods: readonly Method[] = apiMethods()
@@ -16,8 +21,8 @@ export class Descriptors {
   constructor() {
     const { methods } = this
     this.services = unique(methods.map(serviceOf)).toSorted()
-    const types = [...this.messages, ...apiEnums].map(({ name }) => name)
-    this.symbols = new Set([...this.services, ...methods.map(symbolOf), ...types])
+    const typeNames = [...this.messages, ...apiEnums].map(({ name }) => name)
+    this.symbols = new Set([...this.services, ...methods.map(symbolOf), ...typeNames])
 
     for (const packageName of unique([...this.symbols].map(packageOf))) {
       const file = this.describePackage(packageName)
@@ -74,6 +79,7 @@ const typeNumbers = { int64: 3, uint64: 4, int32: 5, bool: 8, string: 9, message
 const labels = { optional: 1, repeated: 3 }
 
 function describeMessage({ name, byNumber }: Message): Encodable<'descriptor.Message'> {
+  // `byNumber` has only the fields that etcd has too. Synod's own fields are left out of reflection.
   const fields = [...byNumber.values()]
   const oneofs = unique(fields.flatMap(({ oneof }) => oneof ?? []))
   return {
@@ -83,8 +89,7 @@ function describeMessage({ name, byNumber }: Message): Encodable<'descriptor.Mes
       number: field.number,
       label: field.repeated ? labels.repeated : labels.optional,
       type: typeNumbers[field.type.kind],
-      // A leading dot marks a fully qualified name.
-      typeName: typeNameOf(field)?.replace(/^/, '.'),
+      typeName: qualifiedTypeNameOf(field),
       oneofIndex: field.oneof === undefined ? undefined : oneofs.indexOf(field.oneof),
       jsonName: field.jsonName,
     })),
@@ -94,7 +99,8 @@ function describeMessage({ name, byNumber }: Message): Encodable<'descriptor.Mes
 }
 
 function describeEnum({ name, byName }: EnumType): Encodable<'descriptor.Enum'> {
-  return { name: localName(name), value: [...byName].map(([value, number]) => ({ name: value, number })) }
+  const values = [...byName].map(([valueName, number]) => ({ name: valueName, number }))
+  return { name: localName(name), value: values }
 }
 
 function describeMethod(method: Method): Encodable<'descriptor.Method'> {
@@ -115,14 +121,21 @@ function enumsIn(scope: string): EnumType[] {
   return apiEnums.filter(({ name }) => scopeOf(name) === scope)
 }
 
+/** In a descriptor, a leading dot marks a type name as fully qualified. */
+function qualifiedTypeNameOf(field: Field): string | undefined {
+  const name = typeNameOf(field)
+  return name === undefined ? undefined : `.${name}`
+}
+
+/** The full name of a field's message or enum type, or undefined for a scalar. */
 function typeNameOf({ type }: Field): string | undefined {
   if (type.kind === 'message') return type.message().name
   return type.kind === 'enum' ? type.name : undefined
 }
 
-/** The symbol of `/etcdserverpb.KV/Range` is `etcdserverpb.KV.Range`. */
-function symbolOf({ method }: Method): string {
-  return method.slice(1).replace('/', '.')
+/** A method's full name. For the path `/etcdserverpb.KV/Range`, it is `etcdserverpb.KV.Range`. */
+function symbolOf({ method: path }: Method): string {
+  return path.slice(1).replace('/', '.')
 }
 
 function serviceOf(method: Method): string {

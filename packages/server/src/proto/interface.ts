@@ -1,30 +1,35 @@
 import type { MethodPath } from './message-types.ts'
 import { enums, firstOwnField, messages, methods, renamedFields, scalars, unlistedMessages } from './schema.ts'
 
-// Turns the tables in schema.ts into objects that refer to each other, for the codec, the JSON gateway and reflection.
-// A message is resolved when it is first used.
+// schema.ts defines etcd's API in compact tables, where types refer to each other by name. This file turns the tables
+// into linked objects, for the codec, the JSON gateway and gRPC reflection. A message is converted when it is first
+// used.
+//
+// Some messages have fields that Synod has added to etcd's. The codec uses them, but JSON and reflection leave them
+// out.
 
 export interface Message {
   /** The fully qualified name. */
   readonly name: string
-  /** All fields, in the order of their numbers. */
+  /** All fields, including Synod's own, in the order of their numbers. */
   readonly fields: readonly Field[]
-  /** The fields that etcd has too, by `name` and by `jsonName`. */
+  /** Only etcd's fields. Each is listed under both its `name` and its `jsonName`. */
   readonly byName: ReadonlyMap<string, Field>
-  /** The same fields by number. */
+  /** Only etcd's fields, by number. */
   readonly byNumber: ReadonlyMap<number, Field>
 }
 
 export interface Field {
-  /** As in the .proto file. */
+  /** The name in the .proto file, such as `range_end`. */
   readonly name: string
-  /** In lowerCamelCase. */
+  /** The name without underscores, such as `rangeEnd`. */
   readonly jsonName: string
-  /** The name in TypeScript. */
+  /** The name in TypeScript. It equals `jsonName`, except that, for example, `TTL` becomes `ttl`. */
   readonly property: string
   readonly number: number
   readonly type: Scalar | EnumType | MessageType
   readonly repeated: boolean
+  /** The name of the oneof that the field belongs to, if any. At most one field of a oneof is set. */
   readonly oneof: string | undefined
 }
 
@@ -51,7 +56,7 @@ export interface MessageType {
 
 /** One method of a service. */
 export interface Method {
-  /** `/etcdserverpb.KV/Range`. */
+  /** The gRPC path, such as `/etcdserverpb.KV/Range`. */
   readonly method: string
   readonly request: Message
   readonly response: Message
@@ -66,10 +71,12 @@ const definitions: Readonly<Record<string, Readonly<Record<string, FieldDefiniti
   ...messages,
   ...unlistedMessages,
 }
-const properties: Readonly<Record<string, string>> = renamedFields
+const propertyNames: Readonly<Record<string, string>> = renamedFields
+/** The messages that have been converted so far. */
 const resolved = new Map<string, Message>()
 
-/** The older version of reflection has the same messages in a package of its own. */
+// Reflection has two versions, whose messages differ only in their package. The schema defines them once, for v1, and
+// the v1alpha messages are derived by replacing the package in their names.
 const v1 = 'grpc.reflection.v1.'
 const v1alpha = 'grpc.reflection.v1alpha.'
 
@@ -83,8 +90,9 @@ export const apiEnums: readonly EnumType[] = Object.entries(enums).map(([name, v
 /** The messages that reflection describes. */
 export function apiMessages(): Message[] {
   const names = Object.keys(messages)
-  const v1alphaNames = names.map((name) => name.replace(v1, v1alpha))
-  return [...new Set([...names, ...v1alphaNames])].map(message)
+  // Only the names of reflection's messages change. The set removes the duplicates of all others.
+  const withV1alpha = names.map((name) => name.replace(v1, v1alpha))
+  return [...new Set([...names, ...withV1alpha])].map(message)
 }
 
 export function apiMethods(): Method[] {
@@ -92,6 +100,7 @@ export function apiMethods(): Method[] {
 }
 
 export function method(path: MethodPath): Method {
+  // The schema has the names of both messages, each preceded by `stream ` if that side is a stream.
   const [request, response] = methods[path]
   return {
     method: path,
@@ -118,21 +127,24 @@ function resolve(name: string): Message {
   const definition = definitions[name.replace(v1alpha, v1)]
   if (definition === undefined) throw new Error(`the schema has no message ${name}`)
 
-  const fields = Object.entries(definition).map(([field, [number, type, oneof]]): Field => {
-    const jsonName = field.replaceAll(/_(\w)/g, (_, letter: string) => letter.toUpperCase())
+  const fields = Object.entries(definition).map(([fieldName, [number, type, oneof]]): Field => {
+    const jsonName = fieldName.replaceAll(/_(\w)/g, (_, letter: string) => letter.toUpperCase())
+    // `[]` after a type makes the field repeated.
     const elementType = type.replace('[]', '')
+    // A v1alpha message refers to the v1alpha versions of other messages.
+    const typeName = name.startsWith(v1alpha) ? elementType.replace(v1, v1alpha) : elementType
     return {
-      name: field,
+      name: fieldName,
       jsonName,
-      property: properties[field] ?? jsonName,
+      property: propertyNames[fieldName] ?? jsonName,
       number,
-      type: typeOf(name.startsWith(v1alpha) ? elementType.replace(v1, v1alpha) : elementType),
+      type: typeOf(typeName),
       repeated: elementType !== type,
       oneof,
     }
   })
 
-  // Synod's own fields are numbered from `firstOwnField`. JSON and reflection leave them out.
+  // Synod's own fields are numbered from `firstOwnField` on.
   const etcdFields = fields.filter(({ number }) => number < firstOwnField)
   return {
     name: fullName(name),

@@ -20,11 +20,12 @@ export type Encodable<Name extends MessageName> = {
 
 export type MethodPath = keyof typeof methods
 
-/** The methods with one request and one response. */
+/** The paths of the methods without streams. In the schema, a stream is `'stream Name'`, which is no `MessageName`. */
 export type UnaryPath = {
   [Path in MethodPath]: (typeof methods)[Path] extends readonly [MessageName, MessageName] ? Path : never
 }[MethodPath]
 
+// The schema lists each method as `[request, response]`. These two types are the client's view of a call.
 export type RequestOf<Path extends UnaryPath> = Encodable<(typeof methods)[Path][0]>
 export type ResponseOf<Path extends UnaryPath> = Decoded<(typeof methods)[Path][1]>
 
@@ -41,28 +42,29 @@ type Property<Key> = Key extends keyof typeof renamedFields ? (typeof renamedFie
 
 type CamelCase<Key> = Key extends `${infer Head}_${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : Key & string
 
-/** Adds `undefined` for a message or a field of a oneof. A missing header is read as an empty one. */
-type Absent<Field> = Field extends
-  | readonly [number, Exclude<MessageName, 'ResponseHeader'>]
-  | readonly [number, string, string]
-  ? undefined
-  : never
+/** The definition of a field that holds one message. Headers are excluded, because a missing one is read as empty. */
+type MessageField = readonly [number: number, type: Exclude<MessageName, 'ResponseHeader'>]
+type OneofField = readonly [number: number, type: string, oneof: string]
 
-/** A field's type in TypeScript. `Form` is 'decoded' or 'encodable'. */
-type Value<Field, Form> = Field extends readonly [number, infer Type, string?]
-  ? Type extends `${infer Element}[]`
-    ? readonly Single<Element, Form>[]
-    : Single<Type, Form>
-  : never
+/**
+ * `undefined` for the fields that are decoded as such when they are absent. For others, `never` adds nothing to a
+ * union.
+ */
+type Absent<Field> = Field extends MessageField | OneofField ? undefined : never
+
+/** The TypeScript type for a field's definition. `Form` says whether nested messages are 'decoded' or 'encodable'. */
+type Value<Field, Form> = Field extends readonly [number, infer Type, string?] ? ListOrSingle<Type, Form> : never
+
+type ListOrSingle<Type, Form> = Type extends `${infer Element}[]`
+  ? readonly Single<Element, Form>[]
+  : Single<Type, Form>
 
 /** The type of a field that is not repeated, or of one element. */
-type Single<Type, Form> = Type extends MessageName
-  ? Form extends 'decoded'
-    ? Decoded<Type>
-    : Encodable<Type>
-  : Type extends keyof NonNumbers
-    ? NonNumbers[Type]
-    : number
+type Single<Type, Form> = Type extends MessageName ? Nested<Type, Form> : ScalarValue<Type>
+
+type Nested<Name extends MessageName, Form> = Form extends 'decoded' ? Decoded<Name> : Encodable<Name>
+
+type ScalarValue<Type> = Type extends keyof NonNumbers ? NonNumbers[Type] : number
 
 /** Enums and all other scalars are numbers. */
 interface NonNumbers {

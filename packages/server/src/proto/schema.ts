@@ -1,10 +1,14 @@
-// The methods and messages of etcd's API. The codec and its types, the JSON gateway and gRPC reflection all follow from these tables.
-// `npm run reference` compares them with etcd's .proto files.
+// The methods and messages of etcd's API. The codec and its types, the JSON gateway and gRPC reflection are all derived
+// from these tables. `npm run reference` compares them with etcd's .proto files.
 //
-// A field is `name: [number, type, oneof?]`, and `[]` after the type makes it repeated. Fields are listed in the order of
-// their numbers. Names without a package belong to `etcdserverpb`.
+// A field is written as `name: [number, type]`. `[]` after the type makes the field repeated. A third element names the
+// oneof that the field belongs to. Fields are listed in the order of their numbers, and keep etcd's spelling, which
+// mixes snake_case and camelCase. Names without a package belong to `etcdserverpb`.
 
-/** The protobuf type of each scalar. 64-bit integers are numbers in TypeScript, except for ids, which need all their bits. */
+/**
+ * The scalar types of this schema, each with its protobuf type. 64-bit integers are numbers in TypeScript, except for
+ * IDs, which need all their bits and are bigints.
+ */
 export const scalars = {
   bool: 'bool',
   bytes: 'bytes',
@@ -31,10 +35,12 @@ export const renamedFields = {
   permType: 'type',
 } as const
 
-/** Fields from this number on are Synod's own. etcd's clients skip them, and the gateway and reflection leave them out. */
+/**
+ * Fields from this number on are Synod's own. etcd's clients skip them, and the gateway and reflection leave them out.
+ */
 export const firstOwnField = 1000
 
-/** The request and the response of each method. */
+/** The request and the response of each method. `stream` marks a side that may send any number of messages. */
 export const methods = {
   '/etcdserverpb.KV/Range': ['RangeRequest', 'RangeResponse'],
   '/etcdserverpb.KV/RangeStream': ['RangeRequest', 'stream RangeStreamResponse'],
@@ -276,7 +282,9 @@ export const messages = {
     downgradeInfo: [13, 'DowngradeInfo'],
     /** The protocol that orders the cluster's writes. Empty if the server is etcd. */
     engine: [1000, 'string'],
-    /** How strongly this member suspects each peer that sends to it. */
+    /**
+     * How strongly this member suspects that each peer has failed. It covers only peers that it hears from regularly.
+     */
     phis: [1001, 'synod.PeerPhi[]'],
     synodVersion: [1002, 'string'],
     /** PBFT orders the sequence numbers above `windowLow` and up to `windowHigh`. Both are 0 with other engines. */
@@ -307,7 +315,10 @@ export const messages = {
     hash_revision: [4, 'int64'],
   },
   SnapshotRequest: {},
-  /** `remaining_bytes` does not count the checksum at the end. `version` is the etcd storage version that can read it. */
+  /**
+   * `remaining_bytes` does not count the checksum at the end. `version` is the etcd storage version that can read the
+   * snapshot.
+   */
   SnapshotResponse: {
     header: [1, 'ResponseHeader'],
     remaining_bytes: [2, 'uint64'],
@@ -326,7 +337,7 @@ export const messages = {
     /** Whether to report the stored keys too, which are the same on every member. */
     stored: [2, 'bool'],
   },
-  /** Each list has its heaviest rows by each measure, in no particular order. */
+  /** Each list has only the rows that are among the largest in some measure, such as bytes, in no particular order. */
   LoadResponse: {
     header: [1, 'ResponseHeader'],
     /** The period that the rows cover. Divide by it to get rates. */
@@ -342,13 +353,16 @@ export const messages = {
     /** The revision at which `stored` was counted, or 0 if the first count has not finished. */
     stored_revision: [10, 'int64'],
   },
-  /** The first four fields name the row. Those that do not apply to its list are absent. */
+  /** The first four fields say what the row counts. In the list `clients`, for example, only `client` is set. */
   LoadRow: {
     /** An IP address. */
     client: [1, 'string'],
     user: [2, 'string'],
     method: [3, 'string'],
-    /** Empty for a range that spans prefixes, and absent for a request without keys. */
+    /**
+     * Empty for a range that spans prefixes, and absent for a request without keys. It is in a oneof so that those two
+     * cases differ on the wire.
+     */
     prefix: [4, 'bytes', 'keys'],
     requests: [5, 'uint64'],
     /** Received and sent, including watch events. */
@@ -455,8 +469,8 @@ export const messages = {
 
 /** Messages that reflection does not describe. */
 export const unlistedMessages = {
-  /** The probability that the peer is alive despite its silence is 10^−φ. */
   'synod.MemberCondition': { ID: [1, 'id'], condition: [2, 'string'] },
+  /** The probability that the peer is alive despite its silence is 10 to the power of `-phi`. */
   'synod.PeerPhi': { ID: [1, 'id'], phi: [2, 'thousandths'] },
   'synod.PeerRoundTrip': { ID: [1, 'id'], microseconds: [2, 'uint64'] },
 
@@ -484,7 +498,8 @@ export const unlistedMessages = {
   },
   'authpb.Role': { name: [1, 'string'], permissions: [2, 'authpb.Permission[]'] },
 
-  // The part of google/protobuf/descriptor.proto that reflection needs. A oneof with one field sends a zero too.
+  // The part of google/protobuf/descriptor.proto that reflection needs. Protobuf normally omits a zero. The fields
+  // whose zero must be sent are placed in a oneof of their own, named `optional`.
   'descriptor.File': {
     name: [1, 'string'],
     package: [2, 'string'],

@@ -1,18 +1,20 @@
-// Texts that a member sends about its own state, and that the command line looks for in responses. A repair is the
-// recovery of a member's damaged log from its peers.
+// Texts that a member sends about its own state. The command line recognizes them in responses, including those of
+// members that run another release, so they must not be reworded.
+//
+// A repair is the recovery of a member's damaged log from its peers.
 
-/** An entry of `StatusResponse.errors`. Commands recognize it in the responses of every release, so do not reword it. */
+/** In `StatusResponse.errors`, while the member is being repaired. */
 export const repairingError: string = 'being repaired from its peers: it has no vote, so stop no other member'
 
-/** Begins the entry of a member that is not ready, and is followed by the reason. Do not reword it either. */
+/** In `StatusResponse.errors`, while the member is not ready. The reason follows this text. */
 export const cannotApplyError: string = 'this member cannot apply new entries: '
 
-/** Begins the entry that says what a repair needs. The rest of it refers to members by their IDs. */
+/** In `StatusResponse.errors`, while a repair is held up. What it needs follows, with members named by their IDs. */
 export const repairWaitError: string = 'the repair is waiting for '
 
-/** Why a member under repair refuses a call. Commands recognize this text too. */
+/** The reason with which a member refuses a call while it is being repaired. */
 export const repairRefusal: string = 'the log of this member is being repaired from its peers'
 
-/** Why a member refuses a call if it may have missed a change to the permissions. Commands recognize this text too. */
+/** The reason with which a restarted member refuses a call if it may have missed a change to the permissions. */
 export const catchUpRefusal: string =
   'the permissions were being changed when this member stopped: it needs a quorum to catch up'

@@ -3,32 +3,35 @@ import type { OperationResult, StoreContext } from 'synod/internal/store'
 import type { AutoCompaction } from '../../config/auto-compaction.ts'
 import type { LocalMember } from '../local-member.ts'
 
-const minute = 60_000
-/** A round is the time between two periodic compactions. It equals the retention period, but is at most this long. */
-const longestRound = 60 * minute
-/** At each check, every member records the newest revision, and the leader retries a failed compaction. */
-const checksPerRound = 10
-/** The time between two checks in revision mode. */
-const revisionModeMs = 5 * minute
+/** In periodic mode, the time between two compactions equals the retention period, but is at most an hour. */
+const compactionIntervalMaxMs = 60 * 60_000
+/** In periodic mode, ticks are more frequent than compactions, so that a failed compaction is soon tried again. */
+const ticksPerCompaction = 10
+/** In revision mode, every tick compacts. */
+const revisionModeTickMs = 5 * 60_000
 
 /**
- * Compacts the store at the same times as etcd (`--auto-compaction-retention`). Only the leader compacts. The other
- * members record revisions too, so that a new leader goes on at once instead of waiting for a whole period.
+ * Discards old revisions of the store on the same schedule as etcd (`--auto-compaction-retention`). It has two modes:
  *
- * In periodic mode, it keeps the history of a period of time. In revision mode, it keeps a number of revisions.
+ * - Revision mode keeps a fixed number of revisions.
+ * - Periodic mode keeps the history of a period of time. Revisions have no timestamps, so every tick notes the newest
+ *   revision. The revision that was noted one period ago is the one to compact up to.
+ *
+ * Only the leader compacts. The other members note revisions too, so that a new leader can go on at once instead of
+ * waiting for a whole period.
  */
 export class AutoCompactor {
   private readonly member: LocalMember
+  /** Undefined if automatic compaction is off. */
   private readonly retention: AutoCompaction | undefined
-  /** The time between two checks. */
-  private readonly intervalMs: number = revisionModeMs
-  /** The number of checks that span at least one period. */
-  private readonly checksPerPeriod: number = 0
+  private readonly tickMs: number = revisionModeTickMs
+  /** The number of ticks that span the retention period. It is 0 in revision mode, which needs no noted revisions. */
+  private readonly ticksPerPeriod: number = 0
   private timer: NodeJS.Timeout | undefined
   private log: Logger | undefined
-  /** The newest revision at each check in the last period, oldest first. */
-  private readonly revisions: number[] = []
-  private checksSinceCompaction = 0
+  /** The newest revision at each tick of the last period, oldest first. */
+  private readonly notedRevisions: number[] = []
+  private ticksSinceCompaction = 0
   /** Whether a compaction has been proposed and has no outcome yet. */
   private proposing = false
 
@@ -36,19 +39,19 @@ export class AutoCompactor {
     this.member = member
     this.retention = retention
 
-    if (this.retention?.mode !== 'periodic') return
-    const { periodMs } = this.retention
-    const round = Math.min(periodMs, longestRound)
-    this.intervalMs = round / checksPerRound
-    this.checksPerPeriod = Math.ceil((periodMs * checksPerRound) / round)
+    if (retention?.mode === 'periodic') {
+      const compactionIntervalMs = Math.min(retention.periodMs, compactionIntervalMaxMs)
+      this.tickMs = compactionIntervalMs / ticksPerCompaction
+      this.ticksPerPeriod = Math.ceil((retention.periodMs * ticksPerCompaction) / compactionIntervalMs)
+    }
   }
 
   start(log: Logger): void {
     if (this.retention === undefined) return
 
     this.log = log
-    this.revisions.push(this.member.store.revision)
-    this.timer = setInterval(() => this.tick(), this.intervalMs)
+    this.notedRevisions.push(this.member.store.revision)
+    this.timer = setInterval(() => this.tick(), this.tickMs)
     this.timer.unref()
   }
 
@@ -56,31 +59,29 @@ export class AutoCompactor {
     clearInterval(this.timer)
   }
 
-  /** Runs one check. */
   tick(): void {
-    this.checksSinceCompaction++
+    this.ticksSinceCompaction++
 
     const revision = this.dueRevision()
     if (revision !== undefined && this.member.replica.status.leading && !this.proposing) this.compact(revision)
 
-    this.revisions.push(this.member.store.revision)
-    if (this.revisions.length > this.checksPerPeriod) this.revisions.shift()
+    this.notedRevisions.push(this.member.store.revision)
+    if (this.notedRevisions.length > this.ticksPerPeriod) this.notedRevisions.shift()
   }
 
   /** The revision to compact up to now, or undefined if no compaction is due. */
   private dueRevision(): number | undefined {
-    const { retention, revisions, checksPerPeriod } = this
+    const { retention, notedRevisions } = this
     if (retention?.mode === 'revision') return this.member.store.revision - retention.revisions
 
-    const isTooEarly = this.checksSinceCompaction < checksPerRound || revisions.length < checksPerPeriod
-    // With a full list, the oldest recorded revision is one period old.
-    return isTooEarly ? undefined : revisions[0]
+    const hasCompactedRecently = this.ticksSinceCompaction < ticksPerCompaction
+    const notesSpanPeriod = notedRevisions.length >= this.ticksPerPeriod
+    return hasCompactedRecently || !notesSpanPeriod ? undefined : notedRevisions[0]
   }
-
   private compact(revision: number): void {
-    // An empty store has revision 1, and nothing to compact.
+    // There is nothing to discard up to revision 1, which is that of an empty store, or up to the last compaction.
     if (revision <= Math.max(1, this.member.store.compacted)) {
-      this.checksSinceCompaction = 0
+      this.ticksSinceCompaction = 0
       return
     }
 
@@ -89,14 +90,17 @@ export class AutoCompactor {
       this.proposing = false
       if (failure !== undefined) return this.log?.warn(`could not compact up to revision ${revision}: ${failure}`)
 
-      this.checksSinceCompaction = 0
+      this.ticksSinceCompaction = 0
       this.log?.info(`compacted up to revision ${revision} (--auto-compaction-retention)`)
     }
 
     const context: StoreContext = {
-      // An error is no failure if a client has meanwhile compacted at least as far.
-      applied: (result: OperationResult) =>
-        done(result.type === 'error' && this.member.store.compacted < revision ? result.message : undefined),
+      applied: (result: OperationResult) => {
+        // The store returns an error if a client has meanwhile compacted at least as far. The goal is met then.
+        const hasFailed = result.type === 'error' && this.member.store.compacted < revision
+        done(hasFailed ? result.message : undefined)
+      },
+      // Every context must have this callback, but only reads call it.
       readable: done,
       failed: ({ message }) => done(message),
     }

@@ -3,18 +3,21 @@ import type { Steps } from 'synod/internal/store'
 import { answerNow } from '../failures.ts'
 import type { Needs } from '../parts.ts'
 
-// Long reads run in steps, one per tick of the event loop, so that other calls are served in between. Meanwhile they
-// hold the revision log, so that a compaction does not free the revisions that they are reading.
+// A long read runs in steps, one per tick of the event loop, so that other calls are served in between. One of those
+// calls could compact the store, and free the revisions that the read still needs. To prevent that, the read puts a
+// hold on the store's log of revisions until it has finished.
 
 /**
- * Calls `step` now, and then once per tick. `step` returns true if there is more to do, and false when it has finished.
- * Until then, the store keeps the revisions that are readable now.
+ * Calls `step` now, and then once per tick for as long as it returns true, which means that it has more to do. All
+ * revisions that are readable now stay readable until the last step.
  */
 export function runHeldSteps({ member, responses }: Needs<'member' | 'responses'>, step: () => boolean): void {
-  if (!step()) return
+  // Most reads finish in their first step, and need no hold.
+  const needsMoreSteps = step()
+  if (!needsMoreSteps) return
 
-  const { log, compacted } = member.store
-  const release = log.hold(compacted)
+  const { log, compacted: oldestReadableRevision } = member.store
+  const release = log.hold(oldestReadableRevision)
   responses.steps.add(() => {
     const hasMore = step()
     if (!hasMore) release()
@@ -23,9 +26,10 @@ export function runHeldSteps({ member, responses }: Needs<'member' | 'responses'
 }
 
 /**
- * Advances `steps`, a generator that builds and sends the response, until it finishes or the call is canceled. Fails
- * the call if the response is too long. `kind` decides whether that failure says that the request may have been
- * applied.
+ * Runs `steps`, a generator that builds and sends a response, until it finishes or the client cancels the call.
+ *
+ * The call fails if the response turns out to be too long. If `kind` is 'write', the request has been applied by then,
+ * so the error must not tell the client that it was rejected.
  */
 export function answerInSteps(
   etcd: Needs<'member' | 'responses'>,
@@ -34,7 +38,7 @@ export function answerInSteps(
   kind: 'read' | 'write' = 'read',
 ): void {
   runHeldSteps(etcd, () => {
-    // Stays false if the step throws.
+    // If the step throws `TooLong`, `answerNow` catches that and fails the call, and `hasMore` stays false.
     let hasMore = false
     const runStep = (): void => {
       hasMore = !call.cancelled && steps.next().done !== true

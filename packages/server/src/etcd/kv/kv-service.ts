@@ -9,6 +9,7 @@ import {
   isSerializable,
 } from 'synod/internal/store'
 import type {
+  DeleteRangeRequest,
   LateReader,
   OperationResult,
   RangeRequest,
@@ -36,17 +37,22 @@ import { encodedBytes, expectedResponseBytes } from './response-size.ts'
 
 type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'deletions'>
 
-// The handlers of etcdserverpb.KV. Requests are validated here, before they are proposed, because every member must be
-// able to apply whatever is committed.
+// The handlers of etcdserverpb.KV. Each receives the member's components (`etcd`), the gRPC call, and the encoded
+// request (`message`). The transport reuses the memory of `message`, so a request that has to wait needs a copy.
 //
-// Before a response with key-value pairs is built, the handler reserves memory for it from the transport. If too many
-// responses are unread, the request waits and is then handled again from the start.
+// A write is validated here, before it is proposed, because every member must be able to apply whatever is committed.
+// Each `check...` and `refuse...` function that is used for this returns an error, or undefined if all is well.
+//
+// Clients that do not read their responses could fill the member's memory. So before a handler builds a response with
+// key-value pairs, it reserves the memory from the transport. If none is available, the request waits, and is later
+// handled again from the start.
 
 export function put(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = readPut(new RequestReader(message))
   const refused = checkPut(request) ?? tooLarge(etcd, message) ?? refuseSpace(etcd, call, request)
   if (refused !== undefined) return refuse(call, refused)
 
+  // With `prevKv`, the response contains the key's previous value.
   if (request.prevKv && !reserveForWrite(etcd, call, message, request, put)) return
   propose(etcd, call, request)
 }
@@ -57,9 +63,7 @@ export function deleteRange(etcd: Parts, call: Unary, message: Uint8Array): void
   if (refused !== undefined) return refuse(call, refused)
 
   if (!reserveForWrite(etcd, call, message, request, deleteRange)) return
-
-  const onResult = etcd.deletions.watch(call, request, message)
-  etcd.access.submitFor(call, request, new ReadingWrite(etcd, call, onResult))
+  proposeReadingWrite(etcd, call, message, request)
 }
 
 export function txn(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -68,8 +72,10 @@ export function txn(etcd: Parts, call: Unary, message: Uint8Array): void {
   if (refused !== undefined) return refuse(call, refused)
 
   const tooManyComparisons = checkComparisons(request, etcd.member.store.tree)
-  // Do not reveal the number of keys to a client that may not read them.
-  if (tooManyComparisons !== undefined) return refuse(call, etcd.access.forbidden(call, request) ?? tooManyComparisons)
+  if (tooManyComparisons !== undefined) {
+    // This error reveals how many keys a range has. A client that may not read them gets a permission error instead.
+    return refuse(call, etcd.access.forbidden(call, request) ?? tooManyComparisons)
+  }
 
   if (isReadOnly(request)) return readOnlyTxn(etcd, call, message, request)
 
@@ -77,9 +83,18 @@ export function txn(etcd: Parts, call: Unary, message: Uint8Array): void {
   if (refusedWrite !== undefined) return refuse(call, refusedWrite)
 
   if (!reserveForWrite(etcd, call, message, request, txn)) return
+  proposeReadingWrite(etcd, call, message, request)
+}
 
-  const onResult = etcd.deletions.watch(call, request, message)
-  etcd.access.submitFor(call, request, new ReadingWrite(etcd, call, onResult))
+/** Proposes a write that may delete and return many keys. A large deletion is reported once it has been applied. */
+function proposeReadingWrite(
+  etcd: Parts,
+  call: Unary,
+  message: Uint8Array,
+  request: DeleteRangeRequest | TxnRequest,
+): void {
+  const reportIfLarge = etcd.deletions.watch(call, request, message)
+  etcd.access.submitFor(call, request, new ReadingWrite(etcd, call, reportIfLarge))
 }
 
 export function compact(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -92,9 +107,9 @@ export function range(etcd: Parts, call: Unary, message: Uint8Array): void {
   const refused = checkRange(request)
   if (refused !== undefined) return refuse(call, refused)
 
-  // The message is only valid during the call, and the request may have to wait.
-  const kept = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() }
-  readForRange(etcd.member, call, request, () => answerRange(etcd, call, kept))
+  // `readForRange` may wait until this member's store is recent enough, and the keys are views into `message`.
+  const requestCopy = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() }
+  readForRange(etcd.member, call, request, () => answerRange(etcd, call, requestCopy))
 }
 
 function answerRange(etcd: Parts, call: Unary, request: RangeRequest): void {
@@ -103,30 +118,39 @@ function answerRange(etcd: Parts, call: Unary, request: RangeRequest): void {
 
   const retry = (): void => answerRange(etcd, call, request)
   const isSingleKey = request.rangeEnd.length === 0
-  if (!isSingleKey) {
-    const response = new LongResponse(etcd, call, (bytes) => reserve(etcd, call, bytes, retry))
-    return response.read(request)
-  }
+  if (isSingleKey) return answerSingleKey(etcd, call, request, retry)
 
+  // The size of a range is not known in advance, so the response reserves its memory while it reads.
+  const response = new LongResponse(etcd, call, (bytes) => reserve(etcd, call, bytes, retry))
+  response.read(request)
+}
+
+function answerSingleKey(etcd: Parts, call: Unary, request: RangeRequest, retry: () => void): void {
   const result = etcd.member.store.range(request)
   if (result.type === 'error') return refuse(call, result)
 
   if (!reserve(etcd, call, encodedBytes(result.kvs), retry)) return
 
+  // A `LongResponse` sends a large value without copying it.
   if (isLarge(result)) return new LongResponse(etcd, call).send(result, 'read')
+
   writeRangeResult(etcd.responses.begin(), result)
   call.respond(etcd.responses.finish(result.revision))
 }
 
-/** A read-only transaction needs no log entry: a linearizable read is enough. */
+/**
+ * A read-only transaction needs no log entry. Like a range, it runs as soon as this member's store is recent enough.
+ */
 function readOnlyTxn(etcd: Parts, call: Unary, message: Uint8Array, request: TxnRequest): void {
-  const hasOperations = request.success.length + request.failure.length > 0
-  const kept = decodeTxn(etcd.config, message.slice())
-  const run = (): void => answerTxn(etcd, call, kept)
+  const requestCopy = decodeTxn(etcd.config, message.slice())
+  const answer = (): void => answerTxn(etcd, call, requestCopy)
 
-  // A transaction with only comparisons has no `serializable` field, so it is always linearizable.
-  if (hasOperations && isSerializable(request)) readSerializable(etcd.member, call, requestedRevisionOf(request), run)
-  else readLinearizable(etcd.member, call, run)
+  // A client accepts stale data by marking its operations as `serializable`. A transaction that has only comparisons
+  // cannot carry that mark, so it is always linearizable.
+  const hasOperations = request.success.length + request.failure.length > 0
+  const acceptsStaleData = hasOperations && isSerializable(request)
+  if (acceptsStaleData) readSerializable(etcd.member, call, requestedRevisionOf(request), answer)
+  else readLinearizable(etcd.member, call, answer)
 }
 
 function answerTxn(etcd: Parts, call: Unary, request: TxnRequest): void {
@@ -141,20 +165,24 @@ function answerTxn(etcd: Parts, call: Unary, request: TxnRequest): void {
 }
 
 /**
- * Reserves memory for a response, and returns true if it may be built now. Returns false if it has to wait until
- * clients have read earlier responses; `retry` is called then. A read that is evaluated later is still linearizable.
+ * Reserves memory for a response, and returns true if the response may be built now. Otherwise returns false, and calls
+ * `retry` when clients have read enough earlier responses. The delay does not harm a linearizable read, which then only
+ * sees a newer state.
  */
 function reserve(etcd: Parts, call: Unary, bytes: number, retry: () => void): boolean {
-  const granted = (): void => {
+  const onMemoryAvailable = (): void => {
+    // `answerNow` runs `retry`, and fails the call if the response is too long.
     if (!call.cancelled) answerNow(call, retry)
   }
 
-  return call.reserve?.(Math.min(bytes, etcd.responses.out.bytesMax), granted) ?? true
+  // `bytes` may be Infinity, but no response exceeds `bytesMax`. A transport without `reserve` has no limit.
+  return call.reserve?.(Math.min(bytes, etcd.responses.out.bytesMax), onMemoryAvailable) ?? true
 }
 
 /**
- * Reserves memory for a write's response, and returns true if the write may be proposed now. Otherwise `handler` is
- * called again later. A write has to wait before it is proposed, because its response cannot be postponed afterwards.
+ * Reserves memory for a write's response, and returns true if the write may be proposed now. Otherwise returns false,
+ * and later calls `handler` again with the same request. The waiting has to happen before the proposal, because the
+ * response to a write that has been applied cannot be postponed.
  */
 function reserveForWrite(
   etcd: Parts,
@@ -164,10 +192,11 @@ function reserveForWrite(
   handler: typeof put,
 ): boolean {
   const bytes = expectedResponseBytes(etcd.member.store, request)
-  if (reserve(etcd, call, bytes, () => handler(etcd, call, kept))) return true
 
-  // The retry above runs later, with this copy. Copying only now keeps it off the common path.
-  const kept = message.slice()
+  // The retry never runs before this function has returned. So the message can be copied last, and only in the rare
+  // case that the request has to wait.
+  if (reserve(etcd, call, bytes, () => handler(etcd, call, messageCopy))) return true
+  const messageCopy = message.slice()
   return false
 }
 
@@ -185,34 +214,40 @@ function requestedRevisionOf(request: TxnRequest): number {
   return newest
 }
 
-/** A transaction or deletion that may return many pairs. They are read after it has been applied, in steps. */
+/**
+ * A proposed transaction or deletion that waits for its result. The base class, `WriteCall`, passes the result to
+ * `respond`, and encodes it in one go. That would block the member if the result had many key-value pairs.
+ *
+ * So the store leaves long lists of pairs out of the result, and hands them to `readLater` while it applies the write.
+ * Such a result, and any other large one, is sent as a `LongResponse`, which reads and encodes it in steps.
+ */
 export class ReadingWrite extends WriteCall implements LateReader {
   private readonly etcd: Needs<'member' | 'responses'>
-  /** Created only if the response needs it. */
-  private long: LongResponse | undefined = undefined
+  private longResponse: LongResponse | undefined = undefined
 
   constructor(etcd: Needs<'member' | 'responses'>, call: Unary, onResult?: (result: OperationResult) => void) {
     super(etcd.responses, call, onResult)
     this.etcd = etcd
   }
 
-  /** The store hands the pairs that it has left unread to this object's `readLater`. */
+  /** Tells the store whose `readLater` to call. */
   get reader(): LateReader {
     return this
   }
 
   readLater(result: ResponseOp, pairs: UnreadPairs): void {
-    this.response.readLater(result, pairs)
+    this.ensureLongResponse().readLater(result, pairs)
   }
 
   protected override respond(result: OperationResult): void {
-    const hasPairs = result.type === 'txn' || result.type === 'deleteRange'
-    if (hasPairs && (this.long !== undefined || isLarge(result))) this.response.send(result, 'write')
+    const mayHavePairs = result.type === 'txn' || result.type === 'deleteRange'
+    const hasUnreadPairs = this.longResponse !== undefined
+    if (mayHavePairs && (hasUnreadPairs || isLarge(result))) this.ensureLongResponse().send(result, 'write')
     else super.respond(result)
   }
 
-  private get response(): LongResponse {
-    this.long ??= new LongResponse(this.etcd, this.call)
-    return this.long
+  private ensureLongResponse(): LongResponse {
+    this.longResponse ??= new LongResponse(this.etcd, this.call)
+    return this.longResponse
   }
 }

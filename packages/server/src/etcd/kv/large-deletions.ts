@@ -6,23 +6,32 @@ const manyKeys = 100
 
 export interface LargeDeletion {
   readonly call: Unary
-  /** The encoded request. */
+  /** The request as the client encoded it. */
   readonly request: Uint8Array
   /** For a transaction, whether its success branch ran. True for all other requests. */
   readonly succeeded: boolean
+  /** The number of deleted keys. */
   readonly deleted: number
   readonly revision: number
 }
 
-/** Reports each request to this member that deletes many keys, even if its client has stopped waiting. */
+/** Must be called with the result of a request, once the request has been applied. */
+type OnResult = (result: OperationResult) => void
+
+/**
+ * Reports each request to this member that deletes many keys, even if its client has stopped waiting. A handler calls
+ * one of the two methods before it proposes a request. The method returns undefined if the request cannot delete many
+ * keys, and otherwise a callback for the result.
+ */
 export class LargeDeletions {
-  /** Receives the reports. Without one, they are dropped. */
+  /** Receives the reports. While there is no listener, they are dropped. */
   listener: ((deletion: LargeDeletion) => void) | undefined = undefined
 
-  /** Returns a function to call with the request's result, or undefined if the request cannot delete many keys. */
-  watch(call: Unary, operation: RequestOp, message: Uint8Array): ((result: OperationResult) => void) | undefined {
+  /** For a deletion or a transaction. `message` is the encoded form of `operation`. */
+  watch(call: Unary, operation: RequestOp, message: Uint8Array): OnResult | undefined {
     if (deletedAtMost(operation) < manyKeys) return undefined
 
+    // The transport reuses the memory of `message`, so keep a copy.
     const request = Buffer.from(message)
     return (result) => {
       if (result.type !== 'deleteRange' && result.type !== 'txn') return
@@ -33,23 +42,27 @@ export class LargeDeletions {
     }
   }
 
-  /** Like `watch`, for a lease revocation. Its result has no count, so `deleted` is the lease's number of keys now. */
-  watchRevocation(call: Unary, deleted: number, message: Uint8Array): ((result: OperationResult) => void) | undefined {
-    if (deleted < manyKeys) return undefined
+  /**
+   * For the revocation of a lease, which deletes the lease's keys. The result of a revocation does not count them, so
+   * the report gives `leaseKeyCount`, the number of keys that the lease has before the request is proposed.
+   */
+  watchRevocation(call: Unary, leaseKeyCount: number, message: Uint8Array): OnResult | undefined {
+    if (leaseKeyCount < manyKeys) return undefined
 
     const request = Buffer.from(message)
     return (result) => {
       if (result.type !== 'leaseRevoke') return
-      this.listener?.({ call, request, succeeded: true, deleted, revision: result.revision })
+      this.listener?.({ call, request, succeeded: true, deleted: leaseKeyCount, revision: result.revision })
     }
   }
 }
 
-/** An upper bound on the keys that a request deletes. A range may hold any number. */
+/** An upper bound on the number of keys that a request deletes. A deletion with a `rangeEnd` may hit any number. */
 function deletedAtMost(operation: RequestOp | undefined): number {
   if (operation?.type === 'deleteRange') return operation.rangeEnd.length > 0 ? Infinity : 1
   if (operation?.type !== 'txn') return 0
 
+  // It is not known yet which branch of the transaction will run, so count both.
   let count = 0
   for (const inner of operation.success) count += deletedAtMost(inner)
   for (const inner of operation.failure) count += deletedAtMost(inner)

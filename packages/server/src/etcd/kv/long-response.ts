@@ -1,7 +1,7 @@
 import type { Unary } from 'synod/internal/grpc'
 import { errors, Pace } from 'synod/internal/store'
 import type { KeyValue, LateReader, RangeRequest, RangeResult, ResponseOp, Steps } from 'synod/internal/store'
-import type { TxnRequest, TxnResult, UnreadPairs } from 'synod/internal/store'
+import type { StoreError, TxnRequest, TxnResult, UnreadPairs } from 'synod/internal/store'
 import { writeDeleteRangeResult, writeRangeResult, writeRevisionHeader } from 'synod/internal/wire'
 import { leaveOpen, refuse } from '../failures.ts'
 import type { Needs } from '../parts.ts'
@@ -18,27 +18,34 @@ const pairFields = { range: 2, put: 2, deleteRange: 3 } as const
 /** The field numbers of `TxnResponse`. */
 const txnFields = { succeeded: 2, responses: 3 } as const
 
+/** The fields of a range's result that follow its pairs: the number of keys, and whether the limit cut some off. */
+type RangeTotals = Pick<RangeResult, 'count' | 'more'>
+
 /**
- * A KV response that may have many key-value pairs or large values. It is read and encoded in steps, and shows the
- * store as it was when the request ran. The first step runs at once, and completes most responses.
+ * A KV response that may have many key-value pairs or large values. Building it in one go would block the member, so
+ * it is read and encoded in steps, one per tick of the event loop. It still shows the store as it was when the request
+ * ran. The first step runs at once, and completes most responses.
  *
- * The generators below yield between steps, when `pace` says that a step has done enough work. The store may return a
- * result without its pairs, and hand them to `readLater` instead. They are read when their turn comes to be encoded.
+ * The methods that do the work are generators. They `yield` to end a step, whenever `pace` has counted enough work.
+ *
+ * When the store evaluates a request that returns many pairs, it leaves them out of the result, and passes a reader for
+ * them to `readLater`. This class runs the reader when the encoding reaches that result.
  */
 export class LongResponse implements LateReader {
   private readonly etcd: Parts
   private readonly call: Unary
   private readonly reserve: (bytes: number) => boolean
-  /** The pairs that the store has left to be read later, by the result that they belong to. */
+  /** The readers that `readLater` has received, by the result that they belong to. */
   private readonly unread = new Map<ResponseOp, UnreadPairs>()
   private readonly pace = new Pace()
+  /** The bytes that have been encoded so far. */
   private readonly parts: ResponseParts
   /** After a write, a failure must tell the client that the request may have been applied. */
   private kind: 'read' | 'write' = 'read'
 
   /**
-   * `reserve` claims memory before pairs are encoded. If it returns false, this response is dropped, and the caller
-   * handles the request again when there is memory.
+   * `reserve` is asked for memory before pairs from a reader are encoded. If it returns false, this response is
+   * dropped, and the caller must handle the request again when there is memory. It may be asked repeatedly.
    */
   constructor(etcd: Parts, call: Unary, reserve: (bytes: number) => boolean = () => true) {
     this.etcd = etcd
@@ -84,65 +91,79 @@ export class LongResponse implements LateReader {
     const { parts } = this
     if (result.type === 'txn') return yield* this.addTxn(result)
 
-    // A deletion begins with its count.
+    // In a deletion's response, the count comes before the pairs. With an empty list, the codec writes only the count.
     if (result.type === 'deleteRange')
       parts.add((out) => writeDeleteRangeResult(out, { deleted: result.deleted, prevKvs: [] }))
 
     const unread = this.unread.get(result)
     const field = pairFields[result.type]
-    // `totals` has a range's `count` and `more`. If pairs were left unread, these are known only after reading them.
-    let totals: ResponseOp | Pick<RangeResult, 'count' | 'more'> | undefined = result
-    if (unread === undefined) yield* parts.addPairs(field, pairsIn(result), this.pace)
-    else totals = yield* this.addUnread(field, unread)
-    if (totals === undefined) return false
+    if (unread === undefined) {
+      yield* parts.addPairs(field, pairsIn(result), this.pace)
+      if (result.type === 'range') this.addTotals(result)
+      return true
+    }
 
-    // A range ends with `more` and `count`.
-    if (result.type === 'range' && 'more' in totals) parts.add((out) => writeRangeResult(out, { ...totals, kvs: [] }))
+    // The totals of an unread range are known only after reading it.
+    const totals = yield* this.addUnread(field, unread)
+    if (totals === undefined) return false
+    if (result.type === 'range') this.addTotals(totals)
     return true
   }
 
-  /**
-   * Reads and adds the pairs that the store left for later. Returns their totals, or undefined to drop the response.
-   */
-  private *addUnread(field: number, unread: UnreadPairs): Steps<Pick<RangeResult, 'count' | 'more'> | undefined> {
-    const kvs: KeyValue[] = []
-    const steps = unread.read(kvs, this.pace)
-    for (;;) {
-      // Each step appends pairs to `kvs`. The last one returns the totals, or an error, which has a `type`.
-      const step = steps.next()
-      const totals = step.done === true ? step.value : undefined
-
-      const hasFailed = totals !== undefined && 'type' in totals
-      if (hasFailed) {
-        if (this.kind === 'read') refuse(this.call, totals)
-        else leaveOpen(this.call, errors.appliedWithoutAnswer)
-        return undefined
-      }
-
-      // A short result is encoded only at its end, so that just its actual size has to be reserved. A long one reserves
-      // the largest size that a response may have, and is encoded as it is read.
-      const isMany = unread.found > measuredPairsMax
-      if (isMany || totals !== undefined) {
-        const bytes = isMany ? Infinity : encodedBytes(kvs)
-        if (!this.reserve(bytes)) return undefined
-        yield* this.parts.addPairs(field, kvs.splice(0), this.pace)
-      }
-
-      if (totals !== undefined) return totals
-      yield
-    }
+  private addTotals(totals: RangeTotals): void {
+    this.parts.add((out) => writeRangeResult(out, { ...totals, kvs: [] }))
   }
 
-  /** Produces the same bytes as `writeTxnResult`. Returns false if the response must be dropped, like `addFields`. */
+  /** Reads and adds the pairs that the store left out. Returns their totals, or undefined to drop the response. */
+  private *addUnread(field: number, unread: UnreadPairs): Steps<RangeTotals | undefined> {
+    // Each step of the reader appends pairs to `kvs`, and counts them in `unread.found`.
+    const kvs: KeyValue[] = []
+    const reader = unread.read(kvs, this.pace)
+    const isLong = (): boolean => unread.found > measuredPairsMax
+
+    // A long result is encoded while it is being read. Its size is unknown, so it reserves as much as a response may
+    // have. A short result stays in `kvs` until the end, so that it has to reserve only its actual size.
+    let step = reader.next()
+    while (step.done !== true) {
+      if (isLong()) {
+        if (!this.reserve(Infinity)) return undefined
+        yield* this.parts.addPairs(field, kvs.splice(0), this.pace)
+      }
+      yield
+      step = reader.next()
+    }
+
+    // The reader returns the totals or an error. Only an error has a `type`.
+    const outcome = step.value
+    if ('type' in outcome) {
+      this.fail(outcome)
+      return undefined
+    }
+
+    if (!this.reserve(isLong() ? Infinity : encodedBytes(kvs))) return undefined
+    yield* this.parts.addPairs(field, kvs.splice(0), this.pace)
+    return outcome
+  }
+
+  /**
+   * A read is reported as rejected. A write has been applied, so `leaveOpen` reports its outcome as unknown instead.
+   */
+  private fail(error: StoreError): void {
+    if (this.kind === 'read') refuse(this.call, error)
+    else leaveOpen(this.call, errors.appliedWithoutAnswer)
+  }
+
+  /** `addFields` for a transaction. It produces the same bytes as `writeTxnResult`, the codec for short responses. */
   private *addTxn({ succeeded, responses }: TxnResult): Steps<boolean> {
     const { parts } = this
     parts.add((out) => out.flag(txnFields.succeeded, succeeded))
 
     for (const response of responses) {
-      // Each response is nested twice: a `ResponseOp` wraps the result.
+      // On the wire, each result is a message inside another message, the `ResponseOp`.
       const opStart = parts.begin()
       const resultStart = parts.begin()
 
+      // The header of a nested transaction has no revision.
       parts.add((out) => writeRevisionHeader(out, response.type === 'txn' ? 0 : response.revision))
       const isComplete = yield* this.addFields(response)
       if (!isComplete) return false
@@ -154,7 +175,7 @@ export class LongResponse implements LateReader {
   }
 }
 
-/** Whether a result has so many bytes that it should be sent as a `LongResponse`. */
+/** Whether a result is worth a `LongResponse`, because it is large enough to hold a value that need not be copied. */
 export function isLarge(result: ResponseOp): boolean {
   return bytesIn(result) >= sharedValueBytes
 }

@@ -11,33 +11,33 @@ import { runHeldSteps } from './held-steps.ts'
 
 type Parts = Needs<'member' | 'responses' | 'access'>
 
-/** A response ends with the key that brings it to this many bytes. */
+/** A response is full once its keys and values have reached this size. */
 const bytesPerResponse = 1024 * 1024
 /** The maximum number of keys in a response. */
 const keysPerResponse = 4096
+/** The protobuf field in which a `RangeStreamResponse` wraps an ordinary `RangeResponse`. */
+const rangeResponseField = 1
 
 const sortUnsupported: Status = { code: Code.unimplemented, message: 'RangeStream does not support custom sort orders' }
 const filterUnsupported: Status = { code: Code.unimplemented, message: 'RangeStream does not support revision filters' }
 
 /**
- * One KV/RangeStream call, which sends a range in parts, all from the same revision. Together, the responses equal
- * KV/Range's. The last one has the header, `more` and `count`.
+ * One KV/RangeStream call, which sends a range of keys in several responses, all from the same revision. Together, the
+ * responses equal the one that KV/Range would send. Only the last one has the header, `more` and `count`.
  *
- * It first counts the range, which fixes the revision. Then it reads and sends one part at a time, each beginning after
- * the last key of the one before, and pauses while the client is not reading.
+ * The stream first counts the range, which fixes the revision. Then it reads and sends one part at a time, and each
+ * part begins after the last key of the one before. It pauses while the client is not reading.
  */
 export class RangeStream implements StreamHandler {
   private readonly etcd: Parts
   private readonly call: Streaming
-  /** The request for the part of the range that has not been sent yet. */
+  /** The client's request, once it has arrived. Its `key` moves forward as parts are sent. */
   private request: RangeRequest | undefined
-  /** The newest revision when the first part was read. */
-  private revision = 0
-  /** The number of keys in the whole range. */
-  private count = 0
-  /** The number of keys that have yet to be sent. */
-  private remaining = 0
-  /** The client is not reading its responses. */
+  /** The revision for the header: the store's newest when the range was counted. */
+  private headerRevision = 0
+  private keysInRange = 0
+  private keysToSend = 0
+  /** Whether the stream has paused because the client is not reading. `writable` resumes it. */
   private isCongested = false
 
   constructor(etcd: Parts, call: Streaming) {
@@ -45,6 +45,7 @@ export class RangeStream implements StreamHandler {
     this.call = call
   }
 
+  /** Called by the transport with the client's request. */
   message(message: Uint8Array): void {
     const request = readRange(new RequestReader(message.slice()))
     const { etcd, call } = this
@@ -55,126 +56,146 @@ export class RangeStream implements StreamHandler {
     if (refused !== undefined) return refuse(call, refused)
 
     this.request = request
-    readForRange(etcd.member, call, request, () => this.begin(request))
+    // Calls back when this member's store is recent enough for the request.
+    readForRange(etcd.member, call, request, () => this.countRange(request))
   }
 
-  private begin(request: RangeRequest): void {
-    this.read({ ...request, countOnly: true, limit: 0 }, (whole) => this.startSending(request, whole))
+  /** Called by the transport when the client is reading again. */
+  writable(): void {
+    if (!this.isCongested) return
+    this.isCongested = false
+    this.readNextPart()
   }
 
-  /** Reads in steps, and calls `then` with the result. An error ends the call. */
-  private read(request: RangeRequest, then: (result: RangeResult) => void): void {
-    const { etcd, call } = this
-    const steps = readPart(etcd.member.store, request)
-    runHeldSteps(etcd, () => {
-      // This step returns true to be called again, and false when the read is over.
-      if (call.isOver) return false
-
-      const step = steps.next()
-      if (step.done !== true) return true
-
-      // The revision may have been compacted while the client was reading.
-      if (step.value.type === 'error') refuse(call, step.value)
-      else then(step.value)
-      return false
-    })
+  private countRange(request: RangeRequest): void {
+    this.read({ ...request, countOnly: true, limit: 0 }, (counted) => this.startSending(request, counted))
   }
 
-  private startSending(request: RangeRequest, whole: RangeResult): void {
-    this.revision = whole.revision
-    this.count = whole.count
-    // In a request, a `limit` of 0 means no limit, and a `revision` of 0 means the newest.
+  private startSending(request: RangeRequest, counted: RangeResult): void {
+    this.headerRevision = counted.revision
+    this.keysInRange = counted.count
+
+    // A `limit` of 0 means no limit.
     const limit = request.limit > 0 ? request.limit : Infinity
-    this.remaining = request.countOnly ? 0 : Math.min(whole.count, limit)
+    this.keysToSend = request.countOnly ? 0 : Math.min(counted.count, limit)
 
-    this.request = { ...request, revision: request.revision > 0 ? request.revision : this.revision }
-    this.step()
+    // A `revision` of 0 means the newest. Replace it with a number, so that later writes do not show in later parts.
+    this.request = { ...request, revision: request.revision > 0 ? request.revision : counted.revision }
+    this.readNextPart()
   }
 
-  /** Sends one response per tick, so that other calls are served in between. */
-  private step(): void {
+  private readNextPart(): void {
     const { call, etcd, request } = this
     if (call.isOver || request === undefined) return
 
     this.isCongested = call.maySend?.() === false
     if (this.isCongested) return
 
+    // Permissions are checked for every part, because the user may lose them during the call.
     const refused = etcd.access.refusal(call, (store, caller) => refuseReading(store, caller, request))
     if (refused !== undefined) return refuse(call, refused)
 
-    if (this.remaining === 0) return this.finish([])
-    const limit = Math.min(this.remaining, keysPerResponse)
+    if (this.keysToSend === 0) return this.sendLastPart([])
+    const limit = Math.min(this.keysToSend, keysPerResponse)
     this.read({ ...request, limit }, ({ kvs }) => this.sendPart(request, kvs))
   }
 
+  /** Sends as many of `kvs` as fit into one response. The rest are read again for the next part. */
   private sendPart(request: RangeRequest, kvs: readonly KeyValue[]): void {
     const part = kvs.slice(0, countFitting(kvs))
-    this.remaining -= part.length
-    if (this.remaining === 0) return this.finish(part)
+    this.keysToSend -= part.length
+    if (this.keysToSend === 0) return this.sendLastPart(part)
 
-    // The next part begins at the key after this part's last, which works only if the range is sorted by key.
+    // The next part begins right after this part's last key. That works only if the range is sorted by key, so a range
+    // with another sort target must fit into a single response.
     if (request.sortTarget !== sortTargets.key) return refuse(this.call, sortUnsupported)
+
+    // Appending a zero byte gives the smallest key that is greater.
     const lastKey = part.at(-1)?.key ?? request.key
     const nextKey = Buffer.concat([lastKey, Buffer.of(0)])
     this.request = { ...request, key: nextKey }
 
-    // Only the last response has `count` and `more`.
-    const isWritable = this.send(part, 0, false)
-    if (isWritable) setImmediate(() => this.step())
+    // Send one response per tick, so that other calls are served in between.
+    const isWritable = this.send({ kvs: part, count: 0, more: false })
+    if (isWritable) setImmediate(() => this.readNextPart())
     else this.isCongested = true
   }
 
-  private finish(part: readonly KeyValue[]): void {
-    const { request, count } = this
+  private sendLastPart(kvs: readonly KeyValue[]): void {
+    const { request, keysInRange } = this
+    // `more` tells the client that its limit has cut the range short.
     const hasLimit = request !== undefined && !request.countOnly && request.limit > 0
-    const more = hasLimit && count > request.limit
-    this.send(part, count, more, this.revision)
+    const more = hasLimit && keysInRange > request.limit
+
+    this.send({ kvs, count: keysInRange, more }, this.headerRevision)
     this.call.end()
   }
 
-  /** Sends a `RangeStreamResponse`, whose field 1 is a `RangeResponse`. Returns false if the client is not reading. */
-  private send(kvs: readonly KeyValue[], count: number, more: boolean, revision?: number): boolean {
-    const { etcd, call } = this
-    const out = etcd.responses.begin()
-    const mark = out.begin()
-    writeRangeResult(out, { kvs, count, more })
-    if (revision !== undefined) etcd.responses.writeHeader(revision)
-    out.end(1, mark)
-    return call.send(out.finish())
+  /** Sends a response, which has a header only if a revision is given. Returns false if the client is not reading. */
+  private send(fields: Pick<RangeResult, 'kvs' | 'count' | 'more'>, headerRevision?: number): boolean {
+    const { responses } = this.etcd
+    const out = responses.begin()
+
+    // The writer goes backwards, so the header, which is the first field, is written last.
+    const nestedStart = out.begin()
+    writeRangeResult(out, fields)
+    if (headerRevision !== undefined) responses.writeHeader(headerRevision)
+    out.end(rangeResponseField, nestedStart)
+
+    return this.call.send(out.finish())
   }
 
-  writable(): void {
-    if (!this.isCongested) return
-    this.isCongested = false
-    this.step()
+  /** Reads from the store over as many ticks as it takes, and calls `onResult`. An error ends the call instead. */
+  private read(request: RangeRequest, onResult: (result: RangeResult) => void): void {
+    const { etcd, call } = this
+    const steps = readPart(etcd.member.store, request)
+
+    // The callback runs once per tick, for as long as it returns true.
+    runHeldSteps(etcd, () => {
+      if (call.isOver) return false
+
+      const step = steps.next()
+      if (step.done !== true) return true
+
+      // For example, the stream's revision may have been compacted since the previous part.
+      if (step.value.type === 'error') refuse(call, step.value)
+      else onResult(step.value)
+      return false
+    })
   }
 }
 
-/** Reads a range in steps. If it reaches its limit, the rest is not counted. */
+/** Reads a range in steps. It stops at the request's limit, without counting the keys that follow. */
 function* readPart(store: Store, request: RangeRequest): Steps<RangeResult | StoreError> {
+  // The store returns the pairs of a short range in its result. For a long range, it passes a reader to `readLater`.
   const pace = new Pace()
-  const unread: UnreadPairs[] = []
-  const reader = { readLater: (_: unknown, pairs: UnreadPairs) => unread.push(pairs) }
-  const result = yield* store.readInSteps(request, Infinity, reader, pace)
+  const readers: UnreadPairs[] = []
+  const collector = { readLater: (_: unknown, pairs: UnreadPairs) => readers.push(pairs) }
+  const pairsMax = Infinity
+  const result = yield* store.readInSteps(request, pairsMax, collector, pace)
 
-  // The store leaves the pairs of a long range unread.
+  // Each step of the reader appends pairs to `kvs`.
   const kvs: KeyValue[] = []
-  const steps = unread[0]?.read(kvs, pace)
+  const steps = readers[0]?.read(kvs, pace)
   assert(result.type !== 'txn', 'a range has the result of a range')
   if (steps === undefined || result.type === 'error') return result
 
-  for (let step = steps.next(); ; step = steps.next()) {
-    // The last step returns the range's totals, or an error, which has a `type`.
-    if (step.done === true) return 'type' in step.value ? step.value : { ...result, kvs, ...step.value }
+  let step = steps.next()
+  while (step.done !== true) {
     if (request.limit > 0 && kvs.length === request.limit) return { ...result, kvs }
     yield
+    step = steps.next()
   }
+
+  // The reader returns the range's `count` and `more`, or an error. Only an error has a `type`.
+  const outcome = step.value
+  return 'type' in outcome ? outcome : { ...result, kvs, ...outcome }
 }
 
 /** Returns the reason if etcd refuses to stream such a range. */
 export function unsupported(request: RangeRequest): Status | undefined {
   const { sortOrder, sortTarget } = request
-  // etcd accepts any sort target without an order, although that implies ascending order.
+  // A sort target without an order also means ascending order, but etcd lets such a request through, and so does Synod.
   const isAscendingByOtherField = sortOrder === sortOrders.ascend && sortTarget !== sortTargets.key
   if (sortOrder === sortOrders.descend || isAscendingByOtherField) return sortUnsupported
 

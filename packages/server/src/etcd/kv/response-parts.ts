@@ -5,10 +5,12 @@ import { noBytes, TooLong, writeKeyValue, writeKeyValueFields } from 'synod/inte
 import type { ProtoWriter } from 'synod/internal/wire'
 import { encodedBytesOf } from './response-size.ts'
 
-/** A value of this size is sent from the store's memory, without a copy. */
+/** A value of at least this size is sent straight from the store's memory, without a copy. */
 export const sharedValueBytes: number = 16 * 1024
-/** A part ends with the pair that brings it to this size. */
+/** Smaller pairs are copied together into one part, until it has reached this size. */
 const bytesPerPart = 256 * 1024
+/** A pair with a large value takes four parts: its tag and length, the leading fields, the value, and the lease. */
+const partsPerLargePair = 4
 
 /** The protobuf field numbers in a `KeyValue`. */
 const valueField = 5
@@ -16,22 +18,25 @@ const leaseField = 6
 
 /** Where a nested message begins. */
 interface Mark {
-  /** The position in the list of the part that will hold its tag and length. */
+  /** The index of the part that will hold the nested message's tag and length. */
   readonly index: number
-  /** The size of the whole message so far. */
+  /** The size of the whole response before the nested message. */
   readonly bytes: number
 }
 
 /**
- * A protobuf message as a list of byte arrays, written from its first field to its last. Long responses are built this
- * way, over several ticks, and can include the store's values without copying them. Throws `TooLong`.
+ * A protobuf response that is kept as a list of byte arrays, its parts. A long response is built this way, because
+ * parts can be added over several ticks, and a large value can be a part of its own without being copied. The methods
+ * throw `TooLong` when the response exceeds the size limit.
  *
- * Within one part, `ProtoWriter` writes backwards: a `write` callback must write its last field first.
+ * Parts are added from first to last. Each part is encoded with a `ProtoWriter`, which fills its buffer backwards. So
+ * within one `write` callback, the last field must be written first.
  */
 export class ResponseParts {
   private readonly list: Uint8Array[] = []
+  /** The size of all parts together. */
   private bytes = 0
-  /** Shared with other responses, so it holds nothing between steps. */
+  /** Other responses use the same writer, so each part is copied out of it at once. */
   private readonly out: ProtoWriter
 
   constructor(out: ProtoWriter) {
@@ -44,16 +49,17 @@ export class ResponseParts {
     if (part.length > 0) this.list.push(part)
   }
 
-  /** Sends the message. Its first part must be the header. */
+  /** Sends the response. Its first part must be the header. */
   respond(call: Unary): void {
     const [header = noBytes, ...body] = this.list
+    // A small response is cheap to join. A large one is sent part by part, to avoid the copy.
     if (this.bytes < sharedValueBytes) call.respond(Buffer.concat(this.list))
     else call.respond(header, body)
   }
 
   /** Starts a nested message. Add its fields, then pass the result to `end`. */
   begin(): Mark {
-    // An empty part holds the place of the tag and length.
+    // The tag and length come first, but the length is not known yet. An empty part holds their place until `end`.
     this.list.push(noBytes)
     return { index: this.list.length - 1, bytes: this.bytes }
   }
@@ -61,57 +67,57 @@ export class ResponseParts {
   /** Ends the nested message that began at `mark`, and gives it this field number. */
   end(field: number, mark: Mark): void {
     const length = this.bytes - mark.bytes
-    // The writer takes the message to have begun `length` bytes ago, and writes only its tag and length.
-    this.list[mark.index] = this.encode((out) => out.end(field, -length))
+    this.list[mark.index] = this.encode((out) => writeTagAndLength(out, field, length))
   }
 
   /**
-   * Yields whenever `pace`, which counts the work done in this tick, says that it is enough.
-   *
-   * Adds pairs as a repeated field. Small ones are copied into a common part, and a large value becomes its own part.
+   * Adds pairs as a repeated field. The work is counted in `pace`, and the generator yields whenever that is enough for
+   * one tick.
    */
   *addPairs(field: number, kvs: readonly KeyValue[], pace: Pace): Steps<void> {
-    let copied: KeyValue[] = []
-    let bytes = 0
-    const flush = (): void => {
+    // Consecutive small pairs are collected, and then copied into one part.
+    let batch: KeyValue[] = []
+    let batchBytes = 0
+    const flushBatch = (): void => {
       this.add((out) => {
-        for (const kv of copied.toReversed()) writeKeyValue(out, field, kv)
+        for (const kv of batch.toReversed()) writeKeyValue(out, field, kv)
       })
-      pace.spend(bytes * costs.byteCopied)
-      copied = []
-      bytes = 0
+      pace.spend(batchBytes * costs.byteCopied)
+      batch = []
+      batchBytes = 0
     }
 
     for (const kv of kvs) {
       if (kv.value.length >= sharedValueBytes) {
-        flush()
-        this.addShared(field, kv)
-        pace.spend(4 * costs.pair + kv.key.length * costs.byteCopied)
+        flushBatch()
+        this.addLargePair(field, kv)
+        pace.spend(partsPerLargePair * costs.pair + kv.key.length * costs.byteCopied)
       } else {
-        copied.push(kv)
-        bytes += encodedBytesOf(kv)
-        if (bytes < bytesPerPart) continue
-        flush()
+        batch.push(kv)
+        batchBytes += encodedBytesOf(kv)
+        if (batchBytes < bytesPerPart) continue
+        flushBatch()
       }
 
       if (pace.endsStep()) yield
     }
 
-    flush()
+    flushBatch()
   }
 
-  /**
-   * Adds a pair in three parts: the fields before the value with the value's tag and length, the value, and the lease.
-   */
-  private addShared(field: number, kv: KeyValue): void {
-    const pair = this.begin()
+  /** Adds a pair whose value becomes a part of its own, so that it is not copied. */
+  private addLargePair(field: number, kv: KeyValue): void {
+    const pairStart = this.begin()
+
+    // The fields before the value, followed by the value's tag and length. The codec omits the two emptied fields.
     this.add((out) => {
-      out.end(valueField, -kv.value.length)
+      writeTagAndLength(out, valueField, kv.value.length)
       writeKeyValueFields(out, { ...kv, value: noBytes, lease: 0n })
     })
     this.list.push(this.countBytes(kv.value))
     this.add((out) => out.bigint(leaseField, kv.lease))
-    this.end(field, pair)
+
+    this.end(field, pairStart)
   }
 
   private encode(write: (out: ProtoWriter) => void): Uint8Array {
@@ -125,4 +131,12 @@ export class ResponseParts {
     if (this.bytes > this.out.bytesMax) throw new TooLong(this.bytes, this.out.bytesMax)
     return part
   }
+}
+
+/**
+ * Writes only the tag and length of a field whose content is in other parts. `out` must be empty. Its `end` method
+ * takes the position at which the content began, and in an empty writer, `-length` is that many bytes ago.
+ */
+function writeTagAndLength(out: ProtoWriter, field: number, length: number): void {
+  out.end(field, -length)
 }

@@ -3,9 +3,9 @@ import type { KeyValue, RangeRequest, RequestOp, Store } from 'synod/internal/st
 
 // Estimates the size of KV responses, so that a handler can reserve memory before it builds one.
 
-/** The size of a response with more pairs than this is not measured before it is built. */
+/** Measuring a response means reading its pairs, so a response with more pairs than this is not measured. */
 export const measuredPairsMax = 1000
-/** Keys are not counted at a revision with more than this many changes after it. */
+/** Counting keys at an old revision means reading all later changes, so it is not done if there are more than this. */
 const laterChangesMax = 16 * measuredPairsMax
 
 /** The maximum encoded size of a pair, excluding its key and value. */
@@ -23,8 +23,8 @@ export function encodedBytesOf({ key, value }: KeyValue): number {
 }
 
 /**
- * Estimates the size of the response from the current state of the store, for both branches of a transaction together.
- * Returns Infinity if there are too many pairs to measure.
+ * Estimates the size of the response by reading the requested ranges from the store as it is now. For a transaction,
+ * it adds up both branches. Returns Infinity if there are too many pairs to measure.
  */
 export function expectedResponseBytes(store: Store, request: RequestOp): number {
   let pairs = 0
@@ -40,22 +40,27 @@ export function expectedResponseBytes(store: Store, request: RequestOp): number 
   return bytes
 }
 
-/** An upper bound on the number of pairs that a range returns. */
+/** An upper bound on the number of pairs that a range returns, or Infinity if finding one would take too long. */
 function pairsAtMost(store: Store, { key, rangeEnd, limit, revision, countOnly }: RangeRequest): number {
   if (countOnly) return 0
-  if (rangeEnd.length === 0) return 1
+  const isSingleKey = rangeEnd.length === 0
+  if (isSingleKey) return 1
 
-  // Counting at an old revision reads all changes since. A `revision` of 0 means the newest.
-  const isFarBack = revision > 0 && store.log.end - store.log.endOf(revision) > laterChangesMax
-  if (isFarBack) return Infinity
+  // A `revision` of 0 means the newest. The store's log has one position for each change.
+  const laterChanges = revision > 0 ? store.log.end - store.log.endOf(revision) : 0
+  if (laterChanges > laterChangesMax) return Infinity
+
+  // A small limit is a good enough bound, and saves counting. A `limit` of 0 means no limit.
   if (limit > 0 && limit <= measuredPairsMax) return limit
 
   const counted = store.range(rangeOf(key, { rangeEnd, revision, countOnly: true }))
+  // A range that fails, for example because its revision has been compacted, returns no pairs.
   return counted.type === 'range' ? counted.count : 0
 }
 
 /** The ranges whose pairs appear in the response. */
 function returnedRanges(request: RequestOp): RangeRequest[] {
+  // An operation of a transaction is undefined if the client has left it empty.
   if (request === undefined) return []
   if (request.type === 'txn') return [...request.success, ...request.failure].flatMap(returnedRanges)
   if (request.type === 'range') return request.countOnly ? [] : [request]

@@ -10,30 +10,35 @@ import { askForTime } from './lease-time.ts'
 
 type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'lessor'>
 
-/** The stream is paused when this many requests are queued. */
+/** The member stops reading from the stream when this many requests are queued. */
 const waitingMax = 1000
 
 /**
- * One Lease/LeaseKeepAlive stream. Each request names a lease, and gets a response, in order, with the lease's TTL, or
- * 0 if the lease is gone.
+ * One Lease/LeaseKeepAlive stream. Each request names a lease to renew. Each gets a response, in order, with the
+ * lease's TTL in seconds, or with 0 if the lease is gone.
  *
- * Requests are handled in rounds, and those that arrive during a round share the next one. A round is one linearizable
- * read, after which the leader renews all its leases. Without that read, a deposed leader could promise time that its
- * successor does not honor. A follower that forms a quorum with the leader, as in a cluster of three, skips the read
- * and asks the leader directly: the two of them together prove that the leader is still current.
+ * Only the leader's lessor, the component that times leases, can renew one. The leader must first be confirmed as
+ * current, or a deposed leader could promise time that its successor does not honor. To share that cost, requests are
+ * handled in rounds: all that arrive during one round form the next. A round confirms the leader in one of two ways:
+ *
+ * - If this member is a follower that forms a quorum together with the leader, as in a cluster of three, it asks the
+ *   leader directly. The two of them together prove that the leader is current.
+ * - Otherwise it performs a linearizable read, and then has the leader renew the leases.
+ *
+ * The transport calls the methods of `StreamHandler`, and a read calls those of `StoreContext`.
  */
 export class KeepAlive implements StreamHandler, StoreContext {
   private readonly etcd: Parts
   private readonly call: Streaming
   /** The lease IDs for the next round. */
   private waiting: bigint[] = []
-  /** The leases of the round in flight. */
+  /** The lease IDs of the round in progress. Empty between rounds. */
   private round: readonly bigint[] = []
   /** The functions that cancel this round's queries to the leader. */
   private queryCancelers: readonly (() => void)[] = []
-  /** The client has closed its side of the stream. */
+  /** Whether the client has closed its side of the stream. The call ends when all requests have been answered. */
   private isEnding = false
-  /** The client is not reading its responses. */
+  /** Whether the client has stopped reading its responses. No round starts until it reads again. */
   private isCongested = false
 
   constructor(etcd: Parts, call: Streaming) {
@@ -45,29 +50,31 @@ export class KeepAlive implements StreamHandler, StoreContext {
     this.waiting.push(readLeaseId(new RequestReader(message)))
     if (this.waiting.length >= waitingMax) this.call.pause()
 
-    // Let the other requests from this socket read join the round, so that their responses go out in one write.
-    if (this.waiting.length === 1) queueMicrotask(() => this.startRound())
+    // More requests may have arrived in the same read from the socket. Start only after they have been queued too, so
+    // that they share the round, and their responses go out in one write.
+    if (this.waiting.length === 1) queueMicrotask(() => this.startRoundIfIdle())
   }
 
   halfClosed(): void {
     this.isEnding = true
-    this.startRound()
+    this.startRoundIfIdle()
   }
 
   writable(): void {
     this.isCongested = false
-    this.startRound()
+    this.startRoundIfIdle()
   }
 
   cancelled(): void {
     for (const cancel of this.queryCancelers) cancel()
   }
 
-  private startRound(): void {
+  private startRoundIfIdle(): void {
     if (this.round.length > 0 || this.isCongested) return
 
     this.round = this.waiting
     this.waiting = []
+    // The queue is empty again, so undo any pause.
     this.call.resume()
 
     if (this.round.length > 0) this.renew()
@@ -76,32 +83,39 @@ export class KeepAlive implements StreamHandler, StoreContext {
 
   private renew(): void {
     const { member, lessor } = this.etcd
-    // `ttls` is undefined if the direct query has failed. The round then falls back to a read.
-    const done = (ttls: readonly number[] | undefined): void => {
+    // A read ends with a call of `readable` or `failed` below.
+    const onDirectAnswer = (ttls: readonly number[] | undefined): void => {
       if (this.call.isOver) return
+      // If the direct query has failed, fall back to a read.
       if (ttls === undefined) member.replica.read(this)
       else this.finishRound(ttls)
     }
 
-    const isSent = leaderHas(member, features.leaseQueries) && lessor.renewWithoutRead(this.round, done)
-    // After the read, the replica calls `readable` or `failed`.
+    // The leader's release must support direct queries. The lessor returns false if this member cannot use one.
+    const isSent = leaderHas(member, features.leaseQueries) && lessor.renewWithoutRead(this.round, onDirectAnswer)
     if (!isSent) this.etcd.member.replica.read(this)
   }
 
-  /** Called when the store is up to date and the leader is confirmed. */
+  /** Called after the read, when the leader is confirmed and this member's store is up to date. */
   readable(): void {
     if (this.call.isOver) return
 
     const refused = this.etcd.member.store.users.enabled ? this.cutAtRefusal() : undefined
     if (refused !== undefined) return refuse(this.call, refused)
 
+    // `renewHere` renews a lease on this member and returns its TTL. It returns undefined if another member is the
+    // leader, if the lease is gone, or if the renewal has to be written to the log first.
     const { etcd, round } = this
-    // `renewHere` returns the TTL, or undefined if this member cannot renew the lease by itself at once.
     const ttls = round.map((id) => etcd.lessor.renewHere(id))
-    let missing = ttls.filter((seconds) => seconds === undefined).length
-    if (missing === 0) return this.finishRound(ttls)
+    if (ttls.includes(undefined)) this.askForMissing(ttls)
+    else this.finishRound(ttls)
+  }
 
-    // Another member is the leader, the lease is gone, or its renewal has to be written to the log first.
+  /** Fills the gaps in `ttls` by asking the leader to renew those leases, and then finishes the round. */
+  private askForMissing(ttls: (number | undefined)[]): void {
+    const { etcd, round } = this
+    let missing = ttls.filter((seconds) => seconds === undefined).length
+
     this.queryCancelers = round.flatMap((id, index) => {
       if (ttls[index] !== undefined) return []
       return askForTime(etcd, 'leaseRenew', id, (seconds) => {
@@ -113,8 +127,11 @@ export class KeepAlive implements StreamHandler, StoreContext {
   }
 
   /**
-   * Returns the reason if the user may not renew the round's first lease. If a later lease is refused, the round is cut
-   * before it, so that the earlier requests still get their responses.
+   * Looks for the first lease in the round that the user may not renew. Such a request ends the stream with an error,
+   * but the requests before it must get their responses first.
+   *
+   * So the error is returned only if that lease is at the front of the round. Otherwise the round is cut short before
+   * the lease, which goes back to the queue, and will be at the front of the next round.
    */
   private cutAtRefusal(): StoreError | undefined {
     const { etcd, call, round } = this
@@ -132,25 +149,28 @@ export class KeepAlive implements StreamHandler, StoreContext {
     return undefined
   }
 
-  /** Sends a response for each lease of the round. A TTL is undefined if the leader did not respond in time. */
+  /**
+   * Sends a response for each lease of the round. `ttls` is in the order of `round`, and has for each lease the
+   * seconds, `lostLease` if the lease is gone, or undefined if the leader did not respond in time.
+   */
   private finishRound(ttls: readonly (number | undefined)[]): void {
     const { etcd, call, round } = this
     this.round = []
 
     for (const [index, id] of round.entries()) {
       const seconds = ttls[index]
-      // The leader may still receive the request and renew the lease.
+      // The leader may still receive the request and renew the lease, so end the call with an unknown outcome.
       if (seconds === undefined) return leaveOpen(call, timedOut)
 
       writeKeepAlive(etcd.responses.begin(), id, seconds === lostLease ? 0 : seconds)
       this.isCongested = !call.send(etcd.responses.finish())
     }
 
-    this.startRound()
+    this.startRoundIfIdle()
   }
 
   applied(): void {
-    // Nothing is written.
+    // `StoreContext` requires this method for writes, but this class only reads.
   }
 
   failed(failure: Failure): void {

@@ -15,21 +15,25 @@ import { askForTime } from './lease-time.ts'
 
 type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'lessor' | 'deletions'>
 
+// The handlers of etcdserverpb.Lease, except for the stream in keep-alive.ts. Clients attach keys to a lease, and the
+// keys are deleted when the lease is revoked or no longer renewed.
+//
+// A response that lists leases or keys can be long. A generator builds it in steps, and each `yield` lets the member
+// serve other calls until a later tick. `answerInSteps` runs such a generator.
+
 /** How many keys or leases one step encodes. */
 const itemsPerStep = 2048
-
-// The handlers of etcdserverpb.Lease, except for the stream in keep-alive.ts. A lease has keys, which are deleted when
-// its owner no longer renews it.
 
 export function grant(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = decode('LeaseGrantRequest', message)
   // An ID of 0 leaves the choice to the member.
   const id = request.id === 0n ? chooseLeaseId() : request.id
 
-  // A shorter lease could expire during the election of the leader that would renew it.
+  // No lease can be renewed during an election, so a lease must be long enough to outlast one.
   const shortestTtl = Math.ceil((1.5 * etcd.config.electionTimeout) / 1000)
   const operation = { type: 'leaseGrant', id, ttlSeconds: Math.max(request.ttl, shortestTtl) } as const
 
+  // `space.refuse` returns an error if the store is full.
   const refused = checkLeaseGrant(request.ttl) ?? etcd.space.refuse(operation)
   if (refused !== undefined) return refuse(call, refused)
   propose(etcd, call, operation)
@@ -38,12 +42,13 @@ export function grant(etcd: Parts, call: Unary, message: Uint8Array): void {
 export function revoke(etcd: Parts, call: Unary, message: Uint8Array): void {
   const id = readLeaseId(new RequestReader(message))
   const keyCount = etcd.member.store.leases.get(id)?.attached.size ?? 0
-  const onResult = etcd.deletions.watchRevocation(call, keyCount, message)
-  etcd.access.submitFor(call, { type: 'leaseRevoke', id }, new WriteCall(etcd.responses, call, onResult))
+  const reportIfLarge = etcd.deletions.watchRevocation(call, keyCount, message)
+  etcd.access.submitFor(call, { type: 'leaseRevoke', id }, new WriteCall(etcd.responses, call, reportIfLarge))
 }
 
 /** Lists the active leases linearizably. */
 export function leases(etcd: Parts, call: Unary, message: Uint8Array): void {
+  // The request has no fields. Decoding it only rejects a malformed message.
   decode('LeaseLeasesRequest', message)
   readLinearizable(etcd.member, call, () => answerInSteps(etcd, call, respondWithLeases(etcd, call)))
 }
@@ -51,6 +56,7 @@ export function leases(etcd: Parts, call: Unary, message: Uint8Array): void {
 /** Returns a lease's remaining time. Only the leader knows it, so other members ask the leader. */
 export function timeToLive(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = readTimeToLive(new RequestReader(message))
+  // `seconds` is undefined if no leader has responded in time.
   const answer = (seconds: number | undefined): void => {
     if (call.cancelled) return
     if (seconds === undefined) refuse(call, timedOut)
@@ -60,27 +66,31 @@ export function timeToLive(etcd: Parts, call: Unary, message: Uint8Array): void 
   readLinearizable(etcd.member, call, () => void askForTime(etcd, 'leaseAsk', request.id, answer))
 }
 
-/** Each `yield` waits for a later tick. `keys` says whether the client has asked for the keys of the lease. */
 function* respondWithTimeToLive(
   etcd: Parts,
   call: Unary,
-  { id, keys }: TimeToLiveRequest,
-  seconds: number,
+  { id, keys: wantsKeys }: TimeToLiveRequest,
+  remainingSeconds: number,
 ): Steps<void> {
-  const refused = etcd.access.refusal(call, (store, caller) => (keys ? refuseLeaseKeys(store, caller, id) : undefined))
+  // Any valid caller may ask for the time. Listing the lease's keys requires permission to read them.
+  const refused = etcd.access.refusal(call, (store, caller) =>
+    wantsKeys ? refuseLeaseKeys(store, caller, id) : undefined,
+  )
   if (refused !== undefined) return refuse(call, refused)
 
-  const { leases: active, table } = etcd.member.store
-  const lease = active.get(id)
+  const { leases: activeLeases, table: keyTable } = etcd.member.store
+  const lease = activeLeases.get(id)
+  const grantedSeconds = lease?.ttlSeconds ?? 0
   const parts = beginResponse(etcd)
-  parts.add((out) => writeTimeToLive(out, id, seconds, lease?.ttlSeconds ?? 0, []))
+  parts.add((out) => writeTimeToLive(out, id, remainingSeconds, grantedSeconds, []))
 
-  const attached = keys && lease !== undefined ? yield* lease.keysInOrder() : new Uint32Array(0)
-  for (let start = 0; start < attached.length; start += itemsPerStep) {
+  // A lease refers to its keys by their numbers in the store's key table.
+  const keyNumbers = wantsKeys && lease !== undefined ? yield* lease.keysInOrder() : new Uint32Array(0)
+  for (let start = 0; start < keyNumbers.length; start += itemsPerStep) {
     if (start > 0) yield
-    const names = Array.from(attached.subarray(start, start + itemsPerStep), (key) => table.view(key))
-    // With the other fields zero, only the keys are written.
-    parts.add((out) => writeTimeToLive(out, 0n, 0, 0, names))
+    const keys = Array.from(keyNumbers.subarray(start, start + itemsPerStep), (number) => keyTable.view(number))
+    // Protobuf omits fields that are zero, so this appends only the keys to the response.
+    parts.add((out) => writeTimeToLive(out, 0n, 0, 0, keys))
   }
 
   parts.respond(call)
@@ -116,7 +126,10 @@ function refuseList(store: Store, caller: Caller | undefined, ids: readonly bigi
   return refused
 }
 
-/** Positive, as in etcd, because some clients cannot represent greater IDs. Random, so that members do not collide. */
+/**
+ * Returns a random ID, so that members need not coordinate. As in etcd, it is a positive 63-bit number, because some
+ * clients cannot represent greater IDs.
+ */
 export function chooseLeaseId(): bigint {
   const id = randomBytes(8).readBigUInt64BE() & 0x7fff_ffff_ffff_ffffn
   return id === 0n ? 1n : id

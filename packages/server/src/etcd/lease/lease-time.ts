@@ -4,19 +4,19 @@ import type { Needs } from '../parts.ts'
 
 type Parts = Needs<'config' | 'member' | 'lessor'>
 
-/** The retry interval, since a request may be lost when the leader changes. */
+/** A query may be lost when the leader changes, so it is repeated at this interval. */
 const askAgainMs = 500
 /** How long to keep asking, in election timeouts. */
 const timeoutInElections = 7
 
 /**
- * Asks the leader for a lease's remaining time (`leaseAsk`), or to renew it (`leaseRenew`). Calls `answered` once: with
- * the seconds, with `lostLease` if the lease does not exist, or with undefined if no leader responded in time. Returns
- * a function that cancels the request.
+ * Asks the leader for a lease's remaining time (`leaseAsk`), or to renew the lease (`leaseRenew`). The caller must have
+ * performed a linearizable read first. Returns a function that cancels the query.
  *
- * Call it only after a linearizable read. An attempt is a direct message if the leader's release supports that, and
- * otherwise goes through the log, where it may wait behind writes. A response to any attempt counts, because between
- * distant members it arrives after the next attempt has begun.
+ * `answered` is called once, with one of:
+ * - the remaining seconds;
+ * - `lostLease`, a special number that means that the lease does not exist;
+ * - undefined, if no leader has responded in time.
  */
 export function askForTime(
   etcd: Parts,
@@ -26,6 +26,8 @@ export function askForTime(
 ): () => void {
   const deadline = performance.now() + timeoutInElections * etcd.config.electionTimeout
   let timer: NodeJS.Timeout | undefined
+  // All attempts stay open until the end, because a distant leader's response to one attempt may arrive after the next
+  // has begun.
   const cancelers: (() => void)[] = []
 
   const stopAsking = (): void => {
@@ -39,19 +41,22 @@ export function askForTime(
     answered(isLost() ? lostLease : seconds)
   }
 
-  const ask = (): void => {
+  const attempt = (): void => {
     const { lessor } = etcd
-    // The local lessor knows the time if this member is the leader.
+    // The lessor times this member's leases. It has an answer of its own only if this member is the leader.
     const seconds = type === 'leaseRenew' ? lessor.renewHere(id) : lessor.remaining(id)
     if (isLost() || seconds !== undefined || performance.now() > deadline) return settle(seconds)
 
-    timer = setTimeout(ask, askAgainMs)
+    timer = setTimeout(attempt, askAgainMs)
     timer.unref()
 
+    // `askAfterRead` sends the leader a direct message. If the leader's release does not support that, `ask` sends the
+    // query through the log, where it may wait behind writes.
     const isDirect = leaderHas(etcd.member, features.leaseQueries)
-    cancelers.push(isDirect ? lessor.askAfterRead(type, id, settle) : lessor.ask(type, id, settle))
+    const cancel = isDirect ? lessor.askAfterRead(type, id, settle) : lessor.ask(type, id, settle)
+    cancelers.push(cancel)
   }
 
-  ask()
+  attempt()
   return stopAsking
 }

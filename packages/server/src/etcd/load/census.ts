@@ -1,20 +1,24 @@
 import type { Steps } from 'synod/internal/store'
 import type { StepQueue } from '../step-queue.ts'
 
-/** A result is reused for this many times as long as it took, so that counting takes at most 1 % of the time. */
+/**
+ * After a count, the census rests for this many times as long as it worked, so that it takes at most 1 % of the time.
+ */
 const restFactor = 100
 
 /**
- * A long count for the load report, such as that of all stored keys. It runs in short steps, and all calls share it:
- * each calls `refresh`, waits while `isCounting`, and then reads `latest` or `failure`.
+ * An expensive count for the load report, such as that of all stored keys. It runs in short steps, and its result is
+ * shared by all requests for the report. A request calls `refresh`, waits while `isCounting` is true, and then reads
+ * `failure` and `latest`.
  */
 export class Census<Result> {
-  /** The result of the last count that has finished. */
+  /** The result of the last count that succeeded. */
   latest: Result | undefined
   /** Set if the last count threw an exception. */
   failure: { readonly error: unknown } | undefined
   isCounting = false
   private readonly queue: StepQueue
+  /** Returns a generator that performs one count, and yields between its steps. */
   private readonly count: () => Steps<Result>
   /** No new count begins before this time. */
   private restsUntil = 0
@@ -24,31 +28,31 @@ export class Census<Result> {
     this.count = count
   }
 
-  /** Begins a new count, unless the last one is recent enough. */
+  /** Begins a new count, unless one is in progress or the census is still resting from the last one. */
   refresh(): void {
     if (this.isCounting || performance.now() < this.restsUntil) return
     this.isCounting = true
 
-    const steps = this.countOrFail()
-    let spent = 0
+    const steps = this.countAndStoreOutcome()
+    let workedMs = 0
 
     // The queue calls this step again as long as it returns true.
     this.queue.add(() => {
       // `stop` has abandoned the count.
       if (!this.isCounting) return false
 
-      const began = performance.now()
+      const stepBeganAt = performance.now()
       const step = steps.next()
-      spent += performance.now() - began
+      workedMs += performance.now() - stepBeganAt
       if (step.done !== true) return true
 
       this.isCounting = false
-      this.restsUntil = performance.now() + restFactor * spent
+      this.restsUntil = performance.now() + restFactor * workedMs
       return false
     })
   }
 
-  private *countOrFail(): Steps<void> {
+  private *countAndStoreOutcome(): Steps<void> {
     try {
       this.latest = yield* this.count()
       this.failure = undefined

@@ -19,7 +19,7 @@ const tooLong = {
   message: `etcdserver: a load report covers at most ${keptSeconds} seconds`,
 }
 
-/** Maintenance/Load: the recent load on this member. */
+/** Handles Maintenance/Load, which reports the recent requests, the open watches and, if asked, the stored keys. */
 export function loadReport(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = decode('LoadRequest', message)
   if (request.seconds > keptSeconds) return refuse(call, tooLong)
@@ -36,26 +36,33 @@ export function loadReport(etcd: Parts, call: Unary, message: Uint8Array): void 
   })
 }
 
-/** Each `yield` waits for a later tick. With `stored`, the client also asks for the stored keys by prefix. */
-function* respond({ load, responses }: Parts, call: Unary, { seconds, stored }: Decoded<'LoadRequest'>): Steps<void> {
-  // Count the open watches, and the stored keys if asked.
-  const waitsUntil = performance.now() + storedWaitMs
-  load.watches.refresh()
-  if (stored) load.stored.refresh()
-  while (load.watches.isCounting) yield
-  if (stored) while (load.stored.isCounting && performance.now() < waitsUntil) yield
+/** Builds and sends the report. Each `yield` waits for a later tick. */
+function* respond({ load, responses }: Parts, call: Unary, request: Decoded<'LoadRequest'>): Steps<void> {
+  const { seconds, stored: wantsStoredKeys } = request
+  const { watches: watchCensus, stored: keyCensus } = load
 
-  const failure = load.watches.failure ?? (stored ? load.stored.failure : undefined)
+  // A census counts in the background, and keeps its latest result. `refresh` starts a new count if one is due.
+  const keyDeadline = performance.now() + storedWaitMs
+  watchCensus.refresh()
+  if (wantsStoredKeys) keyCensus.refresh()
+
+  while (watchCensus.isCounting) yield
+  if (wantsStoredKeys) {
+    while (keyCensus.isCounting && performance.now() < keyDeadline) yield
+  }
+
+  const failure = watchCensus.failure ?? (wantsStoredKeys ? keyCensus.failure : undefined)
   if (failure !== undefined) throw failure.error
 
-  // Add up the recent requests and the watches.
+  // Requests are recorded in slices of a few seconds. Each slice has the same tables as the count of the watches, so
+  // all of them can be added up. A `seconds` of 0 means that the client has not chosen a period.
   const { milliseconds, slices } = load.requests.last(seconds || defaultSeconds, performance.now())
-  const sum = new LoadTables()
-  for (const tables of [...slices, load.watches.latest]) {
-    if (tables !== undefined) sum.addAll(tables)
+  const total = new LoadTables()
+  for (const tables of [...slices, watchCensus.latest]) {
+    if (tables !== undefined) total.addAll(tables)
     yield
   }
 
-  const storedKeys = stored ? load.stored.latest : undefined
-  call.respond(responses.encode('LoadResponse', { milliseconds, ...sum.report(), ...storedKeys }))
+  const storedKeys = wantsStoredKeys ? keyCensus.latest : undefined
+  call.respond(responses.encode('LoadResponse', { milliseconds, ...total.report(), ...storedKeys }))
 }

@@ -10,13 +10,19 @@ import { LoadTables, noAmounts } from './load-tables.ts'
 import { RecentLoad } from './recent-load.ts'
 import { TopTable } from './top-table.ts'
 
+/** The fields of the report that describe the stored keys. */
 type Stored = Pick<Encodable<'LoadResponse'>, 'stored' | 'storedRevision'>
+/** The number of keys and of bytes for each prefix. The rows have no label besides the prefix. */
+type PrefixSums = TopTable<'keys' | 'bytes', undefined>
 
-/** A step takes about a millisecond. */
+// The counts below are generators, which yield to let other work run. With these sizes, a step takes about 1 ms.
 const keysPerStep = 1024
 const watchesPerStep = 512
 
-/** What `Maintenance/Load` reports. Requests are added as they end. Watches and keys are counted only on demand. */
+/**
+ * The data behind a member's load report (Maintenance/Load). Requests are recorded as they end. Watches and stored keys
+ * are counted only when a report is requested, each by a `Census`, which runs the count and caches its result.
+ */
 export class MemberLoad {
   readonly requests: RecentLoad = new RecentLoad(performance.now())
   readonly watches: Census<LoadTables>
@@ -33,6 +39,7 @@ export class MemberLoad {
   }
 }
 
+/** Counts the open watches by client, user, method and key prefix. */
 function* countWatches({ streams }: MemberWatches): Steps<LoadTables> {
   const tables = new LoadTables()
   const oneWatch = { ...noAmounts, watches: 1 }
@@ -54,33 +61,45 @@ function* countWatches({ streams }: MemberWatches): Steps<LoadTables> {
  */
 export function* countStored(member: Pick<LocalMember, 'store'>): Steps<Stored> {
   const storedRevision = member.store.revision
-  const sums = new TopTable<'keys' | 'bytes', undefined>(['keys', 'bytes'])
+  const sums: PrefixSums = new TopTable(['keys', 'bytes'])
 
-  // Each step scans from the key at which the previous one stopped.
-  let from = ''
-  for (;;) {
-    const { tree, table, log } = member.store
-    let visited = 0
-    // The scan has no end key, and goes on while the callback returns true. `key` is the key's number in `table`.
-    tree.scanExisting(from, undefined, (key) => {
-      from = table.text(key)
-      visited++
-      if (visited > keysPerStep) return false
-
-      // Where the key's current value is in the revision log.
-      const place = table.current(key)
-      const bytes = from.length + log.pageOf(place).valueLength(place)
-      sums.add(prefixOfKey(from), undefined, { keys: 1, bytes })
-      return true
-    })
-
-    const hasReachedEnd = visited <= keysPerStep
-    if (hasReachedEnd) break
+  let nextKey = countSomeKeys(member.store, '', sums)
+  while (nextKey !== undefined) {
     yield
+    nextKey = countSomeKeys(member.store, nextKey, sums)
   }
 
   const stored = sums
     .heaviest()
     .map((row) => ({ prefix: keyBytes(row.id), keys: row.sums.keys, bytes: row.sums.bytes }))
   return { storedRevision, stored }
+}
+
+/** Adds one step's worth of keys to `sums`, from `firstKey` on. Returns the key to continue with, if any is left. */
+function countSomeKeys(
+  { tree, table, log }: LocalMember['store'],
+  firstKey: string,
+  sums: PrefixSums,
+): string | undefined {
+  const noEnd = undefined
+  const noLabel = undefined
+  let visited = 0
+  let nextKey: string | undefined
+
+  // The scan visits the keys in order, by their numbers in `table`, for as long as the callback returns true.
+  tree.scanExisting(firstKey, noEnd, (keyNumber) => {
+    const key = table.text(keyNumber)
+    visited++
+    if (visited > keysPerStep) {
+      nextKey = key
+      return false
+    }
+
+    // Values are kept in the log of revisions. The table has the position of each key's current value.
+    const position = table.current(keyNumber)
+    const bytes = key.length + log.pageOf(position).valueLength(position)
+    sums.add(prefixOfKey(key), noLabel, { keys: 1, bytes })
+    return true
+  })
+  return nextKey
 }

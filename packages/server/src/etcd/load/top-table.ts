@@ -1,12 +1,22 @@
 const rowsMax = 256
-/** How many rows each measure keeps when the table is full, and how many it reports. */
+/** When the table is full, it keeps this many of the top rows for each measure. */
 const keptRows = 32
+/** A report shows this many of the top rows for each measure. */
 const reportedRows = 20
 
+interface Row<Measure extends string, Label> {
+  readonly id: string
+  /** Describes the row to the reader of the report. The table only stores it. */
+  readonly label: Label
+  readonly sums: Record<Measure, number>
+}
+
 /**
- * A table of the load report, which sums amounts by ID in bounded memory. A measure is a column, such as requests or
- * bytes. When the table is full, it keeps the rows with the largest sums in each measure, and forgets the others. So a
- * sum can be too low, but never too high.
+ * A table of the load report, which sums amounts in bounded memory. A row stands for something that causes load, such
+ * as a client. A measure is a column, such as requests or bytes.
+ *
+ * When the table is full, it keeps the rows with the largest sums in each measure, and forgets the others. A forgotten
+ * row starts again from zero, so a sum can be too low, but never too high.
  */
 export class TopTable<Measure extends string, Label> {
   private readonly measures: readonly Measure[]
@@ -16,7 +26,7 @@ export class TopTable<Measure extends string, Label> {
     this.measures = measures
   }
 
-  /** `id` identifies the row, and `label` describes it. */
+  /** Adds the amounts to the row with this ID. Creates the row if there is none. */
   add(id: string, label: Label, amounts: Readonly<Record<Measure, number>>): void {
     const sums = this.rows.get(id)?.sums
     if (sums !== undefined) {
@@ -35,20 +45,14 @@ export class TopTable<Measure extends string, Label> {
     for (const { id, label, sums } of other.rows.values()) this.add(id, label, sums)
   }
 
-  /** The rows that are among the first `count` by any measure. */
+  /** The rows that are among the `count` largest in at least one measure. */
   heaviest(count: number = reportedRows): Row<Measure, Label>[] {
     const rows = [...this.rows.values()]
-    const firstBy = (measure: Measure): Row<Measure, Label>[] =>
+    const topRowsBy = (measure: Measure): Row<Measure, Label>[] =>
       rows
         .filter(({ sums }) => sums[measure] > 0)
         .toSorted((a, b) => b.sums[measure] - a.sums[measure])
         .slice(0, count)
-    return [...new Set(this.measures.flatMap(firstBy))]
+    return [...new Set(this.measures.flatMap(topRowsBy))]
   }
-}
-
-interface Row<Measure extends string, Label> {
-  readonly id: string
-  readonly label: Label
-  readonly sums: Record<Measure, number>
 }

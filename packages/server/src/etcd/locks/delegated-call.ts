@@ -21,29 +21,35 @@ export type LockParts = Needs<
 /** The TTL, in seconds, of the lease that the member creates for a client that has given none. */
 const ownLeaseTtl = 60
 
+/** The result of a request that has succeeded. */
 type Applied = Exclude<OperationResult, StoreError>
 
 /**
- * A lock or election call, for which the member makes several requests in the client's name. etcd serves such calls
- * through an internal client, so the caller gets an error's original message, but always with the code UNKNOWN.
+ * A client's call to the lock or election service. To serve it, the member makes several ordinary requests in the
+ * client's name, such as granting a lease and putting a key. This class makes those requests, and ends the call if one
+ * of them fails.
+ *
+ * etcd makes these requests through an internal client, which loses their error codes. Its callers get the original
+ * message, but always with the code UNKNOWN. Synod does the same.
  */
 export class DelegatedCall {
   readonly etcd: LockParts
-  readonly call: Unary
-  /** Fails the call, replacing the code with UNKNOWN. */
+  /** The client's gRPC call. */
+  readonly unary: Unary
+  /** Stands in for `unary` when the call fails, and replaces the code with UNKNOWN. */
   private readonly unknownCodeCall: Pick<Unary, 'fail'>
-  /** Whether the member created this call's lease. The client learns its ID only from the response. */
-  hasOwnLease = false
+  /** Whether the member created this call's lease. If so, the client learns the lease's ID only from the response. */
+  memberCreatedLease = false
 
-  constructor(etcd: LockParts, call: Unary) {
+  constructor(etcd: LockParts, unary: Unary) {
     this.etcd = etcd
-    this.call = call
-    this.unknownCodeCall = { fail: (_, message, trailers) => call.fail(Code.unknown, message, trailers) }
+    this.unary = unary
+    this.unknownCodeCall = { fail: (_, message, trailers) => unary.fail(Code.unknown, message, trailers) }
   }
 
   /**
-   * Proposes a request, and calls `applied` with its result. Any error fails the call. `failed` is also called, unless
-   * the request was refused before it was proposed.
+   * Validates a request, proposes it, and calls `applied` with its result. If anything goes wrong, the client's call
+   * ends with the error. If that happens after the request was proposed, `failed` is called as well.
    */
   submit(
     request: TxnRequest | DeleteRangeRequest | LeaseGrantOperation,
@@ -53,13 +59,14 @@ export class DelegatedCall {
     const refused = this.check(request)
     if (refused !== undefined) return this.refuse(refused)
 
-    this.etcd.access.submitFor(this.call, request, {
-      caller: this.call,
+    this.etcd.access.submitFor(this.unary, request, {
+      caller: this.unary,
       applied: (result) => {
         if (result.type !== 'error') return applied(result)
         this.refuse(result)
         failed()
       },
+      // Only reads use this callback.
       readable: () => {},
       failed: (failure) => {
         failCall(this.unknownCodeCall, failure, 'write')
@@ -68,6 +75,7 @@ export class DelegatedCall {
     })
   }
 
+  /** Returns the error for a request that is invalid, too large, or finds the store full. */
   private check(request: TxnRequest | DeleteRangeRequest | LeaseGrantOperation): Status | undefined {
     const { space, config, member } = this.etcd
     if (request.type === 'deleteRange') return checkDeleteRange(request)
@@ -75,10 +83,13 @@ export class DelegatedCall {
 
     const puts = request.success.filter((operation) => operation?.type === 'put')
     if (puts.some(({ key, value }) => key.length + value.length > config.maxRequestBytes)) return requestTooLarge
-    return checkTxn(request, member.store.compacted) ?? refuseSpace(this.etcd, this.call, request)
+    return checkTxn(request, member.store.compacted) ?? refuseSpace(this.etcd, this.unary, request)
   }
 
-  /** Calls `readable` when this member's store is recent enough for a linearizable read. */
+  /**
+   * Calls `readable` when this member's store is recent enough for a linearizable read. If that fails, ends the
+   * client's call with the error, and calls `failed`.
+   */
   read(readable: () => void, failed: () => void = () => {}): void {
     this.etcd.member.read(readable, (failure) => {
       failCall(this.unknownCodeCall, failure, 'read')
@@ -86,18 +97,18 @@ export class DelegatedCall {
     })
   }
 
-  /** Calls `then` with the given lease, or with a new one if `lease` is 0. */
+  /** Calls `then` with the client's lease. If the client has given none (0), grants a new lease first. */
   withLease(lease: bigint, then: (id: bigint) => void): void {
     if (lease !== 0n) return then(lease)
 
     const id = chooseLeaseId()
-    this.hasOwnLease = true
+    this.memberCreatedLease = true
     this.submit({ type: 'leaseGrant', id, ttlSeconds: ownLeaseTtl }, () => then(id))
   }
 
   /** Returns true if the caller may read these keys. Otherwise refuses the call and returns false. */
-  mayRead(keys: Parameters<typeof refuseReading>[2]): boolean {
-    const refused = this.etcd.access.refusal(this.call, (store, caller) => refuseReading(store, caller, keys))
+  checkReadPermission(keys: Parameters<typeof refuseReading>[2]): boolean {
+    const refused = this.etcd.access.refusal(this.unary, (store, caller) => refuseReading(store, caller, keys))
     if (refused !== undefined) this.refuse(refused)
     return refused === undefined
   }
@@ -106,11 +117,13 @@ export class DelegatedCall {
     refuse(this.unknownCodeCall, status)
   }
 
+  /** Sends the response. Its header has `revision`, and `write` encodes its other fields, if there are any. */
   respond(revision: number, write: (out: ProtoWriter) => void = () => {}): void {
-    const { etcd, call } = this
-    answerNow(call, () => {
+    const { etcd, unary } = this
+    // `answerNow` runs the function, and fails the call if the response is too long.
+    answerNow(unary, () => {
       write(etcd.responses.begin())
-      call.respond(etcd.responses.finish(revision))
+      unary.respond(etcd.responses.finish(revision))
     })
   }
 }

@@ -4,17 +4,22 @@ import { decode, writer } from '../../proto/codec.ts'
 import type { Decoded } from '../../proto/message-types.ts'
 import { DelegatedCall } from './delegated-call.ts'
 import type { LockParts } from './delegated-call.ts'
-import { deletionOf, firstUnder, ifCreatedAt, keysOf, QueuePlace } from './queue-place.ts'
+import { deletionOf, firstUnder, ifCreatedAt, keysOf } from './queue-keys.ts'
+import { QueuePlace } from './queue-place.ts'
 
-/** Proof of leadership. `rev` is the key's create revision, which is greater for each later leader. */
+// The handlers of v3electionpb.Election. Each candidate puts a key under the election's name, attached to its lease.
+// The candidate whose key was created first is the leader, and the value of that key is what the leader proclaims.
+//
+// The transport reuses the memory of `message`, so a handler copies whatever it needs after a wait.
+
+/**
+ * A client's proof of leadership. `rev` is the revision that created its key, which is greater for each later leader.
+ */
 type LeaderKey = Decoded<'v3electionpb.LeaderKey'>
 
 const notLeader = { code: Code.unknown, message: 'election: not leader' }
 const noLeader = { code: Code.unknown, message: 'election: no leader' }
 const noLeaderKey = { code: Code.unknown, message: '"leader" field must be provided' }
-
-// The handlers of v3electionpb.Election. The leader of an election is the client whose key was created first under its
-// name; the value of the key is what the leader proclaims.
 
 /** Joins the election's queue, and responds when the client has become the leader. */
 export function campaign(etcd: LockParts, unary: Unary, message: Uint8Array): void {
@@ -22,18 +27,20 @@ export function campaign(etcd: LockParts, unary: Unary, message: Uint8Array): vo
   const { name, value } = request
   const call = new DelegatedCall(etcd, unary)
 
+  // If the client has given no lease, `withLease` grants one.
   call.withLease(request.lease, (lease) => {
     const place = new QueuePlace(call, name, lease)
-    place.enter(value, (revision, existing) => {
+    place.enter(value, (revision, existingKey) => {
       const leader = { name, key: place.key, rev: place.createdAt, lease }
       const respond = (): void => call.respond(revision, writer('v3electionpb.CampaignResponse', { leader }))
-      // etcd grants leadership even if the lease expired while the client waited. Synod returns an error.
-      const wait = (): void => place.whenFirst(notLeader, respond)
 
-      // An earlier campaign with this lease may have left another value.
-      const hasValue = existing === undefined || Buffer.compare(existing.value, value) === 0
-      if (hasValue) wait()
-      else replaceValue(call, leader, value, wait)
+      // If the lease expires during the wait, the call fails with `notLeader`. etcd would grant leadership even then.
+      const waitToLead = (): void => place.whenFirst(notLeader, respond)
+
+      // If the client has campaigned with this lease before, its key already existed, and may have an outdated value.
+      const isValueCurrent = existingKey === undefined || Buffer.compare(existingKey.value, value) === 0
+      if (isValueCurrent) waitToLead()
+      else replaceValue(call, leader, value, waitToLead)
     })
   })
 }
@@ -49,7 +56,7 @@ export function proclaim(etcd: LockParts, unary: Unary, message: Uint8Array): vo
   })
 }
 
-/** Replaces the value, unless the key has been deleted or created again. */
+/** Replaces the value of the client's key. If the key has been deleted or created again, the call fails instead. */
 function replaceValue(
   call: DelegatedCall,
   leader: LeaderKey,
@@ -73,11 +80,12 @@ export function resign(etcd: LockParts, unary: Unary, message: Uint8Array): void
   call.submit(ifCreatedAt(key, rev, deletionOf(key)), ({ revision }) => call.respond(revision))
 }
 
+/** Responds with the leader's key and value, after a linearizable read. */
 export function currentLeader(etcd: LockParts, unary: Unary, message: Uint8Array): void {
   const name = decode('v3electionpb.LeaderRequest', message).name.slice()
   const call = new DelegatedCall(etcd, unary)
   call.read(() => {
-    if (!call.mayRead(keysOf(name))) return
+    if (!call.checkReadPermission(keysOf(name))) return
 
     const first = firstUnder(etcd.member.store, name)
     if (first === undefined) call.refuse(noLeader)

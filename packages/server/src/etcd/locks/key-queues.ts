@@ -1,55 +1,60 @@
-/** How many keys the waiters may scan per tick while they search for their predecessors. */
+/** How many keys all scans together may read in one tick of the event loop. */
 const scannedKeysPerTick = 50_000
 
+/** A lock or election call, with the key that represents it in its queue. */
 interface Place {
   readonly key: Uint8Array
 }
 
 /**
- * What this member's lock and election calls share. Each call has a place (`QueuePlace`) in a queue of keys, and two
- * calls with the same name and lease have the same key. This class tracks which of them is responsible for the key, and
- * spreads the scans of long queues over several ticks.
+ * The state that this member's lock and election calls share. Each such call puts a key into a queue, and waits until
+ * the key is first. This class helps with two things:
+ *
+ * - A key consists of the lock's name and the client's lease, so a client that retries has two calls with the same key.
+ *   Only the newest call is responsible for the key. An older call that is canceled must not delete it.
+ * - A call scans its queue to find the key before its own. Thousands of calls may join a queue at once, and all their
+ *   scans together would block the member for seconds, so the scans are spread over several ticks.
  */
 export class KeyQueues {
-  /** The newest call for each key. It inherits the key from any older call. */
+  /** The newest call for each key. */
   private readonly newest = new Map<string, Place>()
-  /** The scans that wait for their tick, each with the number of keys that it will read. */
-  private readonly scans: { readonly keys: number; readonly run: () => void }[] = []
+  /** The scans that wait for their tick. */
+  private readonly scans: { readonly keyCount: number; readonly run: () => void }[] = []
 
   /** Makes this call responsible for its key, in place of any older call. */
   claim(place: Place): void {
     this.newest.set(textOf(place.key), place)
   }
 
-  /** Whether no later call has asked for the same key. */
+  /** Whether no other call is responsible for this call's key. */
   isNewest(place: Place): boolean {
-    return (this.newest.get(textOf(place.key)) ?? place) === place
+    const responsible = this.newest.get(textOf(place.key))
+    return responsible === undefined || responsible === place
   }
 
+  /** Ends this call's responsibility for its key, unless a newer call has taken it over. */
   release(place: Place): void {
     if (this.isNewest(place)) this.newest.delete(textOf(place.key))
   }
 
-  /**
-   * Runs a scan of this many keys in a later tick. Thousands of waiters may join a queue with one command, and scanning
-   * it for all of them at once would block the member for seconds.
-   */
-  scanLater(keys: number, run: () => void): void {
-    this.scans.push({ keys, run })
+  /** Calls `run`, which will read `keyCount` keys, in a later tick. */
+  scanLater(keyCount: number, run: () => void): void {
+    this.scans.push({ keyCount, run })
+    // If the list was not empty, `runScans` is already scheduled.
     if (this.scans.length === 1) setImmediate(() => this.runScans())
   }
 
   private runScans(): void {
-    let count = 0
-    let scanned = 0
-    for (const { keys, run } of this.scans) {
+    let finishedScans = 0
+    let scannedKeys = 0
+    for (const { keyCount, run } of this.scans) {
       run()
-      count++
-      scanned += keys
-      if (scanned >= scannedKeysPerTick) break
+      finishedScans++
+      scannedKeys += keyCount
+      if (scannedKeys >= scannedKeysPerTick) break
     }
 
-    this.scans.splice(0, count)
+    this.scans.splice(0, finishedScans)
     if (this.scans.length > 0) setImmediate(() => this.runScans())
   }
 }

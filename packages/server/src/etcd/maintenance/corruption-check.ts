@@ -15,12 +15,13 @@ import { markerFile } from './failed-check.ts'
 import { HashComparison, isSame, type HashResult } from './hash-comparison.ts'
 
 const tickMs = 200
-/** The time between checks while this member waits for one to pass. */
+/** The time between checks while this member is barred from serving clients. */
 const retryMs = 10_000
-/** A follower waits this many times the interval, so that it starts a check only if the leader does not. */
+/** A follower's interval is this many times the leader's, so that it starts a check only if the leader does not. */
 const followerDelay = 1.5
 const advice = 'see docs/operate/troubleshooting.md#members-have-different-data'
 
+/** What exists only between `start` and `stop`. */
 interface Running {
   readonly log: Logger
   readonly halt: (reason: Halt) => void
@@ -28,11 +29,17 @@ interface Running {
 }
 
 /**
- * Compares this member's keys and history with those of the others, and halts it if a majority of the voters agree on
- * other data. No alarm is raised, because that would stop the writes of the intact members too.
+ * Periodically compares this member's keys and history with those of the other members. A check goes through the log:
  *
- * A check goes through the log. Every member hashes its store as of the `hashRequest`, and proposes a `hashReport`.
- * A new request ends the previous check. Reports are not signed, so there are no checks in Byzantine mode.
+ * 1. One member proposes a `hashRequest`. It ends any earlier check.
+ * 2. When a member applies the request, it hashes its store as of that point, and proposes a `hashReport`.
+ * 3. Every member collects the reports, and compares them with its own hash.
+ *
+ * If a majority of the voters agree on another hash, this member is corrupt. It writes a marker file and halts. If it
+ * is restarted, it serves no clients until it has passed a check. It raises no alarm, because an alarm would stop the
+ * writes of the intact members too.
+ *
+ * Reports are not signed, so there are no checks in Byzantine mode.
  */
 export class CorruptionCheck implements StoreObserver {
   /** When the last check that confirmed this member's data began, in Unix milliseconds, or 0. */
@@ -43,19 +50,23 @@ export class CorruptionCheck implements StoreObserver {
   private readonly settings: CorruptionCheckSettings
   private readonly directory: string
   private running: Running | undefined
+
+  /** The hashes of the latest check. */
   private comparison: HashComparison | undefined
-  /** The members that the log has already named for this comparison. */
+  /** The members whose differing hash has already been logged in the latest check. */
   private readonly loggedMembers = new Set<NodeId>()
-  /** This member's result, until its report is in the log or on its way. */
+  /** This member's hash, while it still has to be proposed. */
   private unreported: HashResult | undefined
+
   /** When this member last finished hashing, or else when it started. */
   private hashedAt = 0
+  /** Whether to request a check without waiting for the interval. */
+  private wantsCheckNow = false
+  /** Whether this member has proposed a `hashRequest` that has no outcome yet. */
   private isRequesting = false
-  /** Whether to start a check without waiting for the interval. */
-  private wantsCheck = false
-  /** Whether this process has had a request for a check applied. Until then, a check may be replayed from the log. */
-  private isRecent = false
-  /** Set after a failed check, while this member must not serve clients. Calling it lets `start` resolve. */
+  /** Whether a `hashRequest` that this process proposed has been applied. */
+  private hasOwnRequestApplied = false
+  /** Set while a failed check bars this member from serving clients. Calling it lets `start` resolve. */
   private allowServing: (() => void) | undefined
 
   constructor(member: LocalMember, config: Pick<ServerConfig, 'corruptionChecks' | 'directory'>) {
@@ -72,15 +83,15 @@ export class CorruptionCheck implements StoreObserver {
     this.hashedAt = performance.now()
 
     const hasPeers = this.voters.some((voter) => voter !== this.member.identity.self)
-    // An empty store has revision 1, and nothing to compare.
-    this.wantsCheck = this.settings.atStartup && hasPeers && this.member.store.revision > 1
+    // A check at startup needs something to compare: other members, and a store that is not empty (revision 1).
+    this.wantsCheckNow = this.settings.atStartup && hasPeers && this.member.store.revision > 1
 
     if (!existsSync(join(this.directory, markerFile))) return
     log.warn(`this member failed its last corruption check, and serves no clients until it passes one: ${advice}`)
 
     const { promise, resolve } = withResolvers<void>()
     this.allowServing = resolve
-    this.wantsCheck = true
+    this.wantsCheckNow = true
     await promise
 
     rmSync(join(this.directory, markerFile), { force: true })
@@ -93,7 +104,7 @@ export class CorruptionCheck implements StoreObserver {
     this.comparison?.close()
   }
 
-  /** Called by the store when it applies one of the check's operations. */
+  /** Called by the store when it applies a request or a report. Reports for an earlier check are ignored. */
   checked(operation: HashRequestOperation | HashReportOperation): void {
     if (this.running === undefined) return
 
@@ -111,6 +122,7 @@ export class CorruptionCheck implements StoreObserver {
     this.loggedMembers.clear()
     this.unreported = undefined
 
+    // The comparison hashes the store in the background, and then calls back with this member's own result.
     this.comparison = new HashComparison(id, identity.self, new StateHash(store, store.revision), (own) => {
       this.hashedAt = performance.now()
       this.unreported = own
@@ -124,12 +136,15 @@ export class CorruptionCheck implements StoreObserver {
       this.evaluate(running, comparison, comparison.own)
     }
 
-    // The evaluation may have stopped the checks.
+    // `evaluate` may have halted the member, and so cleared `this.running`.
     if (this.running === undefined || this.isRequesting) return
-    if (this.wantsCheck || this.isDue) this.requestCheck()
+    if (this.wantsCheckNow || this.isDue) this.requestCheck()
   }
 
-  /** The interval counts from the end of the last hash, so that checks cannot follow each other without a pause. */
+  /**
+   * Whether it is time for the next check. The interval counts from the end of the last hash, so that there is a pause
+   * between checks even if hashing takes longer than the interval.
+   */
   private get isDue(): boolean {
     const isHashing = this.comparison !== undefined && this.comparison.own === undefined
     if (isHashing) return false
@@ -146,14 +161,17 @@ export class CorruptionCheck implements StoreObserver {
     if (this.member.replica.status.leader === undefined) return
 
     this.isRequesting = true
-    // If it fails, the next tick tries again.
-    const done = (): void => void (this.isRequesting = false)
+    // If the proposal fails, a check is still wanted or due, so the next tick tries again.
+    const done = (): void => {
+      this.isRequesting = false
+    }
     const applied = (): void => {
-      this.wantsCheck = false
-      this.isRecent = true
+      this.wantsCheckNow = false
+      this.hasOwnRequestApplied = true
       done()
     }
 
+    // A random ID connects the reports with their request.
     const check = randomBytes(8).readBigInt64BE()
     this.member.submit({ type: 'hashRequest', check }, { applied, readable: done, failed: done })
   }
@@ -175,7 +193,7 @@ export class CorruptionCheck implements StoreObserver {
     )
   }
 
-  /** Halts the member if the majority has another result. Otherwise logs who differs, and records a pass. */
+  /** Acts on the reports that have arrived so far. It runs at every tick, because more may arrive. */
   private evaluate(running: Running, comparison: HashComparison, own: HashResult): void {
     const majority = comparison.majorityOf(this.voters)
     if (majority !== undefined && !isSame(own, majority)) return this.fail(running, own, majority)
@@ -194,10 +212,15 @@ export class CorruptionCheck implements StoreObserver {
       )
     }
 
-    if (majority === undefined) return
+    if (majority !== undefined) this.pass(comparison)
+  }
+
+  private pass(comparison: HashComparison): void {
     this.passedAt = comparison.beganAt
 
-    if (!this.isRecent) return
+    // After a restart, the member replays old checks from its log. Passing one of those says nothing about its current
+    // data. A check is known to be new only once a request from this process has been applied.
+    if (!this.hasOwnRequestApplied) return
     this.allowServing?.()
     this.allowServing = undefined
   }

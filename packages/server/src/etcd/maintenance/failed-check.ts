@@ -9,10 +9,13 @@ export const markerFile = 'diverged'
  * comparison of its data with the other members' (corruption-check.ts), and has not passed one since.
  */
 export function failedCheckIn(directory: string): () => boolean {
-  let isMarked = true
+  // Once the file is gone, there is no need to look again. Only a failed check creates it, and that halts the member.
+  let isKnownAbsent = false
   return () => {
-    // Once the file is gone, it cannot come back in this process, because a new failure halts the member.
-    if (isMarked) isMarked = existsSync(join(directory, markerFile))
+    if (isKnownAbsent) return false
+
+    const isMarked = existsSync(join(directory, markerFile))
+    isKnownAbsent = !isMarked
     return isMarked
   }
 }

@@ -7,37 +7,41 @@ export interface HashResult {
   readonly hash: number
 }
 
-/** The bytes to hash per tick. All members hash at the same time and each step delays requests, so steps are short. */
+/** The bytes to hash per tick. Steps are short, because each delays requests, and all members hash at the same time. */
 const stepBytes = 128 * 1024
 
-/** One corruption check: this member's hash, which it computes in steps, and those that the others have reported. */
+/**
+ * The results of one corruption check, in which all members hash their stores at the same revision. This class computes
+ * this member's hash in steps, and collects the hashes that the other members report.
+ */
 export class HashComparison {
+  /** The ID of the check. */
   readonly id: bigint
   readonly beganAt: number = Date.now()
-  /** Undefined until this member has finished hashing. */
+  /** This member's result. Undefined until it has finished hashing. */
   own: HashResult | undefined
   private readonly self: NodeId
   private readonly results = new Map<NodeId, HashResult>()
-  private readonly hash: StateHash
+  private readonly hasher: StateHash
   private nextStep: NodeJS.Immediate
 
-  /** Calls `hashed` in a later tick, unless the comparison is closed before. */
-  constructor(id: bigint, self: NodeId, hash: StateHash, hashed: (own: HashResult) => void) {
+  /** Starts hashing. Calls `onHashed` in a later tick, unless the comparison is closed before. */
+  constructor(id: bigint, self: NodeId, hasher: StateHash, onHashed: (own: HashResult) => void) {
     this.id = id
     this.self = self
-    this.hash = hash
+    this.hasher = hasher
 
     const step = (): void => {
-      // The sum is undefined until the last step.
-      const sum = hash.step(stepBytes)
-      if (sum === undefined) {
+      // Only the last step returns the hash.
+      const hash = hasher.step(stepBytes)
+      if (hash === undefined) {
         this.nextStep = setImmediate(step)
         return
       }
 
-      this.own = { revision: hash.revision, hash: sum }
+      this.own = { revision: hasher.revision, hash }
       this.results.set(self, this.own)
-      hashed(this.own)
+      onHashed(this.own)
     }
 
     this.nextStep = setImmediate(step)
@@ -45,12 +49,12 @@ export class HashComparison {
 
   close(): void {
     clearImmediate(this.nextStep)
-    this.hash.close()
+    this.hasher.close()
   }
 
   /**
-   * Records a member's report. This member's own is ignored: it may be replayed from before a restart, and so describe
-   * data that has been loaded again since.
+   * Records a report from the log. A report by this member itself is ignored, in favor of the hash computed above. The
+   * log may be replaying a report from before a restart, and the data has been loaded from disk again since then.
    */
   add(member: NodeId, result: HashResult): void {
     if (member !== this.self) this.results.set(member, result)

@@ -22,31 +22,36 @@ const { GET, ACTIVATE, DEACTIVATE } = enums['AlarmRequest.AlarmAction']
 const hashStepBytes = 1024 * 1024
 const ownVersion = synodVersion()
 
-// The handlers of etcdserverpb.Maintenance: status, alarms and hashes. Snapshot, Load and MoveLeader are in other
-// files.
+// The handlers of etcdserverpb.Maintenance, except for Snapshot, Load and MoveLeader, which have their own files. A
+// handler decodes even a request without fields, in order to reject a malformed message.
 
 /** The status of this member, leader or not. */
 export function status(etcd: Parts, call: Unary, message: Uint8Array): void {
   decode('StatusRequest', message)
+  // The status includes the size of the data in use, which may first have to be measured after a compaction.
   afterMeasuring(etcd, () => sendStatus(etcd, call))
 }
 
 function sendStatus(etcd: Parts, call: Unary): void {
   const { status: engineStatus, slowSyncTime = 0 } = etcd.member.replica
   const { leader, term, decided, membership } = engineStatus
-  // `phis` says how strongly this member suspects each peer that it hears from. A leader hears from all, and so does
-  // every member in Byzantine mode.
-  const leading = engineStatus.leading || etcd.member.faultModel.isByzantine
-  const phis = etcd.peers?.phis({ leading, leader, membership }, etcd.member.identity.self) ?? []
+
+  // The failure detector has a level of suspicion, phi, for each peer that this member hears from regularly. A leader
+  // hears from all peers, and so does every member in Byzantine mode.
+  const hearsFromAll = engineStatus.leading || etcd.member.faultModel.isByzantine
+  const phis = etcd.peers?.phis({ leading: hearsFromAll, leader, membership }, etcd.member.identity.self) ?? []
+
   const { sizeBytes, sizeInUseBytes } = etcd.member.store
   const problems = problemsOf(etcd)
+  // `tolerance` is the number of further voters that can fail before writes stop.
   const { members, tolerance } = etcd.member.replica.health.view()
 
   const response = etcd.responses.encode('StatusResponse', {
     version: etcdVersion,
-    // JSON omits a zero. etcd's sizes are never zero, so scripts expect both fields and divide by them.
+    // Both sizes are at least 1. JSON would omit a zero, and scripts written for etcd expect the fields and divide by
+    // them.
     dbSize: Math.max(1, sizeBytes),
-    leader: leader === undefined ? 0n : BigInt(`0x${leader}`),
+    leader: leader === undefined ? 0n : numericId(leader),
     raftIndex: decided,
     raftTerm: term,
     raftAppliedIndex: etcd.member.applied(),
@@ -56,22 +61,30 @@ function sendStatus(etcd: Parts, call: Unary): void {
     storageVersion: etcdClusterVersion,
     dbSizeQuota: etcd.config.quotaBytes,
     downgradeInfo: { enabled: false },
-    phis: phis.map(({ id, phi }) => ({ id: BigInt(`0x${id}`), phi })),
+
+    // The remaining fields are Synod's own.
+    phis: phis.map(({ id, phi }) => ({ id: numericId(id), phi })),
     engine: etcd.config.engine,
     synodVersion: ownVersion,
+    // Only PBFT has a window: the range of sequence numbers that it is currently ordering.
     windowLow: engineStatus.window?.low ?? 0,
     windowHigh: engineStatus.window?.high ?? 0,
-    conditions: members.map(({ id, condition }) => ({ id: BigInt(`0x${id}`), condition })),
+    conditions: members.map(({ id, condition }) => ({ id: numericId(id), condition })),
     tolerance,
     backups: etcd.backupState?.() ?? '',
     slowSyncMs: Math.round(slowSyncTime),
     leaderPriority: etcd.config.leaderPriority,
     roundTrips: members.flatMap(({ id, condition }) => {
       const seconds = condition === 'unreachable' ? undefined : etcd.traffic?.get(id)?.shortestRoundTrip
-      return seconds === undefined ? [] : { id: BigInt(`0x${id}`), microseconds: Math.ceil(seconds * 1e6) }
+      return seconds === undefined ? [] : { id: numericId(id), microseconds: Math.ceil(seconds * 1e6) }
     }),
   })
   call.respond(response)
+}
+
+/** A member's ID is a hexadecimal string inside Synod, and a number in etcd's API. */
+function numericId(id: string): bigint {
+  return BigInt(`0x${id}`)
 }
 
 /** The `errors` of the status: everything that an operator should know is wrong with this member. */
@@ -84,6 +97,7 @@ function problemsOf({ member, leader, space }: Parts): string[] {
   const shortage = space.memoryShortage()
   if (shortage !== undefined) problems.push(`memory: ${shortage}`)
 
+  // A repair restores a member's damaged log from its peers.
   const { replica } = member
   if (replica.status.repairing) problems.push(repairingError)
   const { repairWaitsFor } = replica
@@ -91,23 +105,26 @@ function problemsOf({ member, leader, space }: Parts): string[] {
   return problems
 }
 
-/** Lists, raises or clears alarms. An `alarm` of 0 names no particular type. */
+/** Lists, raises or clears alarms. */
 export function alarms(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { action, member, alarm } = decode('AlarmRequest', message)
-  const on = action === ACTIVATE
-  const isChange = on || action === DEACTIVATE
-  const isValidType = alarm === 0 || isAlarmType(alarm)
+  const isChange = action === ACTIVATE || action === DEACTIVATE
+  const namesType = alarm !== enums.AlarmType.NONE
+
+  const isValidType = !namesType || isAlarmType(alarm)
   const isValidAction = isChange || action === GET
   if (!isValidType || !isValidAction) return refuse(call, errors.invalidAlarm)
 
-  // A `quotaBytes` of 0 marks an alarm as raised by hand, so that no member clears it by itself.
-  if (isChange && alarm !== 0) return propose(etcd, call, { type: 'alarm', on, alarm, member, quotaBytes: 0 })
+  if (isChange && namesType) {
+    // A `quotaBytes` of 0 marks the alarm as raised by hand, so that no member clears it automatically.
+    return propose(etcd, call, { type: 'alarm', on: action === ACTIVATE, alarm, member, quotaBytes: 0 })
+  }
 
   readLinearizable(etcd.member, call, () => {
-    // As in etcd, raising or clearing no alarm is accepted and has no effect.
+    // A change that gets here names no type. As in etcd, it succeeds without effect. A GET without a type lists all.
     const listed = isChange
       ? []
-      : etcd.member.store.alarms.list.filter((active) => alarm === 0 || active.alarm === alarm)
+      : etcd.member.store.alarms.list.filter((active) => !namesType || active.alarm === alarm)
     call.respond(etcd.responses.encode('AlarmResponse', { alarms: listed }))
   })
 }
@@ -118,22 +135,39 @@ export function hashKv(etcd: Parts, call: Unary, message: Uint8Array): void {
   beginHash(etcd, call, revision, 'HashKVResponse')
 }
 
-/** etcd hashes its database file, which differs between members. Synod returns the same hash as HashKV. */
+/**
+ * etcd hashes its database file, which differs between members. Synod returns what HashKV does for the newest revision.
+ */
 export function hashAll(etcd: Parts, call: Unary, message: Uint8Array): void {
   decode('HashRequest', message)
   const newestRevision = 0
   beginHash(etcd, call, newestRevision, 'HashResponse')
 }
 
-function beginHash(etcd: Parts, call: Unary, revision: number, response: 'HashResponse' | 'HashKVResponse'): void {
-  readLocal(etcd.member, call, () => {
-    // A member that has just started may only now have learned that authentication is enabled.
-    const hash = etcd.access.refusalOf(call, 'root') ?? etcd.member.store.hashKv(revision)
-    // Only an error has a `type`.
-    if ('type' in hash) return refuse(call, hash)
+type HashResponseName = 'HashResponse' | 'HashKVResponse'
 
-    stepHash(etcd, call, hash, response)
+function beginHash(etcd: Parts, call: Unary, revision: number, responseName: HashResponseName): void {
+  readLocal(etcd.member, call, () => {
+    // Only root may ask. That is checked again here, because a member that has just started may have learned only while
+    // `readLocal` waited that authentication is enabled.
+    const hasherOrError = etcd.access.refusalOf(call, 'root') ?? etcd.member.store.hashKv(revision)
+    if ('type' in hasherOrError) return refuse(call, hasherOrError)
+
+    stepHash(etcd, call, hasherOrError, responseName)
   })
+}
+
+/** Hashing a database takes seconds, so it runs in steps, and other calls are served in between. */
+function stepHash(etcd: Parts, call: Unary, hasher: StateHash, responseName: HashResponseName): void {
+  if (call.cancelled) return hasher.close()
+
+  // Only the last step returns the hash.
+  const hash = hasher.step(hashStepBytes)
+  if (hash === undefined) return void setImmediate(() => stepHash(etcd, call, hasher, responseName))
+
+  // Before the first compaction, the store has a `compactRevision` of 0, but etcd reports -1.
+  const fields = { hash, compactRevision: hasher.compactRevision || -1, hashRevision: hasher.revision }
+  call.respond(etcd.responses.encode(responseName, fields))
 }
 
 /** Does nothing, because compacted memory is reclaimed automatically. As in etcd, the response has no header. */
@@ -154,17 +188,4 @@ export function downgrade(_: unknown, call: Unary, message: Uint8Array): void {
     wellFormed ? invalidTargetVersion : wrongVersionFormat,
     'Synod does not support the Downgrade API: see docs/operate/upgrades.md',
   )
-}
-
-/** Hashing a database takes seconds, so it runs in steps, and other calls are served in between. */
-function stepHash(etcd: Parts, call: Unary, hash: StateHash, response: 'HashResponse' | 'HashKVResponse'): void {
-  if (call.cancelled) return hash.close()
-
-  // The sum is undefined until the last step.
-  const sum = hash.step(hashStepBytes)
-  if (sum === undefined) return void setImmediate(() => stepHash(etcd, call, hash, response))
-
-  // Before the first compaction, etcd reports -1.
-  const fields = { hash: sum, compactRevision: hash.compactRevision || -1, hashRevision: hash.revision }
-  call.respond(etcd.responses.encode(response, fields))
 }

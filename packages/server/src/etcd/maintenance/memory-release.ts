@@ -6,20 +6,21 @@ const freedBytesMin = 32 * 2 ** 20
 const heapBytesMax = 128 * 2 ** 20
 
 /**
- * Returns memory to the system after the store has shrunk by a third. Its arrays are freed only by a full garbage
- * collection, which V8 does not start in a member that has become idle.
+ * Returns memory to the system after the store has shrunk by a third. The store's arrays are freed only by a full
+ * garbage collection. V8 does not start one in a member that has become idle, so this class forces it.
  */
 export class MemoryRelease {
   private readonly collect: () => void
-  /** The store's largest size since the last collection, and its size at the last check. */
+  /** The store's largest size since the last collection. */
   private peakBytes = 0
+  /** The store's size at the last check. */
   private lastBytes = 0
 
   constructor(collect: () => void = () => collectGarbage(heapBytesMax)) {
     this.collect = collect
   }
 
-  /** Called periodically. Waits until the store has stopped shrinking. */
+  /** Called periodically. Collects garbage if the store has lost enough since its peak, and has stopped shrinking. */
   check(storeBytes: number): void {
     const isShrinking = storeBytes < this.lastBytes
     this.lastBytes = storeBytes
@@ -27,7 +28,8 @@ export class MemoryRelease {
 
     // The store has shrunk by a third when the freed bytes are half of what remains.
     const freedBytes = this.peakBytes - storeBytes
-    if (isShrinking || freedBytes < Math.max(freedBytesMin, storeBytes / 2)) return
+    const isWorthwhile = freedBytes >= Math.max(freedBytesMin, storeBytes / 2)
+    if (isShrinking || !isWorthwhile) return
 
     this.peakBytes = storeBytes
     this.collect()

@@ -21,10 +21,12 @@ const piecesPerTick = 8
 const openMax = 4
 const stallTimeoutMs = 60_000
 
-/** FAILED_PRECONDITION, because etcdctl retries a snapshot forever after UNAVAILABLE, and never shows the message. */
+/** The gRPC status code FAILED_PRECONDITION. */
+const failedPrecondition = 9
+
+/** UNAVAILABLE would fit better, but after that code etcdctl retries forever, and never shows the message. */
 const noQuorum = {
-  // gRPC's FAILED_PRECONDITION.
-  code: 9,
+  code: failedPrecondition,
   message:
     'synod: this member cannot reach a quorum, so its snapshot may lack acknowledged writes. ' +
     'Use another member, or accept that with `synod snapshot save --serializable`',
@@ -38,26 +40,33 @@ const tooSlow = {
 const queues = new WeakMap<Parts['member'], SnapshotStream[]>()
 
 /**
- * One Maintenance/Snapshot call. Sends a point-in-time state as an etcd database, then its SHA-256. Writes continue.
+ * One Maintenance/Snapshot call. It sends the store as of one point in time, in the format of an etcd database,
+ * followed by the SHA-256 of that database. Writes continue meanwhile. The call goes through four phases:
  *
- * The call catches up with the leader, waits for its turn in the member's queue, and opens the database. It then works
- * in steps, one per tick: first to learn the database's size, then to send its pieces while the client keeps reading.
+ * 1. It brings this member's store up to date.
+ * 2. It waits for its turn in the member's queue, and opens the database.
+ * 3. It prepares the database, in order to learn its size.
+ * 4. It sends the database in pieces, and pauses while the client is not reading.
+ *
+ * The last two phases run in steps, one per tick of the event loop.
  */
 export class SnapshotStream implements StreamHandler {
   private readonly etcd: Parts
   private readonly call: Streaming
   private readonly queue: SnapshotStream[]
   private readonly hash = createHash('sha256')
+  /** Set while the database is open. */
   private database: StoreDatabase | undefined
   /** Bytes that were read from the database but not sent yet. */
-  private rest: Uint8Array = new Uint8Array(0)
+  private unsent: Uint8Array = new Uint8Array(0)
   private sentBytes = 0
   private hasRequest = false
   private isScheduled = false
-  /** Whether the first phase is over, in which the size of the database is computed. */
+  /** Whether phase 3 is over. */
   private isPrepared = false
-  /** The client is not reading its responses. */
+  /** Whether the client has stopped reading its responses. */
   private isCongested = false
+  /** Ends the call if the client stays congested for too long. */
   private stallTimer: NodeJS.Timeout | undefined
 
   constructor(etcd: Parts, call: Streaming) {
@@ -69,16 +78,19 @@ export class SnapshotStream implements StreamHandler {
 
   message(message: Uint8Array): void {
     decode('SnapshotRequest', message)
+    // The method takes a single request, so any further one is ignored.
     if (this.hasRequest) return
     this.hasRequest = true
 
+    // A client that accepts stale data gets a snapshot even if the member fails to catch up. Any other client needs a
+    // linearizable read to succeed.
     const { etcd, call } = this
-    const begin = (): void => this.begin()
-    if (acceptsStale(call)) tryToCatchUp(etcd.member, begin)
-    else etcd.member.read(begin, () => refuse(call, noQuorum))
+    const joinQueue = (): void => this.joinQueue()
+    if (acceptsStale(call)) tryToCatchUp(etcd.member, joinQueue)
+    else etcd.member.read(joinQueue, () => refuse(call, noQuorum))
   }
 
-  private begin(): void {
+  private joinQueue(): void {
     if (this.call.isOver) return
 
     this.queue.push(this)
@@ -91,7 +103,7 @@ export class SnapshotStream implements StreamHandler {
 
     // The user may have lost the permission while the call waited.
     const refused = etcd.access.refusalOf(call, 'root')
-    if (refused !== undefined) return this.refuse(refused)
+    if (refused !== undefined) return this.fail(refused)
 
     this.database = new StoreDatabase(etcd.member.store)
     this.schedule()
@@ -112,53 +124,69 @@ export class SnapshotStream implements StreamHandler {
     if (database === undefined) return
 
     if (this.isPrepared) {
-      for (let i = 0; i < piecesPerTick && !this.isCongested; i++) {
-        const piece = this.takePiece(database)
-        if (piece.length === 0) return this.finish()
-
-        this.hash.update(piece)
-        this.sentBytes += piece.length
-        this.send(piece, database.size - this.sentBytes)
-      }
+      const isComplete = this.sendPieces(database)
+      if (isComplete) return this.finish()
     } else {
+      // Each call does one step of the preparation, and the last returns true.
       this.isPrepared = database.prepare()
     }
 
     if (!this.isCongested) this.schedule()
   }
 
+  /** Sends the pieces for one tick. Returns true if it has reached the end of the database. */
+  private sendPieces(database: StoreDatabase): boolean {
+    for (let i = 0; i < piecesPerTick && !this.isCongested; i++) {
+      const piece = this.takePiece(database)
+      if (piece.length === 0) return true
+
+      this.hash.update(piece)
+      this.sentBytes += piece.length
+      this.send(piece, database.size - this.sentBytes)
+    }
+    return false
+  }
+
   /** Returns the next piece of at most `pieceBytes`. An empty piece means the end of the database. */
   private takePiece(database: StoreDatabase): Uint8Array {
-    const bytes = this.rest.length > 0 ? this.rest : (database.next() ?? this.rest)
-    this.rest = bytes.subarray(pieceBytes)
-    return bytes.subarray(0, pieceBytes)
+    if (this.unsent.length === 0) this.unsent = database.next() ?? this.unsent
+
+    const piece = this.unsent.subarray(0, pieceBytes)
+    this.unsent = this.unsent.subarray(pieceBytes)
+    return piece
   }
 
   /** Sends the SHA-256 as the last blob, with no bytes remaining, and ends the call. */
   private finish(): void {
     this.close()
     this.send(this.hash.digest(), 0)
+    // If the client is congested, `send` has just started the timer, but there is nothing left to wait for.
     clearTimeout(this.stallTimer)
     this.call.end()
   }
 
   private send(blob: Uint8Array, remainingBytes: number): void {
+    // To avoid copying the blob, it is passed to the transport separately, to follow the other fields. So only its tag
+    // and length are encoded here. `out` is filled backwards, and `end` takes the position at which the content began:
+    // in an empty writer, `-blob.length` is that many bytes ago.
     const out = this.etcd.responses.begin()
-    // The blob comes last, so that it need not be copied. The writer goes backwards, and writes only its tag and length.
     out.end(blobField, -blob.length)
     write(out, 'SnapshotResponse', { remainingBytes, version: etcdClusterVersion })
-    if (this.call.send(out.finish(), blob)) return
+
+    const isWritable = this.call.send(out.finish(), blob)
+    if (isWritable) return
 
     this.isCongested = true
     clearTimeout(this.stallTimer)
-    this.stallTimer = startTimeout(() => this.refuse(tooSlow), stallTimeoutMs)
+    this.stallTimer = startTimeout(() => this.fail(tooSlow), stallTimeoutMs)
   }
 
-  private refuse(status: Status, reason?: string): void {
+  private fail(status: Status, reason?: string): void {
     this.close()
     refuse(this.call, status, reason)
   }
 
+  /** Called by the transport when the client is reading again. */
   writable(): void {
     clearTimeout(this.stallTimer)
     this.isCongested = false
@@ -179,7 +207,7 @@ export class SnapshotStream implements StreamHandler {
     if (place < 0) return
     queue.splice(place, 1)
 
-    // If this call was being served, the first waiting one takes its place.
+    // If this call was being served, the first waiting call has just moved up into the last position that is served.
     const next = place < openMax ? queue[openMax - 1] : undefined
     if (next !== undefined) setImmediate(() => next.open())
   }

@@ -7,6 +7,7 @@ import { tooManyRequests } from '../failures.ts'
 import type { Status } from '../failures.ts'
 import type { LocalMember } from '../local-member.ts'
 import { MemoryRelease } from './memory-release.ts'
+import { QuotaUsage } from './quota-usage.ts'
 
 type Write = PutRequest | TxnRequest | LeaseGrantOperation
 type Limits = Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'>
@@ -14,39 +15,43 @@ type Limits = Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'>
 /** How often to check whether space is available again. */
 const tickMs = 500
 /**
- * Compacted memory is reclaimed in small steps after each command. Commands may be rare, so reclaiming also continues
- * here, with this many pages (of up to 1,024 revisions) per tick.
+ * The store frees a little compacted memory after each command. Commands may be rare, so this class frees memory too,
+ * in steps of this many pages. A page holds up to 1,024 revisions.
  */
-const pagesPerTick = 2
+const pagesPerStep = 2
 /** The alarm clears only when this share of the quota is free. Otherwise every other put would raise it again. */
 const freeShare = 1 / 16
 /**
- * A put with `ignore_value` is small, but stores the whole value again. So the member's limit on pending bytes does not
- * bound how far concurrent puts of this kind can exceed the quota.
+ * Writes are checked against the quota before they are proposed, so concurrent writes can exceed it together. Normally
+ * the member's limit on the size of pending requests bounds that excess. But a put with `ignore_value` is a small
+ * request that stores a copy of the key's whole value. Such copies therefore have a limit of their own.
  */
 const copiedBytesPerTick = 64 * 1024 * 1024
 
 /**
- * Keeps the store within its quota and within this process's memory. A member that rejects a write for lack of space
- * raises NOSPACE under its own ID, through the log, so that all members reject writes. It clears the alarm when a
- * compaction has freed space. The leader also clears other members' alarms, since they may be gone. An alarm that was
- * raised manually must be cleared manually.
+ * Keeps the store within its quota and within this process's memory, by means of the NOSPACE alarm. Alarms go through
+ * the log, and while one is active, all members reject writes that take space.
  *
- * V8 aborts a process whose heap is full, and would do so again at every restart. So a member also raises the alarm
- * when its own heap is nearly full, even if it has rejected nothing: members with more memory may be proposing the
- * writes.
+ * A member raises the alarm, under its own ID, in two cases:
+ * - It has rejected a write for lack of space.
+ * - Its own heap is nearly full, even if it has rejected nothing, since members with more memory may be proposing the
+ *   writes. V8 aborts a process whose heap is full, and would do so again at every restart.
+ *
+ * A member clears its alarm when a compaction has freed enough space. The leader also clears the alarms of other
+ * members, since those may be gone. An alarm that was raised manually must be cleared manually.
  */
 export class SpaceKeeper {
   private readonly member: LocalMember
   private readonly limits: Limits
+  /** This member's ID, in the form that alarms use. */
   private readonly self: bigint
-  private readonly release = new MemoryRelease()
+  private readonly memoryRelease = new MemoryRelease()
   private readonly usage: QuotaUsage
   private timer: NodeJS.Timeout | undefined
-  /** The scheduled tick in which reclaiming continues. */
+  /** Set while another step of `reclaim` is scheduled. */
   private nextReclaim: NodeJS.Immediate | undefined
   private log: Logger | undefined
-  /** An alarm is being raised or cleared. */
+  /** Whether a proposal to raise or clear an alarm has no outcome yet. */
   private proposing = false
   /** The quota usage when this member last raised the alarm. The alarm clears only if it has fallen since. */
   private bytesAtAlarm = Infinity
@@ -73,48 +78,54 @@ export class SpaceKeeper {
   }
 
   /**
-   * Returns the reason if a request must be rejected before it is proposed: an alarm is active, or there is no space,
-   * which raises one. If this member does not know of an alarm yet, the request is rejected when it is applied.
+   * Decides whether a write may be proposed. Returns the error if it may not, because an alarm is active or because
+   * there is no space. In the second case, this method also raises the alarm. A write may pass because this member has
+   * not heard of an alarm yet. The store then rejects the write when it applies it.
    *
-   * A request from a user without write permission takes no space, because the store rejects it, so it must not block
-   * other users' writes. `isPermitted` is called only where that matters.
+   * `isPermitted` says whether the user may make this write. If not, the store will reject it, so it must neither raise
+   * the alarm nor use up the allowance for copies. It is a function so that permissions are checked only in those
+   * cases.
    */
   refuse(request: Write, isPermitted: () => boolean = () => true): Status | undefined {
     const { store } = this.member
-    const forbidden = store.checkAlarms(request)
-    if (forbidden !== undefined) return forbidden === errors.noSpace ? this.noSpace() : forbidden
+    const alarmError = store.checkAlarms(request)
+    if (alarmError !== undefined) return alarmError === errors.noSpace ? this.noSpaceError() : alarmError
 
-    // A put with `ignore_value` stores a copy of the current value.
+    // The size of the values that puts with `ignore_value` would copy.
     const copied = request.type === 'leaseGrant' ? 0 : copiedBy(store, request)
-    const overQuota = this.exceedsQuota(request, copied)
-    if (!overQuota && (this.memoryShortage() === undefined || !takesSpace(request))) {
-      return copied > 0 && isPermitted() ? this.refuseCopies(copied) : undefined
+
+    const lacksSpace =
+      this.exceedsQuota(request, copied) || (this.memoryShortage() !== undefined && takesSpace(request))
+    if (lacksSpace) {
+      // A request that is too large even for an empty store does not show that the store is full.
+      const fitsEmptyStore = checkQuota(request, copied, this.limits.quotaBytes) === undefined
+      if (fitsEmptyStore && isPermitted()) this.raise()
+      return this.noSpaceError()
     }
 
-    // A request that would not even fit in an empty store does not mean that the store is full, so raise no alarm.
-    if (checkQuota(request, copied, this.limits.quotaBytes) === undefined && isPermitted()) this.raise()
-    return this.noSpace()
+    return copied > 0 && isPermitted() ? this.chargeCopies(copied) : undefined
   }
 
   private exceedsQuota(request: Write, copied: number): boolean {
+    // `checkQuota` returns an error if the request does not fit on top of the given number of bytes.
     const { quotaBytes } = this.limits
     if (checkQuota(request, this.usage.bytes + copied, quotaBytes) === undefined) return false
 
-    // There may have been a compaction since the last tick.
+    // A compaction since the last tick may have lowered the usage, so measure and check again.
     this.usage.measure()
     return checkQuota(request, this.usage.bytes + copied, quotaBytes) !== undefined
   }
 
-  /** Counts the bytes that a put with `ignore_value` copies, or refuses it if this tick's allowance is used up. */
-  private refuseCopies(bytes: number): Status | undefined {
+  /** Charges copied bytes to this tick's allowance. Returns an error instead if the allowance is used up. */
+  private chargeCopies(bytes: number): Status | undefined {
     if (this.copiedBytes >= copiedBytesPerTick) return tooManyRequests
     this.copiedBytes += bytes
     return undefined
   }
 
   /**
-   * Describes the memory shortage and its remedy, or returns undefined if there is none. `share` is the fraction of the
-   * store's limits to compare with.
+   * Describes this member's shortage of memory and its remedy, or returns undefined if there is none. With a `share`
+   * below 1, reaching that fraction of a limit already counts as a shortage.
    */
   memoryShortage(share = 1): string | undefined {
     const { store } = this.member
@@ -127,6 +138,7 @@ export class SpaceKeeper {
       )
     }
 
+    // The store also limits how many items of each kind it holds, such as keys.
     for (const [noun, count, limit] of countsOf(store)) {
       if (count >= share * limit)
         return `the store has ${count} ${noun}, and its limit is ${limit}: delete keys and compact, or revoke leases`
@@ -135,10 +147,11 @@ export class SpaceKeeper {
   }
 
   /** etcd's error, with the reason if this member knows it. */
-  private noSpace(): Status {
+  private noSpaceError(): Status {
     return { ...errors.noSpace, reason: this.memoryShortage() ?? this.quotaText() }
   }
 
+  /** Explains a lack of space that is not caused by this member's memory. */
   private quotaText(): string {
     const { store } = this.member
     const noSpaceAlarms = store.alarms.list.filter(({ alarm }) => alarm === alarmTypes.noSpace)
@@ -160,12 +173,16 @@ export class SpaceKeeper {
     const shortage = this.memoryShortage()
     this.log?.warn(`NOSPACE: all members reject writes: ${shortage ?? this.quotaText()}`)
 
-    // The alarm carries the size below which it may be cleared, because the leader may have to clear it and does not
-    // know this member's limits. After a memory shortage, that is the store's current size. It is never 0, which marks
-    // an alarm that was raised manually.
-    const quotaBytes =
-      shortage === undefined ? this.limits.quotaBytes : Math.max(1, Math.min(this.limits.quotaBytes, store.sizeBytes))
-    this.bytesAtAlarm = shortage === undefined ? this.usage.bytes : store.sizeBytes
+    // The alarm carries a quota, below which it may be cleared. The leader may have to clear it, and does not know this
+    // member's limits.
+    let { quotaBytes } = this.limits
+    if (shortage === undefined) {
+      this.bytesAtAlarm = this.usage.bytes
+    } else {
+      // Memory has run out at the store's current size. Avoid 0, which marks an alarm that was raised manually.
+      quotaBytes = Math.max(1, Math.min(quotaBytes, store.sizeBytes))
+      this.bytesAtAlarm = store.sizeBytes
+    }
 
     this.propose({ alarm: alarmTypes.noSpace, member: this.self, quotaBytes }, true)
   }
@@ -174,10 +191,12 @@ export class SpaceKeeper {
     const { store } = this.member
     this.copiedBytes = 0
     if (this.nextReclaim === undefined) this.reclaim()
-    this.release.check(store.sizeBytes)
+    this.memoryRelease.check(store.sizeBytes)
 
-    // While a repair has discarded the store, its size and its alarms are out of date.
+    // A member that repairs a damaged log may have had to discard its store. Until it has caught up again, the store's
+    // size and alarms are out of date.
     if (this.member.isRolledBack) return
+
     if (this.memoryShortage() !== undefined && store.alarms.find(alarmTypes.noSpace, this.self) === undefined)
       this.raise()
 
@@ -186,27 +205,27 @@ export class SpaceKeeper {
   }
 
   /**
-   * Does one step of measuring or freeing compacted revisions, and schedules the next. Nothing can be freed while a
-   * reader has pinned the revision log. A later `tick` continues then.
+   * Does one step of measuring the compacted revisions, or else of freeing them, and schedules the next step. Nothing
+   * can be freed while a reader, such as a backup, has pinned the revision log. The steps then stop, until a later
+   * `tick`.
    */
   private reclaim(): void {
     const { store } = this.member
-    const hasMore = this.usage.measure() || (store.reclaim(pagesPerTick) && !store.log.pinned)
+    const hasMore = this.usage.measure() || (store.reclaim(pagesPerStep) && !store.log.pinned)
     this.nextReclaim = hasMore ? setImmediate(() => this.reclaim()) : undefined
   }
 
-  /**
-   * Whether there is enough space again to clear the alarm. This member's own alarm is checked against its current
-   * quota, which may have been raised at a restart.
-   */
-  private mayClear({ member, quotaBytes }: Alarm): boolean {
+  /** Whether this member may clear a NOSPACE alarm now. */
+  private mayClear({ member: raisedBy, quotaBytes: quotaInAlarm }: Alarm): boolean {
     const { replica } = this.member
-    const wasRaisedManually = quotaBytes === 0
-    const isOwn = member === this.self
+    const wasRaisedManually = quotaInAlarm === 0
+    const isOwn = raisedBy === this.self
     if (wasRaisedManually || (!isOwn && !replica.status.leading)) return false
 
     if (this.memoryShortage(1 - freeShare) !== undefined) return false
-    const quota = isOwn ? this.limits.quotaBytes : quotaBytes
+
+    // For its own alarm, a member uses its current quota, which the operator may have raised at a restart.
+    const quota = isOwn ? this.limits.quotaBytes : quotaInAlarm
     return this.usage.bytes < this.bytesAtAlarm && this.usage.bytes <= quota * (1 - freeShare)
   }
 
@@ -218,48 +237,8 @@ export class SpaceKeeper {
     const done = (): void => {
       this.proposing = false
     }
-    // The next refused request, or the next tick, tries again.
+    // A failure needs no handling, because the next refused request or the next tick tries again.
     const context: StoreContext = { applied: done, readable: done, failed: done }
     this.member.submit({ ...alarm, type: 'alarm', on }, context)
-  }
-}
-
-/** The most compacted bytes that are exempt from the quota. There is a limit because they still use memory. */
-const exemptBytesMax = 512 * 1024 * 1024
-
-/**
- * How much of the quota the store uses. A backup, a snapshot or a long read keeps compacted revisions in memory. They
- * are exempt from the quota, or one slow download would make all members reject writes.
- */
-class QuotaUsage {
-  private readonly member: LocalMember
-  private readonly exemptMax: number
-  private measuring: Iterator<unknown> | undefined
-
-  constructor(member: LocalMember, quotaBytes: number) {
-    this.member = member
-    this.exemptMax = Math.min(quotaBytes, exemptBytesMax)
-  }
-
-  /** Too high until the latest compaction has been measured. */
-  get bytes(): number {
-    return this.member.store.sizeBytes - Math.min(this.compactedBytes, this.exemptMax)
-  }
-
-  /** The size of the compacted revisions that are known to be waiting to be freed. */
-  get compactedBytes(): number {
-    const { store } = this.member
-    return store.isReclaiming ? store.log.measuredObsoleteSize : 0
-  }
-
-  /**
-   * Does one step of measuring the compacted revisions, if a reader keeps them in memory. Returns true if steps remain.
-   * Nothing is reclaimed until they are done.
-   */
-  measure(): boolean {
-    const { log, compacted, isReclaiming } = this.member.store
-    if (isReclaiming && log.pinned) this.measuring ??= log.measure(compacted)
-    if (this.measuring?.next().done === true) this.measuring = undefined
-    return this.measuring !== undefined
   }
 }

@@ -1,6 +1,7 @@
 import { Watches } from 'synod/internal/store'
 import type { Interval, Store, StoreObserver } from 'synod/internal/store'
 
+/** Describes a client's watch for the load report. */
 export interface OpenWatch {
   /** The client's address and port. */
   readonly peer: string
@@ -9,7 +10,7 @@ export interface OpenWatch {
   readonly keys: Interval
 }
 
-/** A stream of watches. */
+/** A client's Watch stream, which may carry many watches. */
 interface OpenStream {
   /** Responds to a pending progress request, if that is possible now. */
   answerProgressRequest(): void
@@ -19,12 +20,22 @@ interface OpenStream {
   stop(): void
 }
 
-/** Holds the watches of a member's clients, and schedules the ticks in which their events are delivered. */
+/** A lock or election call that waits for keys to change. */
+interface WaitingCall {
+  usersChanged?(): void
+  stop(): void
+}
+
+/**
+ * Holds the watches of a member's clients. Events are not delivered while a write is applied, but in later ticks of the
+ * event loop, which this class schedules.
+ */
 export class MemberWatches implements StoreObserver {
+  /** The store's index of all watches. It calls back when it has events to deliver. */
   readonly watches: Watches
+  // Streams and waiting calls add themselves to these sets, to hear when permissions change or the member stops.
   readonly streams: Set<OpenStream> = new Set()
-  /** Lock and election calls that wait for changes. Like the streams, they are ended when the member stops. */
-  readonly waiting: Set<Pick<OpenStream, 'stop'> & Partial<Pick<OpenStream, 'usersChanged'>>> = new Set()
+  readonly waiting: Set<WaitingCall> = new Set()
   private isScheduled = false
   private haveUsersChanged = false
   isStopped = false
@@ -33,7 +44,10 @@ export class MemberWatches implements StoreObserver {
     this.watches = new Watches(store, () => this.schedule())
   }
 
-  /** Called by the store. Deferring the check is safe: only `work` delivers events, and it checks permissions first. */
+  /**
+   * Called by the store when permissions change. The watches need not be checked at once: only `work` delivers events,
+   * and it checks them first, so no user receives an event after losing the permission.
+   */
   usersChanged(): void {
     this.haveUsersChanged = true
     this.schedule()
@@ -50,7 +64,7 @@ export class MemberWatches implements StoreObserver {
     setImmediate(() => this.work())
   }
 
-  /** Does one step, then yields to requests and committed writes. */
+  /** Delivers one batch of events. The next batch waits for a later tick, so that requests and writes can run. */
   private work(): void {
     this.isScheduled = false
 

@@ -2,61 +2,66 @@ import type { KeyValue } from 'synod/internal/store'
 import type { WatchEvent } from 'synod/internal/store'
 import { noBytes, ProtoWriter, TooLong, writeWatchEvent } from 'synod/internal/wire'
 
-// Encodes watch events for `WatchStream`. Many watches may receive the same events, so the encodings are cached. With
-// `prevKv`, an event includes the key's previous value.
+// Encodes the events of watch responses. Many watches may receive the same events, so the encodings are cached.
+// `prevKv` says whether the watch has asked for each key's previous value.
+//
+// The events of a small response are encoded into one buffer. Those of a large response are encoded into several
+// buffers, called parts. If the client allows it, the parts are sent as several messages, called fragments.
 
 const writer = new ProtoWriter()
 
 /**
- * Encodes the events in parts that are smaller than `most` bytes, or hold a single event. `earlierParts` has what is
- * already encoded for the same response. Throws `TooLong` if all parts together exceed `bytesMax`.
+ * Encodes the events into parts. A part is smaller than `fragmentBytes`, unless it holds a single event. Throws
+ * `TooLong` if the whole response, including the `earlierParts` that it already has, would exceed `bytesMax`.
  */
 export function encodedInParts(
   events: readonly WatchEvent[],
   prevKv: boolean,
   earlierParts: readonly Uint8Array[],
-  { most, bytesMax }: { readonly most: number; readonly bytesMax: number },
+  { fragmentBytes, bytesMax }: { readonly fragmentBytes: number; readonly bytesMax: number },
 ): Uint8Array[] {
-  let bytes = earlierParts.reduce((sum, part) => sum + part.length, 0)
-  const groups = groupBySize(events, most, (event) => {
+  // The total is checked after each event, so that a response that is too long is given up as early as possible.
+  let responseBytes = earlierParts.reduce((sum, part) => sum + part.length, 0)
+  const measureAndCheck = (event: WatchEvent): number => {
     const { length } = encodeOnce(event, prevKv)
-    bytes += length
-    if (bytes > bytesMax) throw new TooLong(bytes, bytesMax)
+    responseBytes += length
+    if (responseBytes > bytesMax) throw new TooLong(responseBytes, bytesMax)
     return length
-  })
+  }
+
+  const groups = groupBySize(events, fragmentBytes, measureAndCheck)
   return groups.map((group) => encodedTogether(group, prevKv))
 }
 
-/** Groups the parts into fragments of less than `most` bytes. Each fragment is sent as one message. */
-export function fragmentsOf(parts: readonly Uint8Array[], most: number): Uint8Array[][] {
-  return groupBySize(parts, most, ({ length }) => length)
+/** Groups the parts into fragments. A fragment is smaller than `fragmentBytes`, unless it holds a single part. */
+export function fragmentsOf(parts: readonly Uint8Array[], fragmentBytes: number): Uint8Array[][] {
+  return groupBySize(parts, fragmentBytes, ({ length }) => length)
 }
 
-/** Each group has at least one item, and as many as stay below `most` bytes. */
-function groupBySize<Item>(items: readonly Item[], most: number, bytesOf: (item: Item) => number): Item[][] {
+/** Splits the items into consecutive groups. Each has at least one item, and as many as stay below `limitBytes`. */
+function groupBySize<Item>(items: readonly Item[], limitBytes: number, bytesOf: (item: Item) => number): Item[][] {
   const groups: Item[][] = []
-  // The size of the last group. Infinity makes the first item start a group.
-  let bytes = Infinity
+  let lastGroupBytes = 0
   for (const item of items) {
-    const length = bytesOf(item)
-    if (bytes + length >= most) {
+    const itemBytes = bytesOf(item)
+    if (groups.length === 0 || lastGroupBytes + itemBytes >= limitBytes) {
       groups.push([])
-      bytes = 0
+      lastGroupBytes = 0
     }
     groups.at(-1)?.push(item)
-    bytes += length
+    lastGroupBytes += itemBytes
   }
   return groups
 }
 
-/** Caches the last batch, because all watches on a key receive the same events. */
+/** The latest result of `encodedTogether`. Watches on the same key ask for the same events one after the other. */
 let lastBatch: { readonly events: readonly WatchEvent[]; readonly prevKv: boolean; readonly bytes: Uint8Array } = {
   events: [],
   prevKv: false,
   bytes: noBytes,
 }
 
-/** Encodes the events into one buffer, which all streams share. */
+/** Encodes the events into one buffer. Other streams may get the same buffer, so it must not be changed. */
 export function encodedTogether(events: readonly WatchEvent[], prevKv: boolean): Uint8Array {
   const [first] = events
   if (first !== undefined && events.length === 1) return encodeOnce(first, prevKv)
@@ -66,7 +71,7 @@ export function encodedTogether(events: readonly WatchEvent[], prevKv: boolean):
     lastBatch.prevKv === prevKv && cached.length === events.length && cached.every((event, i) => event === events[i])
   if (isSame) return lastBatch.bytes
 
-  // The writer goes backwards.
+  // `encodeOnce` uses the writer too, so it must finish first. The writer fills its buffer backwards.
   const encodings = events.map((event) => encodeOnce(event, prevKv))
   writer.reset()
   for (const bytes of encodings.toReversed()) writer.raw(bytes)
@@ -75,7 +80,7 @@ export function encodedTogether(events: readonly WatchEvent[], prevKv: boolean):
   return lastBatch.bytes
 }
 
-/** Encodes an event only once, however many watches receive it. */
+/** Returns an event's encoding, and caches it on the event for the other watches that receive it. */
 function encodeOnce(event: WatchEvent, prevKv: boolean): Uint8Array {
   if (prevKv) {
     event.encodedWithPrevious ??= encodeEvent(event.kv, event.previous)

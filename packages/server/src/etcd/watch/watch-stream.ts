@@ -2,7 +2,7 @@ import type { Streaming, StreamHandler } from 'synod/internal/grpc'
 import { startInterval } from 'synod/internal/runtime'
 import { keyBytes, refuseReading } from 'synod/internal/store'
 import type { Caller, StoreError } from 'synod/internal/store'
-import type { Watch, WatchEvent, WatchReader } from 'synod/internal/store'
+import type { Watch, Watches, WatchEvent, WatchReader } from 'synod/internal/store'
 import { readWatchRequest, watchFilters, writeWatchAnswer, RequestReader, TooLong } from 'synod/internal/wire'
 import type { WatchAnswer, WatchCreate } from 'synod/internal/wire'
 import { memoryHere } from '../../base/memory.ts'
@@ -16,7 +16,9 @@ type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'watches'>
 
 /** The limit for all of a member's clients together: one watch per 4 KiB of heap, and at least 100,000. */
 const watchesMax = Math.max(100_000, Math.floor(memoryHere().heapBytes / 4096))
-/** etcd's margin over the request limit. A larger response is fragmented, if the client accepts fragments. */
+/**
+ * As in etcd, a response is split into fragments if it exceeds the request limit by this much, and the client agrees.
+ */
 const fragmentAllowance = 512 * 1024
 
 /** The watch ID in a response that belongs to no watch: a refusal, or progress for the whole stream. */
@@ -24,17 +26,23 @@ const noId = -1n
 /** The smallest possible key, which stands in for an empty one. */
 const firstKey = Uint8Array.of(0)
 
-/** A watch that a client asked for. The store delivers its events here, and it passes them on to its stream. */
+/**
+ * One watch that a client has asked for. The store calls its `WatchReader` methods, and it passes those calls on to the
+ * stream that it belongs to.
+ */
 class ClientWatch implements WatchReader {
-  /** `noId` until the watch is created, so that a refused watch uses up no ID. */
+  /** `noId` until the store has accepted the watch, so that a refused watch uses up no ID. */
   id: bigint = noId
+  /** Whether the client wants periodic progress notifications while there are no events. */
   readonly progressNotify: boolean
+  /** Whether events include the key's previous value. */
   readonly prevKv: boolean
+  /** Whether a large response may be split into several messages. */
   readonly fragment: boolean
   private readonly stream: WatchStream
-  /** The store's side of this watch, once it is created. */
+  /** The store's side of this watch, once the store has accepted it. */
   watch: Watch | undefined = undefined
-  /** Whether it has received events since the last progress tick. */
+  /** Whether it has received events since progress notifications were last due. */
   hadEvents = false
   /** The user who created it, or undefined if authentication was disabled. */
   readonly caller: Caller | undefined
@@ -47,18 +55,23 @@ class ClientWatch implements WatchReader {
     this.stream = stream
   }
 
+  /** The store delivers events only while this is true. */
   get isReady(): boolean {
     return this.stream.maySend()
   }
 
-  /** Sends the events up to revision `through`, after the earlier events that `pack` has encoded into `packed`. */
+  /**
+   * The store builds a large response over several ticks. It calls `pack` to encode each batch of events but the last,
+   * and collects the results. `packed` is what it has collected so far.
+   */
+  pack(events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
+    return this.stream.pack(this, events, packed)
+  }
+
+  /** Sends one response: `packed`, if any, followed by `events`. It covers all changes up to the revision `through`. */
   take(events: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void {
     this.hadEvents = true
     this.stream.sendEvents(this, events, through, packed)
-  }
-
-  pack(events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
-    return this.stream.pack(this, events, packed)
   }
 
   /** Called if the watch needs revisions that were compacted. `oldest` is the first that remains. */
@@ -80,8 +93,9 @@ export class WatchStream implements StreamHandler {
   private nextId = 0n
   /** Whether a progress request is waiting for the stream's watches to catch up. */
   private owesProgress = false
-  private ticker: NodeJS.Timeout | undefined
-  /** The client is not reading its responses. */
+  /** The timer for progress notifications. It starts with the first watch that asks for them. */
+  private progressTimer: NodeJS.Timeout | undefined
+  /** Whether the client has stopped reading its responses. */
   isCongested = false
 
   constructor(etcd: Parts, call: Streaming) {
@@ -96,7 +110,10 @@ export class WatchStream implements StreamHandler {
     if (!etcd.member.machine.hasCaughtUp) this.catchUp()
   }
 
-  /** A member that has just started has stale state. It must not report the entries that it replays as new events. */
+  /**
+   * A member that has just started is still replaying old entries, which a new watch would report as new events. So the
+   * stream takes no requests until a linearizable read has brought the store up to date.
+   */
   private catchUp(): void {
     this.call.pause()
     this.etcd.member.read(
@@ -118,16 +135,20 @@ export class WatchStream implements StreamHandler {
     }
   }
 
-  /** Whether events may be sent now. If not, `writable` follows, and the watches then catch up from the history. */
+  /**
+   * Whether events may be sent now. If not, notes the congestion, and the transport calls `writable` when it is over.
+   */
   maySend(): boolean {
     this.isCongested ||= this.call.maySend?.() === false
     return !this.isCongested
   }
 
+  /** The client is reading again. The watches catch up from the store's history, and new requests are accepted. */
   writable(): void {
     this.isCongested = false
-    for (const { watch } of this.clientWatches.values())
-      if (watch !== undefined) this.etcd.watches.watches.resume(watch)
+    for (const { watch } of this.clientWatches.values()) {
+      if (watch !== undefined) this.storeWatches.resume(watch)
+    }
     this.call.resume()
   }
 
@@ -136,11 +157,12 @@ export class WatchStream implements StreamHandler {
   }
 
   private close(): void {
-    clearInterval(this.ticker)
+    clearInterval(this.progressTimer)
     this.etcd.watches.streams.delete(this)
     for (const clientWatch of this.clientWatches.values()) this.remove(clientWatch)
   }
 
+  /** Called when the member shuts down. */
   stop(): void {
     this.close()
     refuse(this.call, serverStopped)
@@ -148,6 +170,11 @@ export class WatchStream implements StreamHandler {
 
   // Watches
 
+  private get storeWatches(): Watches {
+    return this.etcd.watches.watches
+  }
+
+  /** Lists the watches for the load report. */
   *openWatches(): Iterable<OpenWatch> {
     for (const { watch, caller } of this.clientWatches.values()) {
       if (watch === undefined) continue
@@ -156,13 +183,16 @@ export class WatchStream implements StreamHandler {
   }
 
   private create(request: WatchCreate): void {
-    const { watches } = this.etcd.watches
+    const watches = this.storeWatches
     const keys = { key: request.key.length === 0 ? firstKey : request.key, rangeEnd: request.rangeEnd }
 
-    const caller = this.callerFor(keys)
+    // Only an error has a `type`.
+    const caller = this.authorize(keys)
     if (caller !== undefined && 'type' in caller) return this.refuseWatch(reasonOf(caller))
 
-    if (request.watchId !== 0n && this.clientWatches.has(request.watchId))
+    // A `watchId` of 0 leaves the choice of the ID to the member.
+    const hasChosenId = request.watchId !== 0n
+    if (hasChosenId && this.clientWatches.has(request.watchId))
       return this.refuseWatch('mvcc: duplicate watch ID provided on the WatchStream')
     if (watches.count >= watchesMax) return this.refuseWatch('etcdserver: too many watches')
     if (request.startRevision < 0) return this.refuseWatch('etcdserver: mvcc: required revision has been compacted')
@@ -178,18 +208,16 @@ export class WatchStream implements StreamHandler {
     clientWatch.watch = watches.add(options, clientWatch)
     if (clientWatch.watch === undefined) return this.refuseWatch('mvcc: watcher range is empty')
 
-    // A `watchId` of 0 leaves the choice to the member.
-    clientWatch.id = request.watchId === 0n ? this.chooseId() : request.watchId
+    clientWatch.id = hasChosenId ? request.watchId : this.allocateId()
     this.clientWatches.set(clientWatch.id, clientWatch)
-    if (request.progressNotify) this.ticker ??= this.startTicking()
+    if (request.progressNotify) this.progressTimer ??= this.startProgressTimer()
     this.answer({ watchId: clientWatch.id, created: true })
   }
 
   /**
-   * Returns the error, which has a `type`, if the caller may not watch these keys. Otherwise returns the caller, if
-   * any.
+   * Returns an error if the client may not watch these keys. Otherwise returns its user, or undefined if it has none.
    */
-  private callerFor(keys: Pick<WatchCreate, 'key' | 'rangeEnd'>): Caller | StoreError | undefined {
+  private authorize(keys: Pick<WatchCreate, 'key' | 'rangeEnd'>): Caller | StoreError | undefined {
     const { access, member } = this.etcd
     const caller = access.callerOf(this.call)
     if (caller !== undefined && 'type' in caller) return caller
@@ -199,8 +227,10 @@ export class WatchStream implements StreamHandler {
   /** Cancels watches on keys that their users may no longer read. */
   usersChanged(): void {
     for (const clientWatch of this.clientWatches.values()) {
-      const refused =
-        clientWatch.watch && refuseReading(this.etcd.member.store, clientWatch.caller, keysOf(clientWatch.watch))
+      const { watch, caller } = clientWatch
+      if (watch === undefined) continue
+
+      const refused = refuseReading(this.etcd.member.store, caller, keysOf(watch))
       if (refused === undefined) continue
 
       this.remove(clientWatch)
@@ -208,11 +238,12 @@ export class WatchStream implements StreamHandler {
     }
   }
 
+  /** etcd refuses a watch by reporting it as created and canceled in one response. */
   private refuseWatch(cancelReason: string): void {
     this.answer({ watchId: noId, created: true, canceled: true, cancelReason })
   }
 
-  private chooseId(): bigint {
+  private allocateId(): bigint {
     while (this.clientWatches.has(this.nextId)) this.nextId++
     return this.nextId++
   }
@@ -227,9 +258,10 @@ export class WatchStream implements StreamHandler {
 
   private remove(clientWatch: ClientWatch): void {
     this.clientWatches.delete(clientWatch.id)
-    if (clientWatch.watch !== undefined) this.etcd.watches.watches.remove(clientWatch.watch)
+    if (clientWatch.watch !== undefined) this.storeWatches.remove(clientWatch.watch)
   }
 
+  /** Tells the client that a watch needed compacted revisions. The store has already removed its side of the watch. */
   cancelCompacted({ id }: ClientWatch, compactRevision: number): void {
     this.clientWatches.delete(id)
     const noRevision = 0
@@ -247,18 +279,19 @@ export class WatchStream implements StreamHandler {
     this.answer({ watchId: noId })
   }
 
+  /** Whether the watch has been sent all its events up to the store's newest revision. */
   private isCurrent({ watch }: ClientWatch): boolean {
-    return watch !== undefined && this.etcd.watches.watches.isCurrent(watch)
+    return watch !== undefined && this.storeWatches.isCurrent(watch)
   }
 
   /** Adds jitter, so that a member's streams do not all send at once. */
-  private startTicking(): NodeJS.Timeout {
+  private startProgressTimer(): NodeJS.Timeout {
     const interval = this.etcd.config.watchProgressInterval * (1 + Math.random() / 10)
-    return startInterval(() => this.tick(), interval)
+    return startInterval(() => this.notifyProgress(), interval)
   }
 
   /** Sends a progress notification for each watch that asked for them, and has had no events since the last tick. */
-  private tick(): void {
+  private notifyProgress(): void {
     for (const clientWatch of this.clientWatches.values()) {
       if (!clientWatch.progressNotify) continue
       if (!clientWatch.hadEvents && !this.isCongested && this.isCurrent(clientWatch))
@@ -269,13 +302,12 @@ export class WatchStream implements StreamHandler {
 
   // Responses
 
+  /** Sends a response without events. Its header has the store's newest revision. */
   private answer(answer: WatchAnswer): void {
     this.send(answer, this.etcd.member.store.revision)
   }
 
-  /**
-   * Sends the events up to revision `through`. `packed` has the earlier ones of this response, which `pack` encoded.
-   */
+  /** See `ClientWatch.take`. */
   sendEvents(
     clientWatch: ClientWatch,
     events: readonly WatchEvent[],
@@ -284,21 +316,24 @@ export class WatchStream implements StreamHandler {
   ): void {
     const { id, prevKv, fragment } = clientWatch
     try {
+      // The common case: all events fit into one buffer, and go out in one message.
       if (!fragment && packed.length === 0) return this.send({ watchId: id }, through, encodedTogether(events, prevKv))
 
+      // If the client does not accept fragments, all parts go into a single one.
       const { limits } = this
       const parts = [...packed, ...encodedInParts(events, prevKv, packed, limits)]
-      const fragments = fragmentsOf(parts, fragment ? limits.most : Infinity)
-      for (const part of fragments) {
-        const isLast = part === fragments.at(-1)
-        this.send({ watchId: id, fragment: !isLast }, through, part)
+      const fragments = fragmentsOf(parts, fragment ? limits.fragmentBytes : Infinity)
+      for (const fragmentParts of fragments) {
+        // On the wire, `fragment` means that more fragments follow.
+        const isLast = fragmentParts === fragments.at(-1)
+        this.send({ watchId: id, fragment: !isLast }, through, fragmentParts)
       }
     } catch (error) {
       this.cancelTooLong(clientWatch, error)
     }
   }
 
-  /** Encodes events ahead of `sendEvents`, for a response that is built in several steps. */
+  /** See `ClientWatch.pack`. */
   pack(clientWatch: ClientWatch, events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
     try {
       return encodedInParts(events, clientWatch.prevKv, packed, this.limits)
@@ -308,11 +343,13 @@ export class WatchStream implements StreamHandler {
     }
   }
 
-  /** The size limits: `most` for one fragment, and `bytesMax` for all fragments of a response together. */
-  private get limits(): { readonly most: number; readonly bytesMax: number } {
-    return { most: this.etcd.config.maxRequestBytes + fragmentAllowance, bytesMax: this.etcd.responses.out.bytesMax }
+  /** The size limit of one fragment, and `bytesMax`, the limit of all fragments of a response together. */
+  private get limits(): { readonly fragmentBytes: number; readonly bytesMax: number } {
+    const { config, responses } = this.etcd
+    return { fragmentBytes: config.maxRequestBytes + fragmentAllowance, bytesMax: responses.out.bytesMax }
   }
 
+  /** Cancels a watch whose response has exceeded `bytesMax`. Any other error is thrown again. */
   private cancelTooLong(clientWatch: ClientWatch, error: unknown): void {
     if (!(error instanceof TooLong)) throw error
     this.remove(clientWatch)
@@ -322,17 +359,21 @@ export class WatchStream implements StreamHandler {
   private send(answer: WatchAnswer, revision: number, encodedEvents?: Uint8Array | readonly Uint8Array[]): void {
     const { etcd, call } = this
     writeWatchAnswer(etcd.responses.begin(), answer)
-    if (call.send(etcd.responses.finish(revision), encodedEvents)) return
+    const isWritable = call.send(etcd.responses.finish(revision), encodedEvents)
+    if (isWritable) return
 
+    // Stop taking requests too, because each would add another response.
     this.isCongested = true
     call.pause()
   }
 }
 
+/** A watch's keys in the form of a request. There, a `rangeEnd` of one zero byte means that the range has no end. */
 function keysOf({ interval: { start, end } }: Watch): Pick<WatchCreate, 'key' | 'rangeEnd'> {
   return { key: keyBytes(start), rangeEnd: end === undefined ? Uint8Array.of(0) : keyBytes(end) }
 }
 
+/** grpc-go's names for the gRPC status codes that a permission check can return. */
 const codeNames: Readonly<Record<number, string>> = {
   3: 'InvalidArgument',
   7: 'PermissionDenied',
