@@ -55,7 +55,9 @@ describe('a search', () => {
 
   test('does not count a name that the source lacks', async () => {
     const old = 'this.faultInjector.schedule(fault)'
-    const mutations = [{ module: 'packages/synod/src/simulator/run.ts', old, new: 'this.guarded(() => renamed)' }]
+    const mutations = [
+      { module: 'packages/synod/src/simulator/run.ts', old, new: 'this.reportingExceptions(() => renamed)' },
+    ]
 
     const results = await runInProcess({ campaign: 'raft', mutations, firstSeed: 1, lastSeed: 1 }, 60)
 

@@ -5,9 +5,10 @@ import type { Answer, SubjectRun } from './subject.ts'
 import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
-/** An operation that awaits its response, identified by the node and the incarnation (`life`) that received it. */
+/** An operation that awaits its response. */
 interface PendingOperation {
   readonly node: NodeId
+  /** Which start of the node received the operation. After a restart, no response can come. */
   readonly life: number
 }
 
@@ -18,10 +19,11 @@ interface PendingOperation {
 export class Administrator<Simulated extends SimulatedNode, Node> {
   readonly outcomes: OutcomeCounts = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
   /** How often an operation of each type succeeded. */
-  readonly done: Map<string, number> = new Map()
+  readonly successesByType: Map<string, number> = new Map()
   private readonly world: World<Simulated>
   /** The system under test. */
   private readonly subjectRun: SubjectRun<Simulated, Node>
+  /** The plan's faults for single messages, such as "message 7 from a to b is lost". */
   private readonly deviations: Plan['deviations']
   /** When the faults and operations end. */
   private readonly end: Milliseconds
@@ -35,7 +37,7 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
   }
 
   /** Schedules an operation for its planned time. */
-  expect(operation: AdminOperation): void {
+  schedule(operation: AdminOperation): void {
     if (operation.at < this.end) this.world.schedule.at(operation.at, () => this.submit(operation))
   }
 
@@ -71,25 +73,31 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
 
     this.outcomes.unknown--
     this.outcomes[outcome]++
-    if (outcome === 'ok') this.done.set(type, (this.done.get(type) ?? 0) + 1)
+    if (outcome === 'ok') this.successesByType.set(type, (this.successesByType.get(type) ?? 0) + 1)
   }
 
-  /** Adds a machine, and starts it `after` milliseconds later. If that is null, it is never started. */
-  private addNode(id: NodeId, after: Milliseconds | null): void {
+  /** Adds a machine, and starts it after `startDelay`. If that is null, the machine is never started. */
+  private addNode(id: NodeId, startDelay: Milliseconds | null): void {
     const { world } = this
     if (world.nodes.has(id)) return
 
     const node = world.add(id)
-    // Deviations are the plan's faults for single messages. They could not be installed before these links existed.
-    // A link is named `from>to`.
-    for (const { link, frame, fate } of this.deviations) {
-      if (link.split('>').includes(id) && world.hasLink(link)) world.link(link).planned.set(frame, fate)
-    }
+    this.installDeviations(id)
 
-    if (after === null || world.now + after >= this.end) return
-    world.schedule.after(after, () => {
+    if (startDelay === null || world.now + startDelay >= this.end) return
+    world.schedule.after(startDelay, () => {
       const hasNeverStarted = node.life === 0
       if (hasNeverStarted) world.start(id)
     })
+  }
+
+  /** Tells a new machine's links about their deviations. The links did not exist yet when the run began. */
+  private installDeviations(id: NodeId): void {
+    const { world } = this
+    for (const { link, frame, fate } of this.deviations) {
+      // A link is named `from>to`.
+      const involvesNode = link.split('>').includes(id)
+      if (involvesNode && world.hasLink(link)) world.link(link).planned.set(frame, fate)
+    }
   }
 }

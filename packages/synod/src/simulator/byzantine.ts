@@ -37,7 +37,9 @@ type Attack = (typeof attacks)[number]
 
 /** The settings in the plan of a protocol with Byzantine nodes. */
 export interface ByzantineSettings {
+  /** The attack of each Byzantine node. Honest nodes are not listed. */
   readonly byzantine: Readonly<Record<NodeId, Attack>>
+  /** The user's own settings. */
   readonly protocol: Json
 }
 
@@ -82,16 +84,20 @@ export function byzantineSettings<Message>(faults: ByzantineFaults<Message>, set
   throw new TypeError(`settings.byzantine must map node names to one of the attacks ${known.join(', ')}`)
 }
 
-/** The parts of a Byzantine node. */
+/**
+ * What a Byzantine node is built from. `P` is the user's protocol class, and `Durable` is a record that it persists.
+ */
 export interface ByzantineParts<P, Message, Durable> {
   readonly attack: Attack
+  /** The node's real environment: its network, disk and timers. */
   readonly env: ParticipantEnvironment<Message, Durable> & Responds
   readonly nodes: readonly NodeId[]
   /** Creates an honest instance of the protocol. */
   readonly make: (env: ParticipantEnvironment<Message, Durable> & Responds) => P
   readonly forge: ((message: Message) => Message) | undefined
-  /** Generates an argument for each input method. */
+  /** The protocol's methods that clients call, each with a function that generates a random argument. */
   readonly inputs: ReadonlyMap<string, (stream: RandomState) => Json>
+  /** The source of the attack's random choices. */
   readonly stream: RandomState
 }
 
@@ -101,7 +107,8 @@ export function byzantineNode<P extends Protocol<unknown, Message, Durable>, Mes
 ): P {
   const node = new ByzantineNode(parts)
 
-  // The user names the input methods, so they go on a separate object, where they cannot replace a private member.
+  // The user chooses the names of the input methods. On `node` itself, such a name could overwrite a private member,
+  // so the stand-in is a separate object that forwards each call.
   const handlers: Protocol<unknown, Message, Durable> = {
     get state() {
       return node.state
@@ -122,21 +129,27 @@ export function byzantineNode<P extends Protocol<unknown, Message, Durable>, Mes
 /** The prefix that keeps the twin's timers apart from those of the first instance. */
 const twinTimerPrefix = 'twin:'
 /** How many old messages the `replay` attack keeps. */
-const rememberedMax = 100
+const oldMessagesMax = 100
 
-/** Runs the protocol honestly inside, and attacks at the boundary, so it needs no knowledge of the messages. */
+/**
+ * A node that runs an honest instance of the protocol, and tampers with the messages that the instance sends. It
+ * therefore needs no knowledge of what the messages mean.
+ *
+ * The `twins` attack (Bano et al. 2020) runs a second honest instance under the same name. The two get different inputs
+ * and talk to different peers, so the cluster sees one node that contradicts itself.
+ */
 class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   private readonly parts: ByzantineParts<P, Message, Durable>
   /** The instance that every attack has. */
   private readonly first: P
-  /** The second instance of Twins (Bano et al. 2020). It persists nothing, so it forgets everything at a restart. */
+  /** The second instance, in the `twins` attack only. It persists nothing, so it forgets everything at a restart. */
   private readonly twin: P | undefined
   /** The nodes that the twin talks to. The first instance talks to the others. */
   private twinsPeers: readonly NodeId[] = []
-  /** The twin's messages to itself. */
+  /** The twin's messages to itself. The real environment would deliver them to the first instance. */
   private readonly twinInbox: Message[] = []
-  /** Old messages for the `replay` attack. */
-  private readonly remembered: Message[] = []
+  /** Messages that this node has sent or received, for the `replay` attack. */
+  private readonly oldMessages: Message[] = []
 
   constructor(parts: ByzantineParts<P, Message, Durable>) {
     this.parts = parts
@@ -146,11 +159,11 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
 
   /** Passes a client's argument to the first instance, and a random one to the twin. */
   input(method: string, argument: Json, drawArgument: (stream: RandomState) => Json): void {
-    const call = (instance: P, value: Json): void =>
+    const callMethod = (instance: P, value: Json): void =>
       Reflect.apply(Reflect.get(instance, method) as () => void, instance, [value])
 
-    this.run(this.first, (first) => call(first, argument))
-    this.run(this.twin, (twin) => call(twin, drawArgument(this.parts.stream)))
+    this.callHandler(this.first, (first) => callMethod(first, argument))
+    this.callHandler(this.twin, (twin) => callMethod(twin, drawArgument(this.parts.stream)))
   }
 
   get state(): unknown {
@@ -158,7 +171,7 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
   }
 
   restore(record: Durable): void {
-    this.run(this.first, (first) => first.restore(record))
+    this.callHandler(this.first, (first) => first.restore(record))
   }
 
   start(): void {
@@ -166,28 +179,30 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
     const others = nodes.filter((id) => id !== env.self)
     if (this.twin !== undefined) this.twinsPeers = shuffled(stream, others).slice(0, Math.ceil(others.length / 2))
 
-    this.run(this.first, (first) => first.start())
-    this.run(this.twin, (twin) => twin.start())
+    this.callHandler(this.first, (first) => first.start())
+    this.callHandler(this.twin, (twin) => twin.start())
   }
 
   receive(message: Message, from: NodeId): void {
     this.remember(message)
 
     const receiver = this.twinsPeers.includes(from) ? this.twin : this.first
-    this.run(receiver, (instance) => instance.receive(message, from))
+    this.callHandler(receiver, (instance) => instance.receive(message, from))
   }
 
   timeout(timer: TimerName): void {
     if (timer.startsWith(twinTimerPrefix))
-      this.run(this.twin, (twin) => twin.timeout(timer.slice(twinTimerPrefix.length)))
-    else this.run(this.first, (first) => first.timeout(timer))
+      this.callHandler(this.twin, (twin) => twin.timeout(timer.slice(twinTimerPrefix.length)))
+    else this.callHandler(this.first, (first) => first.timeout(timer))
   }
 
   /**
-   * Calls a handler of the instance, if that exists, and then delivers the twin's messages to itself. A failed
-   * assertion ends only this call, and not the run: the responses to an attack may contradict what the instance knows.
+   * Calls a handler of the instance, if the instance exists, and then delivers the twin's messages to itself.
+   *
+   * The instance does not know that its messages were tampered with, so its peers' responses can seem impossible to it
+   * and fail an assertion. That is no bug of the protocol, and so it ends only this call, not the run.
    */
-  private run(instance: P | undefined, handler: (instance: P) => void): void {
+  private callHandler(instance: P | undefined, handler: (instance: P) => void): void {
     if (instance === undefined) return
 
     try {
@@ -203,11 +218,11 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
     const { attack, stream } = this.parts
     if (attack !== 'replay') return
 
-    this.remembered.push(message)
-    if (this.remembered.length > rememberedMax) this.remembered.splice(choose(stream, rememberedMax), 1)
+    this.oldMessages.push(message)
+    if (this.oldMessages.length > oldMessagesMax) this.oldMessages.splice(choose(stream, oldMessagesMax), 1)
   }
 
-  /** Returns the message that is sent in place of an honest one, or an empty list if nothing is sent. */
+  /** Returns what the attack sends in place of an honest message: a list with one message, or with none. */
   private distort(message: Message, to: NodeId, isTwin: boolean): readonly [Message] | readonly [] {
     const { attack, stream, forge } = this.parts
     switch (attack) {
@@ -216,12 +231,14 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
       case 'omit':
         return chance(stream, 0.5) ? [] : [message]
       case 'replay':
-        // An old message replaces the new one. Sending both would cause more responses, which would multiply without
-        // end.
+        // An old message is sent instead of the new one, not in addition. Each extra message would cause responses,
+        // and the traffic would multiply without end.
         this.remember(message)
-        return [chance(stream, 0.5) ? message : pick(stream, this.remembered)]
-      case 'twins':
-        return this.twinsPeers.includes(to) === isTwin ? [message] : []
+        return [chance(stream, 0.5) ? message : pick(stream, this.oldMessages)]
+      case 'twins': {
+        const isOwnPeer = this.twinsPeers.includes(to) === isTwin
+        return isOwnPeer ? [message] : []
+      }
       case 'forge':
         return [forge !== undefined && chance(stream, 0.5) ? forge(message) : message]
     }
@@ -232,9 +249,14 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
     const { env } = this.parts
     const prefix = isTwin ? twinTimerPrefix : ''
     const send = (to: NodeId, message: Message): void => {
-      if (to !== env.self) for (const distorted of this.distort(message, to, isTwin)) env.sendAhead(to, distorted)
-      else if (isTwin) this.twinInbox.push(message)
-      else env.send(to, message)
+      if (to !== env.self) {
+        // Unlike `send`, `sendAhead` does not wait until the node's records are on disk.
+        for (const distorted of this.distort(message, to, isTwin)) env.sendAhead(to, distorted)
+      } else if (isTwin) {
+        this.twinInbox.push(message)
+      } else {
+        env.send(to, message)
+      }
     }
 
     return {
@@ -246,6 +268,7 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
       clearTimer: (timer) => env.clearTimer(prefix + timer),
       choose: (alternatives) => env.choose(alternatives),
       decide: (index, term, command) => env.decide(index, term, command),
+      // Clients get no response from a Byzantine node.
       respond: () => undefined,
       now: () => env.now(),
     }

@@ -5,8 +5,9 @@ import type { RunContext } from './subject.ts'
 export type CheckContext = Pick<RunContext<SimulatedNode>, 'checks' | 'violation'>
 
 /**
- * A named check of one simulated run, other than an invariant. A check is _in force_ in a run if its precondition held,
- * so that a bug would have made it fail. `synod simulate` counts those runs.
+ * A named check of one simulated run, other than an invariant. A check can pass merely because the run never reached
+ * the situation that it examines. If the run did reach it, so that a bug would have made the check fail, the check was
+ * _in force_. `synod simulate` counts those runs.
  */
 export interface Check {
   /** Records that the check's precondition holds, so that a bug would make it fail. */

@@ -17,11 +17,12 @@ export interface ClientObserver {
   ended(operation: ClientOperation, how: keyof OutcomeCounts, response?: string): void
 }
 
-/** An operation that awaits its response. `life` is the incarnation of the node that received it. */
+/** An operation that awaits its response. */
 interface InFlight {
   readonly operation: ClientOperation
   readonly client: string
   readonly node: NodeId
+  /** Which start of the node received the operation. */
   readonly life: number
 }
 
@@ -52,32 +53,32 @@ export class Clients<Simulated extends SimulatedNode, Node> {
   }
 
   /** Submits each operation at its time, or when its client is free. */
-  expect(operations: readonly ClientOperation[]): void {
+  schedule(operations: readonly ClientOperation[]): void {
     const byTime = operations.toSorted((a, b) => a.at - b.at)
-    this.expectFrom(byTime, 0)
+    this.scheduleFrom(byTime, 0)
   }
 
   /**
    * Schedules only the operation at index `next`, which then schedules its successor. This keeps the event queue small.
    */
-  private expectFrom(operations: readonly ClientOperation[], next: number): void {
+  private scheduleFrom(operations: readonly ClientOperation[], next: number): void {
     const operation = operations[next]
     if (operation === undefined) return
 
     this.world.schedule.at(operation.at, () => {
-      this.expectFrom(operations, next + 1)
+      this.scheduleFrom(operations, next + 1)
       this.sendOrQueue(operation)
     })
   }
 
-  /** Submits an operation now, or never if its client is busy. */
+  /** Submits an operation that is not in the plan. If its client is busy, the operation is dropped. */
   offer(operation: ClientOperation): void {
-    if (!this.inFlightByClient.has(operation.client)) this.send(operation)
+    if (!this.inFlightByClient.has(operation.client)) this.sendNow(operation)
   }
 
   private sendOrQueue(operation: ClientOperation): void {
     if (!this.inFlightByClient.has(operation.client)) {
-      this.send(operation)
+      this.sendNow(operation)
       return
     }
 
@@ -86,11 +87,12 @@ export class Clients<Simulated extends SimulatedNode, Node> {
     else queue.push(operation)
   }
 
-  private send(planned: ClientOperation): void {
+  private sendNow(planned: ClientOperation): void {
     const { client, node: id, operation } = planned
     const { world } = this
     this.observer.asked?.(planned)
 
+    // `member` is the node's process. It is undefined after a crash, and `halted` is set if it has stopped by itself.
     const node = world.node(id)
     if (node.member === undefined || node.halted !== undefined) {
       this.outcomes.unsent++
@@ -108,12 +110,14 @@ export class Clients<Simulated extends SimulatedNode, Node> {
       // A response is ignored if the client has given up, or already has one.
       if (this.inFlightByClient.get(client) !== inFlight || answered) return
       answered = true
-      world.trace.event(traced.answer, world.now, node.number, hashOf(`${outcome} ${response}`))
+      // The trace is a hash of everything that happens, by which two runs are compared. It covers the responses too.
+      world.trace.event(traced.answer, world.now, node.number, fnvHash(`${outcome} ${response}`))
       this.finish(client, outcome, response)
     }
 
-    // Runs as an event of the node, which waits while the node is paused or busy. The 0 is the trace's unused detail.
-    world.enter(node, life, traced.operation, 0, () => {
+    // The node handles the operation as one of its events, and so not while it is paused or busy.
+    const noTraceDetail = 0
+    world.enter(node, life, traced.operation, noTraceDetail, () => {
       // The machine may have been paused for longer than the client's timeout.
       if (this.inFlightByClient.get(client) !== inFlight) return
       this.subjectRun.submit(id, client, operation, onResponse)
@@ -121,8 +125,10 @@ export class Clients<Simulated extends SimulatedNode, Node> {
     world.schedule.after(this.timeout, () => this.abandon(client, inFlight))
   }
 
-  /** Called after each event of a node. If it is down, its clients give up 1 ms later, as their connections close. */
-  checkNode(node: VirtualNode<Simulated>): void {
+  /**
+   * Call this after each event of a node. If it is down, its clients give up 1 ms later, as their connections close.
+   */
+  abandonIfDown(node: VirtualNode<Simulated>): void {
     if (node.member !== undefined && node.halted === undefined) return
 
     for (const [client, inFlight] of this.inFlightByClient) {
@@ -138,6 +144,7 @@ export class Clients<Simulated extends SimulatedNode, Node> {
     this.finish(client, 'unknown')
   }
 
+  /** Ends the client's operation in flight, which frees the client for its next one. */
   private finish(client: string, outcome: Answer, response?: string): void {
     this.outcomes[outcome]++
     const inFlight = this.inFlightByClient.get(client)
@@ -155,7 +162,7 @@ export class Clients<Simulated extends SimulatedNode, Node> {
 }
 
 /** FNV-1a over the text's UTF-16 units. */
-function hashOf(text: string): number {
+function fnvHash(text: string): number {
   let sum = 0x811c9dc5
   for (let i = 0; i < text.length; i++) sum = Math.imul(sum ^ text.charCodeAt(i), 0x01000193)
   return sum >>> 0

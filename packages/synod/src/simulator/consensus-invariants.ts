@@ -1,3 +1,6 @@
+// The safety properties of consensus, as invariants for the simulator. The simulator calls an invariant's `watch` once
+// per run, and then calls the function that `watch` returned after every event.
+
 import { isSameBytes, type Command, type Index, type Invariant, type NodeId } from '../core/index.ts'
 import { jsonOf } from './json-codec.ts'
 import type { Decision, ParticipantNode } from './observed-participant.ts'
@@ -5,8 +8,8 @@ import type { Decision, ParticipantNode } from './observed-participant.ts'
 type AnyNode = ParticipantNode<unknown>
 
 /**
- * Builds the watch function of an invariant, which the simulator calls after every event. It passes each new decision
- * of the node to `check`, which returns the message of a violation, or undefined.
+ * Builds the function that an invariant's `watch` returns. It passes each new decision of the node to `check`, which
+ * returns the message of a violation, or undefined.
  */
 function eachDecision(
   check: (decision: Decision, node: AnyNode, nodes: readonly AnyNode[]) => string | undefined,
@@ -33,12 +36,15 @@ export const agreement: Invariant<AnyNode> = {
   watch: () => {
     const firstDecisions = new Map<Index, { readonly id: NodeId; readonly command: Command | undefined }>()
     return eachDecision(({ index, command }, { id }) => {
-      const before = firstDecisions.get(index)
-      if (before === undefined) firstDecisions.set(index, { id, command })
-      // A node that contradicts itself is left to `integrity`.
-      if (before === undefined || before.id === id || isSameCommand(before.command, command)) return undefined
+      const first = firstDecisions.get(index)
+      if (first === undefined) {
+        firstDecisions.set(index, { id, command })
+        return undefined
+      }
 
-      return `${before.id} decided ${commandText(before.command)}, and ${id} decided ${commandText(command)}${where(index)}`
+      // A node that contradicts itself is reported by `integrity` instead.
+      if (first.id === id || isSameCommand(first.command, command)) return undefined
+      return `${first.id} decided ${commandText(first.command)}, and ${id} decided ${commandText(command)}${atIndexText(index)}`
     })
   },
 }
@@ -56,9 +62,10 @@ export const integrity: Invariant<AnyNode> = {
       const before = decided.get(index)
       decided.set(index, decision)
 
-      if (before?.incarnation === incarnation) return `${id} decided twice without a restart${where(index)}`
+      // A node's incarnation number grows with each restart.
+      if (before?.incarnation === incarnation) return `${id} decided twice without a restart${atIndexText(index)}`
       if (before === undefined || isSameCommand(before.command, command)) return undefined
-      return `${id} decided ${commandText(before.command)}, and after a restart ${commandText(command)}${where(index)}`
+      return `${id} decided ${commandText(before.command)}, and after a restart ${commandText(command)}${atIndexText(index)}`
     })
   },
 }
@@ -67,20 +74,24 @@ export const integrity: Invariant<AnyNode> = {
 export const validity: Invariant<AnyNode> = {
   name: 'validity',
   watch: () => {
-    // The JSON texts of all inputs so far, and how many of each node's inputs they include.
+    // The JSON texts of all inputs so far.
     const proposals = new Set<string>()
+    // For each node, how many of its inputs are in `proposals` already.
     const inputCounts = new Map<NodeId, number>()
     return eachDecision(({ index, command }, { id }, nodes) => {
       // A no-op has no command, and needs no proposal.
       if (command === undefined) return undefined
 
       for (const node of nodes) {
-        for (const { argument } of node.inputs.slice(inputCounts.get(node.id))) proposals.add(JSON.stringify(argument))
+        const newInputs = node.inputs.slice(inputCounts.get(node.id))
+        for (const { argument } of newInputs) proposals.add(JSON.stringify(argument))
         inputCounts.set(node.id, node.inputs.length)
       }
 
       const proposed = proposals.has(JSON.stringify(jsonOf(command)))
-      return proposed ? undefined : `${id} decided ${commandText(command)}${where(index)}, which no process proposed`
+      return proposed
+        ? undefined
+        : `${id} decided ${commandText(command)}${atIndexText(index)}, which no process proposed`
     })
   },
 }
@@ -101,7 +112,7 @@ function commandText(command: Command | undefined): string {
   return JSON.stringify(jsonOf(command)) ?? `${command.bytes.length} bytes with checksum ${command.checksum}`
 }
 
-/** Names the index in a message, except the first, which is the only one of a protocol that decides once. */
-function where(index: Index): string {
+/** The suffix " at 7" of a message. Index 1 gets none, because many protocols decide only that index. */
+function atIndexText(index: Index): string {
   return index === 1 ? '' : ` at ${index}`
 }

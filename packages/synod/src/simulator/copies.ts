@@ -4,12 +4,13 @@ const sharedBufferBytes = 64 * 1024
 const smallBytes = 64
 
 /**
- * Copies frames and disk writes into large shared buffers, because one allocation per copy would cost more than the
- * copying. A buffer stays alive as long as any of its copies does.
+ * Copies the simulator's network messages and disk writes. One allocation per copy would cost more than the copying, so
+ * most copies are parts of a large shared buffer. A buffer stays alive as long as any of its copies does.
  */
 export class Copies {
-  /** The buffer that is being filled, and how many of its bytes are taken. */
+  /** The buffer that is being filled. */
   private sharedBuffer = new Uint8Array(sharedBufferBytes)
+  /** How many bytes at the start of `sharedBuffer` are taken. */
   private used = 0
 
   /** Returns a copy of the bytes. */

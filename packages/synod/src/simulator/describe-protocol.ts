@@ -28,9 +28,11 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
 ): Subject<SimulatedParticipant<P, Message, Durable>, ParticipantNode<P['state']>> {
   const { byzantine } = description
 
-  // Finding out whether the protocol is a log takes a trial run, so it is done on demand, and once for all runs.
+  // A protocol is a "log" if it makes a sequence of decisions, rather than one. Finding that out takes a trial run, so
+  // it is done on demand, and once for all runs.
   let isLog: boolean | undefined
   const checkIsLog = (): boolean => (isLog ??= decidesRepeatedly(description))
+
   // The simulator calls a subject's `play` to begin each run.
   const play = (
     plan: Plan,
@@ -41,16 +43,19 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
     name: description.name,
     sizes: description.sizes ?? (byzantine === undefined ? [3, 3, 4, 5] : [4, 4, 5, 7]),
     pace: paceOf(description),
+    // A protocol that recovers from crashes does so from its disk.
     durable: description.recovers ?? true,
     decidesOnce: description.decidesOnce ?? false,
     ...(description.faults !== undefined && { faults: description.faults }),
-    // `frail` is the number of nodes that may lose synced data. No protocol survives such a loss unless it is told, and
-    // nothing here would tell it.
+    // `frail` is the number of nodes that may lose data which they have synced. A protocol can survive that only if it
+    // is told of the loss, and a user's protocol is never told.
     frail: () => 0,
     settings: (stream, nodes) => {
       const protocol = description.settings?.(stream, nodes) ?? null
       return byzantine === undefined ? protocol : { byzantine: drawByzantine(byzantine, stream, nodes), protocol }
     },
+    // Shrinking a plan removes nodes. This stops it from leaving more Byzantine nodes than the smaller cluster
+    // tolerates.
     ...(byzantine !== undefined && {
       tolerates: ({ nodes, settings }) => {
         const faulty = byzantineSettings(byzantine, settings).byzantine
@@ -58,7 +63,7 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
       },
     }),
     operation: (stream) => drawInput(description, stream),
-    // The description is attached for `descriptionOf`.
+    // `descriptionOf` finds the description on this function, so a subject whose `play` is replaced loses it.
     play: Object.assign(play, { description }),
   }
 }
@@ -78,15 +83,18 @@ export function descriptionOf({ play }: Pick<Subject, 'play'>): AnyDescription |
 function decidesRepeatedly<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
 ): boolean {
-  // This invariant fails, and so ends the run, at the first node that decides a second index.
+  // A run stops at its first violation. The trial uses that: its only invariant fails once a node decides a second
+  // index.
   const secondIndex: Invariant<ParticipantNode<unknown>> = {
     name: 'one index',
     watch: () => (node) => (decidedIndexes([node]).size > 1 ? 'it is a log' : undefined),
   }
   const subject = subjectOf({ ...description, invariants: [secondIndex], situations: [] })
 
-  // The trial lasts for 20 paces (the protocol's time scale), with 4 operations per pace. `load` is per second.
-  const plan = drawPlan(subject, 1, { without: 'all', duration: 20 * subject.pace, load: 4000 / subject.pace })
+  // `pace` is the protocol's time scale in milliseconds. The trial lasts for 20 paces, with 4 operations in each.
+  const seed = 1
+  const operationsPerSecond = 4000 / subject.pace
+  const plan = drawPlan(subject, seed, { without: 'all', duration: 20 * subject.pace, load: operationsPerSecond })
   // `patience` is the time limit of the liveness check, and 0 turns that check off.
   const { violation } = simulate(subject, { ...plan, patience: 0 })
   return violation?.invariant === secondIndex.name

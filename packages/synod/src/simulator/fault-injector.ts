@@ -10,7 +10,7 @@ import type { SimulatedNode } from './simulated-node.ts'
 /** A fault that affects one node for a period. */
 type NodeFault = Extract<Fault, { readonly node: NodeId; readonly for: Milliseconds }>
 
-/** Milliseconds until `down` tries again to stop a node whose disk has an unwitnessed write. */
+/** Milliseconds until `down` tries again to stop a node that cannot be stopped yet. */
 const downRetryAfter = 25
 /** Milliseconds before a supervisor starts a process again, and between attempts to revert a disk. */
 const restartAfter = 100
@@ -19,14 +19,16 @@ const restartAfter = 100
 type RevertRule = Pick<SubjectRun<never, never>, 'diskCopied'>
 
 /**
- * Injects the faults of a plan into a world, and ends each at its time. A run schedules its planned faults here at the
- * start, and strikes (faults that are triggered by events) call `begin` and `down` directly.
+ * Injects the faults of a plan into a world (the simulated machines and network), and ends each at its time. A run
+ * passes its planned faults to `schedule` at the start. Faults that events trigger use `begin` and `down` directly.
  *
  * Faults may overlap. A node stays down until the last fault that keeps it down is over, and of several faults of one
  * type, the worst applies.
  *
- * A fault is postponed or skipped if it would lose data in a way that no protocol can detect. This concerns misdirected
- * writes, which land on the wrong sector. Such a write is _unwitnessed_ until a later write proves that it happened.
+ * One combination of faults is avoided, because no protocol can survive it. A misdirected write reports success, but
+ * lands on the wrong sector. If the node stops before its next write, recovery sees what looks like a write torn by the
+ * crash, and drops it, although the node may have acknowledged it. Until a later write proves that it happened, such a
+ * write is in `disk.unwitnessed`, and the faults that would stop the node are postponed or skipped.
  *
  * A node's `life` is its incarnation number, which is 0 until its first start.
  */
@@ -40,10 +42,10 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   private readonly activeFaults = new Set<NodeFault>()
   /** Power cuts that wait until their node's total number of disk operations has reached `operations`. */
   private readonly armedPowerCuts = new Map<NodeId, { operations: number; readonly cut: () => void }[]>()
-  private readonly subject: RevertRule
+  private readonly revertRule: RevertRule
 
-  constructor(world: World<Simulated>, end: Milliseconds, subject: RevertRule = {}) {
-    this.subject = subject
+  constructor(world: World<Simulated>, end: Milliseconds, revertRule: RevertRule = {}) {
+    this.revertRule = revertRule
     this.world = world
     this.end = end
     world.onDisk = (node) => this.onDiskOperation(node)
@@ -93,6 +95,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   private flap(fault: Extract<Fault, { type: 'flapping' }>): void {
     const { world } = this
     for (const name of fault.links) {
+      // A link is named `from>to`.
       const [from = '', to = ''] = name.split('>')
       if (world.hasLink(name)) world.resetLink(from, to)
     }
@@ -100,7 +103,10 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     if (world.now + fault.every < this.endOf(fault)) world.schedule.after(fault.every, () => this.flap(fault))
   }
 
-  /** Cuts the power of all machines, but only kills the processes in `except`. This counts as one fault. */
+  /**
+   * Cuts the power of all machines. Those in `except` keep their power, and only their processes are killed. The whole
+   * blackout is counted once, when it stops its first machine.
+   */
   private blackOut(fault: Extract<Fault, { type: 'blackout' }>): void {
     const { world } = this
     let isCounted = false
@@ -117,6 +123,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     }
   }
 
+  /** Injects a fault that hits one node. `world.count` records for the run's statistics that a fault took effect. */
   private injectNodeFault(fault: Extract<Fault, { node: NodeId }>, node: VirtualNode<Simulated>): void {
     const { world } = this
     const { id, disk } = node
@@ -132,6 +139,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
           node.turnTime = Math.max(0, ...active.map(({ turn }) => turn))
         })
       case 'stall':
+        // The process is paused: its events queue up until `busyUntil`.
         node.busyUntil = Math.max(node.busyUntil, this.endOf(fault))
         return this.applyUntilOver(fault, (active) => {
           node.stalled = active.length > 0
@@ -151,7 +159,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       case 'truncation':
         return this.down(id, fault, () => {
           world.kill(id)
-          this.truncate(node)
+          this.truncateFile(node)
         })
       case 'revert':
         return this.revertLater(fault, node)
@@ -160,10 +168,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       case 'unreadable':
         return this.makeUnreadable(node, fault.blocks)
       case 'misdirectedWrite':
-        // The disk sends the next write to a data file astray, and counts `writes` down.
-        return this.applyUntilOver({ ...fault, writes: 1, of: isData }, (active) => {
-          disk.faults.misdirects = active
-        })
+        return this.misdirectNextWrite(fault, node)
       case 'failingSync':
         return this.failSyncs(fault, node)
       case 'noDescriptors':
@@ -180,10 +185,17 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     }
   }
 
+  /** Sends the next write to a data file astray. The disk counts `writes` down, so later writes are not affected. */
+  private misdirectNextWrite(fault: NodeFault, { disk }: VirtualNode<Simulated>): void {
+    this.applyUntilOver({ ...fault, writes: 1, of: isDataFile }, (active) => {
+      disk.faults.misdirects = active
+    })
+  }
+
   private failSyncs(fault: NodeFault, node: VirtualNode<Simulated>): void {
     const { disk } = node
-    // A failed sync stops the process, so like a crash it waits until a misdirected write is detectable. See `down`.
-    const failsSync = (name: string): boolean => isData(name) && disk.unwitnessed === undefined
+    // A failed sync stops the process, so no sync fails while a misdirected write is unwitnessed.
+    const failsSync = (name: string): boolean => isDataFile(name) && disk.unwitnessed === undefined
 
     this.applyUntilOver(fault, (active) => {
       disk.faults.failsSync = active.length > 0 ? failsSync : undefined
@@ -201,7 +213,10 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     })
   }
 
-  /** Cuts the power now, or after the fault's number of further disk operations, if they happen before it ends. */
+  /**
+   * Cuts the power after `fault.operations` further disk operations, or at once if that is 0. If the fault is over
+   * before the disk has done that many, the power is not cut.
+   */
   private cutPower(fault: Extract<Fault, { type: 'powerCut' }>, node: VirtualNode<Simulated>): void {
     const { world } = this
     const { id } = node
@@ -232,7 +247,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   private revertLater(fault: Extract<Fault, { type: 'revert' }>, { id, disk }: VirtualNode<Simulated>): void {
     const { world } = this
     const copy = disk.copy()
-    const isTolerated = this.subject.diskCopied?.(id) ?? (() => true)
+    const isTolerated = this.revertRule.diskCopied?.(id) ?? (() => true)
 
     const attempt = (): void => {
       if (world.now >= this.end || disk.suffered.has('wipe')) return
@@ -249,7 +264,9 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     world.schedule.after(fault.age, attempt)
   }
 
-  /** Restarts a member that has halted, unless a fault or another restart intervenes. */
+  /**
+   * Restarts a halted process after a delay, as a supervisor would, unless it is killed or restarted in the meantime.
+   */
   supervise(node: VirtualNode<Simulated>): void {
     const { id, life } = node
     this.world.schedule.after(restartAfter, () => {
@@ -257,6 +274,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     })
   }
 
+  /** Makes the process run out of file descriptors. */
   private refuseDescriptors(fault: NodeFault, node: VirtualNode<Simulated>): void {
     this.applyUntilOver(fault, (active) => {
       node.disk.faults.noDescriptors = active.length > 0
@@ -306,8 +324,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   down(id: NodeId, fault: { at: Milliseconds; for: Milliseconds }, stop: () => void): void {
     const { world } = this
     if (world.node(id).disk.unwitnessed !== undefined && !this.isDown(id)) {
-      // A misdirected write with no later write looks like a torn write during recovery, although the node may have
-      // acknowledged it. No protocol can survive that, so wait.
+      // Stopping the node now would lose the misdirected write undetectably. Try again for as long as the fault lasts.
       if (world.now < this.endOf(fault)) world.schedule.after(downRetryAfter, () => this.down(id, fault, stop))
       return
     }
@@ -341,7 +358,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
    */
   private makeUnreadable({ disk }: VirtualNode<Simulated>, blocks: number): void {
     const { random } = disk.world
-    const names = [...disk.files.keys()].filter(isData).toSorted()
+    const names = [...disk.files.keys()].filter(isDataFile).toSorted()
     for (let block = 0; block < blocks && names.length > 0; block++) {
       const name = present(names[choose(random, names.length)], 'a file')
       const bytes = disk.files.get(name)?.bytes ?? new Uint8Array(0)
@@ -352,51 +369,52 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     }
   }
 
-  /**
-   * Deletes or truncates a data file. Half of the time it is the newest journal segment in use. That is the last but
-   * one, because the last is an empty spare.
-   */
-  private truncate({ disk }: VirtualNode<Simulated>): void {
+  /** Deletes a journal segment or a snapshot file, or cuts off its end. */
+  private truncateFile({ disk }: VirtualNode<Simulated>): void {
     const { random } = disk.world
     const names = [...disk.files.keys()].filter((name) => /^(?:journal|snapshot|increment)-\d/.test(name)).toSorted()
     if (names.length === 0) return
 
+    // Half of the time, aim at the newest segment in use. That is the last but one, because the last is an empty spare.
     const hitsNewest = choose(random, 2) === 0
     const newest = hitsNewest ? names.filter((name) => name.startsWith('journal-')).at(-2) : undefined
     const name = newest ?? pick(random, names)
 
-    // The file is cut to nothing, at any byte, within its first quarter, or at the boundary of a block.
-    const length = choose(random, 1 + (disk.files.get(name)?.bytes.length ?? 0))
+    const anyLength = choose(random, 1 + (disk.files.get(name)?.bytes.length ?? 0))
+    const withinFirstQuarter = anyLength >> 2
     const blockBytes = 4096
-    const kept = pick(random, [0, length, length >> 2, length - (length % blockBytes)])
+    const atBlockBoundary = anyLength - (anyLength % blockBytes)
+    const keptLength = pick(random, [0, anyLength, withinFirstQuarter, atBlockBoundary])
+
+    // Truncating a file to `undefined` deletes it.
     const isDeleted = chance(random, 0.25)
-    disk.truncate(name, isDeleted ? undefined : kept)
+    disk.truncate(name, isDeleted ? undefined : keptLength)
   }
 
   /** Flips bits of durable data. The process learns of it only when it reads them. */
   private flipBits(node: VirtualNode<Simulated>, flips: number): void {
     const { disk } = node
-    const names = [...disk.files.keys()].filter(isData).toSorted()
+    const names = [...disk.files.keys()].filter(isDataFile).toSorted()
     for (let flip = 0; flip < flips && names.length > 0; flip++) {
       const name = present(names[choose(disk.world.random, names.length)], 'a file')
       const length = disk.files.get(name)?.bytes.length ?? 0
       if (length === 0) continue
 
       const at = choose(disk.world.random, length)
-      // The file's last few writes are spared, because damage to them would look like a torn write.
+      // Spare the bytes that no later write vouches for: recovery would mistake damage to them for a torn write.
       if (!disk.isWitnessed(name, at)) continue
       disk.corrupt(name, at, 1)
     }
   }
 }
 
-/** Returns the clock rate farthest from 1. As with links, the worst fault of a type applies. */
+/** Returns the clock rate that is farthest from the normal rate of 1, or 1 if the list is empty. */
 function mostExtremeRate(rates: readonly number[]): number {
   const deviation = (rate: number): number => Math.max(rate, 1 / rate)
   return rates.reduce((worst, rate) => (deviation(rate) > deviation(worst) ? rate : worst), 1)
 }
 
 /** Whether the file is a journal segment or a snapshot, rather than the directory's small metadata file. */
-function isData(name: string): boolean {
+function isDataFile(name: string): boolean {
   return name.startsWith('journal-') || name.startsWith('snapshot-')
 }

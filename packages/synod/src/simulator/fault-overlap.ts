@@ -16,10 +16,11 @@ export class FaultOverlap<Simulated extends SimulatedNode> {
     this.world = world
   }
 
-  /** Call this for every accepted input. A node that is down at the first one counts as a fault during the work. */
+  /** Call this for every accepted input. The first one begins the work. */
   inputAccepted(): void {
     if (this.faultsBeforeWork !== undefined) return
 
+    // If a node is still down, the fault that stopped it reaches into the work, so it does not count as an earlier one.
     const { world } = this
     const downNodes = [...world.nodes.keys()].filter((id) => !world.isUp(id))
     this.faultsBeforeWork = this.countFaults() - downNodes.length
@@ -33,15 +34,16 @@ export class FaultOverlap<Simulated extends SimulatedNode> {
   }
 
   /**
-   * Returns whether a fault took effect during the work. `isUnfinished` means that the work goes on, so every fault
-   * since its beginning counts. Returns undefined if the protocol has finished without any decision, because the end of
-   * its work is then unknown.
+   * Returns whether a fault took effect during the work. Returns undefined if the protocol has finished without any
+   * decision, because the end of its work is then unknown.
    */
   overlapped(isUnfinished: boolean): boolean | undefined {
-    return isUnfinished ? this.countFaults() > (this.faultsBeforeWork ?? 0) : this.hasDecidedAfterFault
+    // While the work goes on, every fault since its beginning is within it.
+    if (isUnfinished) return this.countFaults() > (this.faultsBeforeWork ?? 0)
+    return this.hasDecidedAfterFault
   }
 
-  /** Clock skew is not counted, because it lasts for the whole run. */
+  /** The number of faults that have taken effect so far. Clock skew is left out, because it lasts for the whole run. */
   private countFaults(): number {
     let count = 0
     for (const [name, times] of this.world.fired) if (name !== 'skew') count += times

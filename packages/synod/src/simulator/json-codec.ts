@@ -39,7 +39,7 @@ export function jsonCodec<Message, Durable>(): Codec<Message, Durable> {
     readMessage: (input) => read(input) as Message,
     record: write,
     readRecord: (input) => read(input) as Durable,
-    // All messages share one channel, and none refers to a file that must be sent with it.
+    // A codec can send large messages over a separate channel, or with a file attached. This one does neither.
     urgency: () => 'urgent',
     attachment: () => undefined,
   }
@@ -91,7 +91,8 @@ function pathText(path: string): string {
 }
 
 /**
- * Wraps a JSON value in a `Command`, for `env.decide`. The command has no origin, so equal values give equal commands.
+ * Wraps a JSON value in a `Command`, which a protocol reports as its decision with `env.decide`. The fields that would
+ * identify a client's request, `origin` and `sequence`, are constant, so equal values give equal commands.
  */
 export function jsonCommand(value: Json): Command {
   const bytes = encodeUtf8(JSON.stringify(value))

@@ -36,11 +36,7 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   context: ProgressCheck<Simulated, Node>,
 ): { readonly core: readonly NodeId[]; readonly took: Milliseconds } | undefined {
   const { world, subjectRun, patience } = context
-  // Restart the members that a disk fault has halted, and speed up the links that are too slow for any progress.
-  for (const node of world.nodes.values()) {
-    if (node.halted?.code === 'disk') world.start(node.id)
-  }
-  world.bottlenecks.limitRoundTrips(subjectRun.roundTripMax ?? Infinity)
+  repairForCheck(context)
 
   const partition = new TotalPartition(world)
   // Nodes that have just started must read their disks before we know what they hold.
@@ -49,16 +45,17 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   const core = chooseCore(context)
   if (core === undefined) return undefined
 
-  // Machines that were never started, whose incarnation number `life` is still 0, do not count.
+  // A node's `life` is 0 until its first start. Machines that were never started need no fault.
   const started = [...world.nodes.values()].filter(({ life }) => life !== 0)
   const outside = started.map(({ id }) => id).filter((id) => !core.includes(id))
-  const faults = outside.map((id) => `${id} ${keepFaulty(context, id, core)}`)
+  const faults = outside.map((id) => `${id} ${imposeLastingFault(context, id, core)}`)
   partition.end()
 
+  // From here on, a bug would make the check fail, so the run counts as a test of it.
   context.check.markInForce()
   const began = world.now
   const timeLimit = patience + (subjectRun.catchUpTime?.(core) ?? 0)
-  // `settled` is checked only after events, so schedule at least one.
+  // `advance` asks whether the core has settled only after an event, so make sure that there is one.
   world.schedule.after(0, () => undefined)
   if (context.advance(timeLimit, () => subjectRun.settled(core))) return { core, took: world.now - began }
 
@@ -69,6 +66,15 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
       `${otherNodes}: ${waits.join('; ')}`,
   )
   return undefined
+}
+
+/** Restarts the processes that a disk fault has halted, and speeds up the links that are too slow for any progress. */
+function repairForCheck<Simulated extends SimulatedNode, Node>(context: ProgressCheck<Simulated, Node>): void {
+  const { world, subjectRun } = context
+  for (const node of world.nodes.values()) {
+    if (node.halted?.code === 'disk') world.start(node.id)
+  }
+  world.bottlenecks.limitRoundTrips(subjectRun.roundTripMax ?? Infinity)
 }
 
 /**
@@ -90,17 +96,19 @@ function awaitAdminOperations<Simulated extends SimulatedNode, Node>(context: Pr
   return true
 }
 
-/** Returns undefined if there is no core. That fails the check, unless the plan itself has removed the missing nodes. */
+/** Lets the system under test choose the core among the running nodes. Returns undefined if too few can take part. */
 function chooseCore<Simulated extends SimulatedNode, Node>(
   context: ProgressCheck<Simulated, Node>,
 ): readonly NodeId[] | undefined {
   const { world, subjectRun, patience } = context
   // A disk that was wiped never holds its old data again.
   const unwiped = [...world.nodes.values()].filter(({ disk }) => !disk.suffered.has('wipe'))
+  // `member` is a node's process, and `halted` is set if that has stopped by itself.
   const candidates = unwiped.filter(({ member, halted }) => member !== undefined && halted === undefined)
   const core = subjectRun.core(candidates.map(({ id }) => id))
   if (core !== undefined) return core
 
+  // There is no core. That is a failure if a node is missing which the plan itself has not removed for good.
   const missing = unwiped.filter(({ id, life }) => life > 0 && !subjectRun.takesPart(id))
   const waits = missing
     .filter(({ id }) => !subjectRun.mayBeMissing(id))
@@ -132,7 +140,7 @@ class TotalPartition<Simulated extends SimulatedNode> {
  * Gives a node outside the core one of five lasting faults, at random, and returns its description. Links are named
  * `from>to`.
  */
-function keepFaulty<Simulated extends SimulatedNode, Node>(
+function imposeLastingFault<Simulated extends SimulatedNode, Node>(
   context: ProgressCheck<Simulated, Node>,
   id: NodeId,
   core: readonly NodeId[],
@@ -145,11 +153,12 @@ function keepFaulty<Simulated extends SimulatedNode, Node>(
       context.onHeal(() => world.link(link).restore(impairment))
     }
   }
-  const away = core.map((other) => `${id}>${other}`)
-  const towards = core.map((other) => `${other}>${id}`)
+  const linksToCore = core.map((other) => `${id}>${other}`)
+  const linksFromCore = core.map((other) => `${other}>${id}`)
 
+  // Some protocols need not tolerate a badly connected node. For those, the fault is always a clean cut.
   if (context.subjectRun.isolatesCore?.() === true) {
-    impose([...away, ...towards], { cut: true })
+    impose([...linksToCore, ...linksFromCore], { cut: true })
     return 'is cut off'
   }
 
@@ -159,17 +168,18 @@ function keepFaulty<Simulated extends SimulatedNode, Node>(
       if (world.node(id).member !== undefined) world.kill(id)
       return 'is dead'
     case 1:
-      impose(away, { cut: true })
+      impose(linksToCore, { cut: true })
       return 'cannot send messages'
     case 2:
-      impose(towards, { cut: true })
+      impose(linksFromCore, { cut: true })
       return 'receives no messages'
     case 3:
-      impose([...away, ...towards], { loss: 0.8 })
+      impose([...linksToCore, ...linksFromCore], { loss: 0.8 })
       return 'loses most messages in both directions'
     default:
-      impose(away.slice(1), { cut: true })
-      impose(towards.slice(1), { cut: true })
+      // Cut the links with all core nodes but the first.
+      impose(linksToCore.slice(1), { cut: true })
+      impose(linksFromCore.slice(1), { cut: true })
       return `is connected to ${core[0]} only`
   }
 }

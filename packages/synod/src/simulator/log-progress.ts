@@ -11,15 +11,19 @@ interface LogProgressParts {
   readonly pace: Milliseconds
   /** All honest nodes. */
   readonly nodes: readonly Node[]
-  /** The healed nodes, which must make progress. */
+  /** The core: the nodes whose faults have been removed, and which must now make progress. */
   readonly core: readonly Node[]
-  /** Submits a new request. `served` is called when it succeeds. */
-  readonly ask: (id: NodeId, served: () => void) => void
+  /** Submits a new request to a node. `served` is called if it succeeds. */
+  readonly submitRequest: (id: NodeId, served: () => void) => void
 }
 
 /**
  * The liveness condition of a replicated log: a request that is made from now on succeeds, and every node of the core
- * decides such a request. Requests are repeated, because a correct log may reject or lose them while it has no leader.
+ * decides such a request. Creating this object begins the check, and starts sending requests. They are repeated,
+ * because a correct log may reject or lose them while it has no leader.
+ *
+ * Each node records the `inputs` that clients gave it and what it has `decided`. Both lists only grow, so this class
+ * remembers how far it has examined them.
  */
 export class LogProgress {
   private readonly parts: LogProgressParts
@@ -30,7 +34,7 @@ export class LogProgress {
   /** The nodes that have not decided a new request, each with the number of its decisions that were examined. */
   private readonly lagging: Map<Node, number>
   /** The number of each core node's inputs that were examined. */
-  private readonly inputCounts: Map<Node, number>
+  private readonly examinedInputs: Map<Node, number>
   /** Whether a new request has succeeded. */
   private isServed = false
 
@@ -40,24 +44,30 @@ export class LogProgress {
     this.oldIndexes = decidedIndexes(nodes)
     this.oldInputs = new Set(nodes.flatMap(({ inputs }) => inputs.map(({ argument }) => JSON.stringify(argument))))
     this.lagging = new Map(core.map((node) => [node, node.decided.length]))
-    this.inputCounts = new Map(core.map((node) => [node, node.inputs.length]))
+    this.examinedInputs = new Map(core.map((node) => [node, node.inputs.length]))
     schedule.after(0, () => this.askAll(0))
   }
 
-  /** Returns whether the progress has been made. The liveness check calls this after every event. */
-  isMade(): boolean {
-    // An input that is made again during the check no longer counts as old.
-    for (const [node, count] of this.inputCounts) {
-      for (const { argument } of node.inputs.slice(count)) this.oldInputs.delete(JSON.stringify(argument))
-      this.inputCounts.set(node, node.inputs.length)
-    }
+  /** Examines what the nodes have done since the last call, and returns whether the progress has been made. */
+  update(): boolean {
+    this.examineNewInputs()
+    this.examineNewDecisions()
+    return this.isServed && this.lagging.size === 0
+  }
 
+  /** A new request may by chance equal an old one. Deciding it is progress, so it must no longer count as old. */
+  private examineNewInputs(): void {
+    for (const [node, count] of this.examinedInputs) {
+      for (const { argument } of node.inputs.slice(count)) this.oldInputs.delete(JSON.stringify(argument))
+      this.examinedInputs.set(node, node.inputs.length)
+    }
+  }
+
+  private examineNewDecisions(): void {
     for (const [node, count] of this.lagging) {
       if (node.decided.slice(count).some((decision) => this.isNew(decision))) this.lagging.delete(node)
       else this.lagging.set(node, node.decided.length)
     }
-
-    return this.isServed && this.lagging.size === 0
   }
 
   /** Describes what the node has yet to do. */
@@ -83,7 +93,7 @@ export class LogProgress {
    * began. The interval grows with it, so that the requests do not outrun a node that is catching up.
    */
   private askAll(elapsed: Milliseconds): void {
-    const { core, ask: submitRequest, schedule, pace } = this.parts
+    const { core, submitRequest, schedule, pace } = this.parts
     const onServed = (): void => {
       this.isServed = true
     }

@@ -5,8 +5,11 @@ import { NodeEvent, type NodeEventTarget, type VirtualNode } from './virtual/vir
 
 /**
  * An event that runs a function on a simulated node: an alarm, a completed disk operation, a handshake, or a client
- * operation. The world delivers it when the node is free, and drops it if the incarnation `life` has ended. `kind` and
- * `detail` identify it in the trace.
+ * operation.
+ *
+ * The constructor's arguments before `run` are those of every `NodeEvent`. `target` is the simulated world, which
+ * invokes `call` when the node is free. `life` says for which start of the node the event is meant: after a crash or
+ * restart, the event is dropped. `kind` and `detail` identify the event in the run's trace.
  */
 export class LocalEvent<Simulated extends SimulatedNode> extends NodeEvent<Simulated> {
   private readonly run: () => void
@@ -32,26 +35,29 @@ export class LocalEvent<Simulated extends SimulatedNode> extends NodeEvent<Simul
 export class FrameArrival<Simulated extends SimulatedNode> extends NodeEvent<Simulated> {
   private readonly from: NodeId
   private readonly frame: Uint8Array
-  /** The number of the event in which the frame was sent. */
-  private readonly sent: number
+  /** The position in the trace of the event that sent the frame. */
+  private readonly sentInEvent: number
 
   constructor(
     target: NodeEventTarget<Simulated>,
     node: VirtualNode<Simulated>,
     from: NodeId,
     frame: Uint8Array,
-    sent: number,
+    sentInEvent: number,
   ) {
     super(target, node, node.life, traced.frame, checksumOf(frame))
     this.from = from
     this.frame = frame
-    this.sent = sent
+    this.sentInEvent = sentInEvent
   }
 
   override call(): void {
+    // The node keeps statistics of what it has received, for checks to read.
     const { received } = this.node
     received.set(this.from, (received.get(this.from) ?? 0) + 1)
-    this.node.lastFrameSent = this.sent
+    this.node.lastFrameSent = this.sentInEvent
+
+    // `member` is the node's process.
     this.node.member?.arrived(this.from, this.frame)
   }
 }

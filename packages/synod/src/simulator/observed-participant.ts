@@ -56,10 +56,11 @@ interface Listener {
 
 /**
  * Tracks one node of a user's protocol across restarts, and is the `ParticipantNode` that invariants see. The node's
- * `Participant` reports each record, sync and decision to it.
+ * process calls `begin`, `persisted`, `synced`, `decides` and `responds` to report what the protocol does.
  *
- * To offer the `durable` state, it keeps a second instance of the protocol, which handles no events and only has the
- * synced records passed to its `restore`.
+ * To offer the `durable` state, it keeps a second instance of the protocol, which handles no events and is only given
+ * the synced records. A record takes three steps: `persisted` queues it, `synced` counts it as being on disk, and the
+ * next read of `durable` passes it to the second instance's `restore`.
  */
 export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable>
   implements ParticipantNode<P['state']>, ParticipantObserver<P, Durable>
@@ -81,9 +82,10 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   private durableInstance: P
   /** The records of this incarnation that `durableInstance` has not restored yet. */
   private readonly unrestoredRecords: Durable[] = []
-  /** How many records of this incarnation were restored, and how many are durable. */
-  private restoredRecords = 0
-  private durableRecords = 0
+  /** How many records of this incarnation `durableInstance` has restored. */
+  private restoredCount = 0
+  /** How many records of this incarnation are on disk. */
+  private syncedCount = 0
 
   constructor(
     id: NodeId,
@@ -105,9 +107,9 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
 
   /** Brings `durableInstance` up to date on demand, with the records that have become durable since the last call. */
   get durable(): P['state'] {
-    const ready = this.unrestoredRecords.splice(0, this.durableRecords - this.restoredRecords)
+    const ready = this.unrestoredRecords.splice(0, this.syncedCount - this.restoredCount)
     for (const record of ready) this.durableInstance.restore(record)
-    this.restoredRecords += ready.length
+    this.restoredCount += ready.length
     return this.durableInstance.state
   }
 
@@ -118,18 +120,19 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
     for (const record of read) this.durableInstance.restore(this.copy(record))
 
     this.unrestoredRecords.length = 0
-    this.restoredRecords = 0
-    this.durableRecords = 0
+    this.restoredCount = 0
+    this.syncedCount = 0
     this.incarnation++
   }
 
+  /** Notes a record that the protocol has written, and that may not be synced yet. */
   persisted(record: Durable): void {
     this.unrestoredRecords.push(this.copy(record))
   }
 
   /** Notes that the first `count` records of this incarnation are durable. */
   synced(count: number): void {
-    this.durableRecords = count
+    this.syncedCount = count
   }
 
   /** Calls an input method. Returns false if the protocol rejected the argument. */
@@ -157,8 +160,7 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   private copy(record: Durable): Durable {
     const out = new Writer()
     this.codec.record(record, out)
-    // A writer has two outputs: the encoded fields (`control`), and the large byte arrays that go with them
-    // (`payload`).
+    // The codec's output has two parts: `control` holds the encoded fields, and `payload` any large byte arrays.
     const control = out.control.slice(0, out.length)
     const payload = this.copies.joined(out.payload)
     return this.codec.readRecord(new Reader(control, payload))
@@ -180,6 +182,7 @@ export function callInput(protocol: object, { method, argument }: Input): boolea
     throw new TypeError(`the protocol has no method "${method}": ${rule}`)
   }
 
+  // Handlers must be synchronous, so this throws if the method returns a promise.
   const result = notPromise<unknown>(Reflect.apply(handler, protocol, [argument]), 'the input', method)
   return result !== false
 }

@@ -9,7 +9,10 @@ import type { World } from './world.ts'
 
 type OutageChecks = Readonly<Record<'progress' | 'health' | 'recovery', Check>>
 
-/** Declares the three checks of `runOutage`, which is a final phase of some simulated runs. */
+/**
+ * Declares the three checks of `runOutage`, which is a final phase of some simulated runs. A check's `markInForce`
+ * records that the run got far enough for the check to fail if there were a bug.
+ */
 export function declareOutageChecks(context: CheckContext): OutageChecks {
   return {
     progress: declareCheck(context, 'a healthy majority makes progress'),
@@ -41,31 +44,41 @@ export interface OutageContext<Simulated extends SimulatedNode> {
  * processes stay alive, and clients keep writing at the other members. Three things must hold:
  *
  * - The healthy majority keeps acknowledging writes.
- * - Exactly the members that cannot serve report a problem. A healthy member is excused only if the plan's delays or a
- *   partial partition can cut it off from the leader, and only while its own writes do not confirm one.
+ * - Exactly the members that cannot serve report a problem. There is one exception: if long message delays or a partial
+ *   partition can cut a healthy member off from the leader, it may report a problem, except while its own writes
+ *   succeed promptly.
  * - After the faults are removed, every member recovers without a restart.
  *
  * Returns the minority. It is empty if earlier faults have left the cluster without a member to spare.
  */
 export function runOutage<Simulated extends SimulatedNode>(context: OutageContext<Simulated>): readonly NodeId[] {
-  const { subjectRun, patience } = context
+  const { patience } = context
   // Members that were cut off or down reconnect first.
   context.advance(patience / 4, () => false)
 
-  // Wait for a leader, and until all members have applied the same entries. `spare` is the number of members that may
-  // fail while the others still form a quorum. Without one, there is no outage and no need to wait.
+  const service = awaitStableCluster(context)
+  if (service === undefined || service.spare < 1) return []
+  return new Outage(context, service).run()
+}
+
+/**
+ * Waits for a leader, and until all members have applied the same entries. Returns the cluster as its clients see it,
+ * or undefined if the time runs out.
+ */
+function awaitStableCluster<Simulated extends SimulatedNode>(context: OutageContext<Simulated>): Service | undefined {
   let service: Service | undefined
   const isReady = (): boolean => {
-    service = subjectRun.service?.()
+    service = context.subjectRun.service?.()
     if (service?.leader === undefined) return false
+    // `spare` members may fail while the others still form a quorum. If none may, there is no outage to wait for.
     if (service.spare < 1) return true
+
     const appliedIndexes = new Set(service.members.map((id) => service?.applied(id)))
     return appliedIndexes.size === 1
   }
 
-  const becameReady = context.advance(patience / 2, isReady)
-  if (!becameReady || service === undefined || service.spare < 1) return []
-  return new Outage(context, service).run()
+  const becameReady = context.advance(context.patience / 2, isReady)
+  return becameReady ? service : undefined
 }
 
 /** One outage: it injects the faults, checks the cluster while they last, removes them, and checks the recovery. */
@@ -78,13 +91,14 @@ class Outage<Simulated extends SimulatedNode> {
    * Whether a faulty member reaches just one healthy member. The healthy members may then follow a leader that only one
    * of them can reach (Ongaro §9.6), and only that one serves.
    */
-  private readonly isPartial: boolean
+  private readonly isPartialPartition: boolean
   /** When each healthy member last acknowledged a write. */
   private readonly acknowledgedAt = new Map<NodeId, Milliseconds>()
   /** The members whose last write was acknowledged within the longest supported round trip. */
-  private readonly wroteLastPromptly = new Set<NodeId>()
+  private readonly lastWriteWasPrompt = new Set<NodeId>()
   /** Whether healthy members must report no problem now: the failover is over, and the faults are still in place. */
   private isHealthRequired = false
+  /** Clearing these flags ends the loops `keepWriting` and `keepPollingHealth`. */
   private isWriting = true
   private isPollingHealth = true
 
@@ -103,24 +117,25 @@ class Outage<Simulated extends SimulatedNode> {
     }
 
     this.healthy = order.filter((id) => !this.faulty.has(id))
-    this.isPartial = [...this.faulty.values()].some(({ type }) => type === 'partial')
+    this.isPartialPartition = [...this.faulty.values()].some(({ type }) => type === 'partial')
   }
 
   run(): readonly NodeId[] {
     const { world, patience } = this.context
-    // The faults last for three phases. Two are for the failover, and for a member with a full disk to use up the space
-    // that its journal has reserved. In the third, the members' health reports must be true.
+    // The faults last for three phases. The first two leave time for the failover, and for a member with a full disk to
+    // use up the space that its journal has reserved. In the third, the members' health reports must be true.
     const phaseTime = patience / 2
     const removals = [...this.faulty].map(([id, fault]) => this.inject(id, fault, world.now + 3 * phaseTime))
+    // The time that a client has waited for an acknowledgement is measured from now.
     for (const id of this.healthy) this.acknowledgedAt.set(id, world.now)
     for (const id of this.healthy) this.keepWriting(id)
     this.keepPollingHealth()
 
-    const hasServed = this.demandWrites(2 * phaseTime) && this.demandTrueHealth(phaseTime)
+    const hasServed = this.runAndCheckWrites(2 * phaseTime) && this.runAndCheckHealthReports(phaseTime)
     this.isWriting = false
     if (hasServed) {
       for (const remove of removals) remove()
-      this.demandRecovery()
+      this.checkRecovery()
     }
 
     this.isPollingHealth = false
@@ -128,21 +143,18 @@ class Outage<Simulated extends SimulatedNode> {
   }
 
   /** Checks all members' reports while the clients go on writing. Returns false if the majority made no progress. */
-  private demandTrueHealth(duration: Milliseconds): boolean {
+  private runAndCheckHealthReports(duration: Milliseconds): boolean {
     const appliedBefore = this.appliedByMajority
 
     this.isHealthRequired = true
-    const hasServed = this.demandWrites(duration)
+    const hasServed = this.runAndCheckWrites(duration)
     this.isHealthRequired = false
 
-    if (hasServed) this.demandReports(appliedBefore)
+    if (hasServed) this.checkFaultyMembersReport(appliedBefore)
     return hasServed
   }
 
-  /**
-   * Gives a member a lasting fault, and returns a function that removes it. A hanging disk needs no removal: it
-   * responds again after `end`. A `deaf` member receives nothing, and a `mute` one sends nothing.
-   */
+  /** Gives a member a lasting fault, and returns a function that removes it. `end` is when the last phase ends. */
   private inject(id: NodeId, { type }: LastingFault, end: Milliseconds): () => void {
     const node = this.context.world.node(id)
     const { faults } = node.disk
@@ -159,7 +171,7 @@ class Outage<Simulated extends SimulatedNode> {
           faults.noDescriptors = false
         }
       case 'stalledDisk':
-        // Just after the end, so that the last reports are checked while the disk still hangs.
+        // The disk recovers by itself, just after the end, so that the last reports are checked while it still hangs.
         node.diskStalledUntil = end + 1
         return () => undefined
       case 'deaf':
@@ -167,6 +179,7 @@ class Outage<Simulated extends SimulatedNode> {
       case 'mute':
         return this.cut(others.map((other) => `${id}>${other}`))
       case 'partial':
+        // The member can reach only the first of the healthy members.
         return this.cut(this.healthy.slice(1).flatMap((other) => [`${id}>${other}`, `${other}>${id}`]))
     }
   }
@@ -181,6 +194,7 @@ class Outage<Simulated extends SimulatedNode> {
     }
   }
 
+  /** Acts as a client of this member, which sends one write after another. */
   private keepWriting(id: NodeId): void {
     const { world, pace } = this.context
     if (!this.isWriting) return
@@ -189,7 +203,10 @@ class Outage<Simulated extends SimulatedNode> {
     world.act(id, () =>
       this.service.write(id, (isAcknowledged) => {
         if (isAcknowledged) this.acknowledgedAt.set(id, world.now)
-        this.checkHealthAfterWrite(id, isAcknowledged && world.now - sentAt <= this.roundTripMax)
+        const isPrompt = isAcknowledged && world.now - sentAt <= this.roundTripMax
+        this.checkHealthAfterWrite(id, isPrompt)
+
+        // The pause grows with the number of clients, so that together they send at most four writes per pace.
         world.schedule.after((pace * this.healthy.length) / 4, () => this.keepWriting(id))
       }),
     )
@@ -202,37 +219,39 @@ class Outage<Simulated extends SimulatedNode> {
     world.schedule.after(pace, () => this.keepPollingHealth())
   }
 
+  /** The highest log index that a healthy member has applied. */
   private get appliedByMajority(): number {
     return Math.max(...this.healthy.map((id) => this.service.applied(id)))
   }
 
   /** Runs for `duration` while the clients write. Returns false, and fails the check, if they had to wait too long. */
-  private demandWrites(duration: Milliseconds): boolean {
+  private runAndCheckWrites(duration: Milliseconds): boolean {
     const { world, patience, checks } = this.context
     const limit = patience / 2
-    // In a partial partition, it is enough that one member serves. Otherwise all healthy members must.
-    const selectTime = this.isPartial ? Math.max : Math.min
-    const checkAndDetectStall = (): boolean => {
-      if (this.isLeaderCertain) for (const id of this.healthy) this.demandNoProblem(id)
-      const acknowledgedAt = selectTime(...this.acknowledgedAt.values())
-      return world.now - acknowledgedAt > limit
+    // In a partial partition, it is enough that one member serves, so the most recent acknowledgement counts.
+    // Otherwise all healthy members must serve, so the member that has waited longest counts.
+    const selectTime = this.isPartialPartition ? Math.max : Math.min
+    const hasWaitedTooLong = (): boolean => world.now - selectTime(...this.acknowledgedAt.values()) > limit
+    const afterEvent = (): boolean => {
+      if (this.isLeaderCertain) for (const id of this.healthy) this.checkReportsNoProblem(id)
+      return hasWaitedTooLong()
     }
 
     checks.progress.markInForce()
-    const isStuck = this.context.advance(duration, checkAndDetectStall)
+    const isStuck = this.context.advance(duration, afterEvent)
     if (isStuck) this.fail(checks.progress, `a client had no write acknowledged for ${limit} ms`, this.healthy)
     return !isStuck
   }
 
   /**
    * Whether every healthy member must be in touch with a leader all the time, once the failover is over. That is not so
-   * if the plan has long stragglers, which are rare slow messages: each holds up its whole connection, and several can
-   * depose the leader.
+   * in a partial partition. Nor is it if the plan has long stragglers, which are rare slow messages: each holds up its
+   * whole connection, and several can depose the leader.
    */
   private get isLeaderCertain(): boolean {
     const { latency } = this.context
     const hasLongDelays = latency.kind === 'stragglers' && latency.straggle > this.roundTripMax
-    return !hasLongDelays && !this.isPartial
+    return !hasLongDelays && !this.isPartialPartition
   }
 
   private get roundTripMax(): Milliseconds {
@@ -240,18 +259,19 @@ class Outage<Simulated extends SimulatedNode> {
   }
 
   /**
-   * A member whose writes are acknowledged promptly has a leader with a quorum, whatever the delays are. One such write
-   * is not enough: just after an election, the member may not have asked the new leader for a read index yet.
+   * Checks a member's health report even where `isLeaderCertain` is false. Prompt acknowledgements prove that the
+   * member has a leader with a quorum, so it must report no problem. It takes two in a row: just after an election, the
+   * member may not have asked the new leader for a read index yet.
    */
   private checkHealthAfterWrite(id: NodeId, isPrompt: boolean): void {
-    const isLeaderConfirmed = isPrompt && this.wroteLastPromptly.has(id)
-    if (isLeaderConfirmed) this.demandNoProblem(id)
+    const isLeaderConfirmed = isPrompt && this.lastWriteWasPrompt.has(id)
+    if (isLeaderConfirmed) this.checkReportsNoProblem(id)
 
-    if (isPrompt) this.wroteLastPromptly.add(id)
-    else this.wroteLastPromptly.delete(id)
+    if (isPrompt) this.lastWriteWasPrompt.add(id)
+    else this.lastWriteWasPrompt.delete(id)
   }
 
-  private demandNoProblem(id: NodeId): void {
+  private checkReportsNoProblem(id: NodeId): void {
     if (!this.isHealthRequired) return
 
     const { health } = this.context.checks
@@ -261,19 +281,20 @@ class Outage<Simulated extends SimulatedNode> {
 
   /**
    * Checks that each faulty member that cannot serve reports a problem or a missing leader. A member cannot serve if it
-   * is deaf or mute, or has not applied the index `earlier`, which the majority applied a whole phase ago.
+   * receives nothing (`deaf`), sends nothing (`mute`), or has not applied what the majority applied a whole phase ago.
    */
-  private demandReports(earlier: number): void {
+  private checkFaultyMembersReport(appliedAPhaseAgo: number): void {
     const { service, context } = this
 
-    const silent = [...this.faulty].flatMap(([id, { type }]) => {
-      const cannotServe = type === 'deaf' || type === 'mute' || service.applied(id) < earlier
-      return cannotServe && service.problem(id) === undefined && service.hasLeader(id) ? [id] : []
-    })
+    const silent: NodeId[] = []
+    for (const [id, { type }] of this.faulty) {
+      const cannotServe = type === 'deaf' || type === 'mute' || service.applied(id) < appliedAPhaseAgo
+      if (cannotServe && service.problem(id) === undefined && service.hasLeader(id)) silent.push(id)
+    }
     if (silent.length > 0) this.fail(context.checks.health, 'a member that cannot serve reports no problem', silent)
   }
 
-  private demandRecovery(): void {
+  private checkRecovery(): void {
     const { subjectRun, patience, checks } = this.context
     const { service } = this
     checks.recovery.markInForce()

@@ -19,19 +19,19 @@ import { VirtualSignatures } from './virtual/virtual-signatures.ts'
 const segmentBytes = 64 * 1024
 
 /**
- * One simulated run of a protocol that a user has passed to `describeProtocol`. The simulator calls it to start nodes,
- * to submit the clients' operations, and to run the liveness check and the final checks. `SubjectRun` documents those
- * methods.
+ * One simulated run of a protocol that a user has passed to `describeProtocol`. The simulator calls the public methods
+ * to start nodes, to submit the clients' operations, and to run the liveness check and the final checks.
  *
- * In the liveness check, a quorum of healed nodes, the core, must make progress. If the protocol is a log, the core must
- * decide a new request. Otherwise each of its nodes gets one more input, and must then decide or satisfy the
- * description's `settled`.
+ * The liveness check begins when the faults have ended. It chooses a quorum of nodes, the _core_, which must then make
+ * progress. If the protocol is a _log_, which makes a sequence of decisions, the core must decide a new request.
+ * Otherwise each core node gets one more input, and must then decide, or satisfy the description's own `settled`.
  */
 export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Message, Durable> implements SubjectRun<
   SimulatedParticipant<P, Message, Durable>,
   ParticipantNode<P['state']>
 > {
   readonly invariants: readonly Invariant<ParticipantNode<P['state']>>[]
+  /** The coverage goals: states that some runs should reach. */
   readonly situations: readonly Situation<ParticipantNode<P['state']>>[]
   private readonly description: ProtocolDescription<P, Message, Durable>
   private readonly plan: Plan
@@ -39,17 +39,21 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   private readonly codec: Codec<Message, Durable>
   /** Each node that was ever started, with its history across restarts. */
   private readonly observed = new Map<NodeId, ObservedParticipant<P, Message, Durable>>()
+  /** Caches `settings`. */
   private checkedSettings: ByzantineSettings | undefined
   private readonly signatures = new VirtualSignatures()
+  /** Measures whether any fault hit the protocol while it was at work. */
   private readonly overlap: FaultOverlap<SimulatedParticipant<P, Message, Durable>>
   /** The nodes of the core that got one more input. */
   private readonly askedOnceMore = new Set<NodeId>()
+  /** The clients' requests and their results, if the description has `requests`. */
   private readonly requests: RequestHistory<SimulatedParticipant<P, Message, Durable>> | undefined
   /** Finds out in a trial run whether the protocol decides more than one index. */
-  private readonly decidesRepeatedly: () => boolean
+  private readonly decidesRepeatedlyInTrial: () => boolean
   private acceptedInputs = 0
-  /** Caches the answer of `isLog`, if the description does not give it. Set when the liveness check begins. */
-  private checksLog: boolean | undefined
+  /** Caches the answer of `isLog`, if the description does not give it. */
+  private cachedIsLog: boolean | undefined
+  /** The liveness check of a log, once it has begun. */
   private logProgress: LogProgress | undefined
 
   constructor(
@@ -59,7 +63,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     decidesRepeatedly: () => boolean,
   ) {
     this.description = description
-    this.decidesRepeatedly = decidesRepeatedly
+    this.decidesRepeatedlyInTrial = decidesRepeatedly
     this.requests = description.requests && new RequestHistory(description.requests.model, context)
     this.plan = plan
     this.context = context
@@ -69,7 +73,10 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     this.situations = description.situations ?? []
   }
 
-  /** Checked when the first node starts, so that invalid settings are reported as a violation. */
+  /**
+   * The attack of each Byzantine node, and the user's own settings. They are validated on first use, not in the
+   * constructor, because an exception while a node starts is reported as a violation of the run.
+   */
   private get settings(): ByzantineSettings {
     const { byzantine } = this.description
     const { settings } = this.plan
@@ -94,6 +101,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     const parts = {
       id,
       ports,
+      // Simulated nodes need no addresses, and every peer may connect.
       contacts: Object.fromEntries(plan.nodes.map((each) => [each, ''])),
       admission: admitAll(diskId),
       make,
@@ -159,20 +167,29 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     return observed === undefined || observed.incarnation === 0 ? undefined : observed
   }
 
+  /** Passes a client's operation to a node, and calls `answer` with the outcome. */
   submit(id: NodeId, client: string, operation: Json, answer: (outcome: Answer, response?: string) => void): void {
     const { member } = this.context.world.node(id)
     const { request } = operation as { readonly request?: Json }
-    if (this.requests !== undefined && request !== undefined) {
-      this.requests.submit({ node: id, client, answer }, request, (argument) => {
-        // A Byzantine node gets no request, because its response would prove nothing.
-        const isAccepted = this.isHonest(id) && member?.ask('request', argument) === true
-        if (isAccepted) this.inputAccepted()
-        return isAccepted
-      })
+    if (this.requests === undefined || request === undefined) {
+      answer(this.callInputMethods(member, operation) ? 'ok' : 'rejected')
       return
     }
 
-    // Any other operation maps input methods to their arguments, such as `{ "propose": 7 }`.
+    // An operation of the form `{ "request": … }` is answered later, when the protocol responds.
+    this.requests.submit({ node: id, client, answer }, request, (argument) => {
+      // A Byzantine node gets no request, because its response would prove nothing.
+      const isAccepted = this.isHonest(id) && member?.ask('request', argument) === true
+      if (isAccepted) this.inputAccepted()
+      return isAccepted
+    })
+  }
+
+  /**
+   * Carries out an operation that maps input methods to their arguments, such as `{ "propose": 7 }`. `member` is the
+   * node's process, or undefined if the node is down. Returns whether every call was accepted.
+   */
+  private callInputMethods(member: SimulatedParticipant<P, Message, Durable> | undefined, operation: Json): boolean {
     const inputs = inputsOf(this.description)
     let areAllAccepted = true
     for (const [method, argument] of Object.entries(operation as Readonly<Record<string, Json>>)) {
@@ -181,8 +198,9 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       if (!isAccepted) areAllAccepted = false
     }
 
+    // A protocol without inputs gets empty operations, which give it no work.
     if (areAllAccepted && inputs.size > 0) this.inputAccepted()
-    answer(areAllAccepted ? 'ok' : 'rejected')
+    return areAllAccepted
   }
 
   private inputAccepted(): void {
@@ -190,23 +208,26 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     this.overlap.inputAccepted()
   }
 
+  /** Called when a client gives up waiting. */
   abandoned(client: string): void {
     this.requests?.abandon(client)
   }
 
+  /** A node may stop by itself only because of a disk error that an injected fault explains. */
   mayHalt(id: NodeId, code: string): boolean {
     return code === 'disk' && this.context.world.node(id).mayFailByDisk
   }
 
   faultsOverlapped(): boolean | undefined {
-    return this.overlap.overlapped(!this.isSettled(this.honestNodes()))
+    const isUnfinished = !this.haveFinished(this.honestNodes())
+    return this.overlap.overlapped(isUnfinished)
   }
 
   private honestNodes(): readonly ParticipantNode<P['state']>[] {
     return [...this.observed.values()].filter(({ id }) => this.isHonest(id))
   }
 
-  private started(id: NodeId): ParticipantNode<P['state']> {
+  private observedNode(id: NodeId): ParticipantNode<P['state']> {
     return present(this.observed.get(id), `${id} was started`)
   }
 
@@ -221,6 +242,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
 
     if (working.length < Math.max(1, size)) return undefined
 
+    // Rotate the list, so that different seeds choose different nodes.
     const first = seed % working.length
     const rotated = [...working.slice(first), ...working.slice(0, first)]
     return rotated.slice(0, size).toSorted()
@@ -236,20 +258,20 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   }
 
   /**
-   * The other nodes are cut off completely from the core of a log. Without Pre-Vote and CheckQuorum, a correct Raft can
-   * be held up forever by a node whose links work one way.
+   * Whether the nodes outside the core are cut off completely, instead of being badly connected. A log needs that:
+   * without Pre-Vote and CheckQuorum, even a correct Raft can be held up forever by a node whose links work one way.
    */
   isolatesCore(): boolean {
     return this.isLog()
   }
 
   /**
-   * Allows one pace for each entry that the slowest node may lack. A simple log repairs only one entry per heartbeat:
-   * first back to where the logs match, and then forward.
+   * The extra time that the core gets: one pace (the protocol's time scale) for each entry that its slowest node may
+   * lack. A simple log repairs only one entry per heartbeat: first back to where the logs match, and then forward.
    */
   catchUpTime(core: readonly NodeId[]): Milliseconds {
     if (!this.isLog()) return 0
-    const fewestDecided = Math.min(...core.map((id) => decidedIndexes([this.started(id)]).size))
+    const fewestDecided = Math.min(...core.map((id) => decidedIndexes([this.observedNode(id)]).size))
     return Math.max(0, this.acceptedInputs - fewestDecided) * paceOf(this.description)
   }
 
@@ -259,14 +281,14 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     if (settled !== undefined) return false
     if (decidesOnce !== undefined) return !decidesOnce
 
-    this.checksLog ??= requests !== undefined || this.decidesManyInputs()
-    return this.checksLog
+    this.cachedIsLog ??= requests !== undefined || this.decidesManyInputs()
+    return this.cachedIsLog
   }
 
   /** Whether the protocol takes inputs, and decides more than one index in this run or in a trial run. */
   private decidesManyInputs(): boolean {
     if (inputsOf(this.description).size === 0) return false
-    return decidedIndexes(this.honestNodes()).size > 1 || this.decidesRepeatedly()
+    return decidedIndexes(this.honestNodes()).size > 1 || this.decidesRepeatedlyInTrial()
   }
 
   private beginLogProgress(core: readonly NodeId[]): LogProgress {
@@ -277,8 +299,8 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       schedule: world.schedule,
       pace: paceOf(description),
       nodes: this.honestNodes(),
-      core: core.map((id) => this.started(id)),
-      ask: (id, served) => {
+      core: core.map((id) => this.observedNode(id)),
+      submitRequest: (id, served) => {
         const { requests } = description
         const operation = requests ? { request: requests.operation(stream) } : drawInput(description, stream)
         const onResponse = (outcome: Answer): void => {
@@ -289,17 +311,19 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     })
   }
 
+  /** Returns whether the core has made progress. The first call also submits the inputs that the core must act on. */
   settled(core: readonly NodeId[]): boolean {
     if (this.isLog()) {
       this.logProgress ??= this.beginLogProgress(core)
-      return this.logProgress.isMade()
+      return this.logProgress.update()
     }
 
     for (const id of core) if (!this.askedOnceMore.has(id)) this.askOnceMore(id)
-    return this.isSettled(core.map((id) => this.started(id)))
+    return this.haveFinished(core.map((id) => this.observedNode(id)))
   }
 
-  private isSettled(nodes: readonly ParticipantNode<P['state']>[]): boolean {
+  /** Whether these nodes satisfy the description's `settled`, or by default, whether each has decided. */
+  private haveFinished(nodes: readonly ParticipantNode<P['state']>[]): boolean {
     const settled = notPromise(this.description.settled?.(nodes), 'the function', 'settled')
     return settled ?? nodes.every(({ decided }) => decided.length > 0)
   }
@@ -311,8 +335,9 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     world.schedule.after(0, () => world.act(id, () => this.submit(id, 'once more', operation, () => undefined)))
   }
 
+  /** Describes a node for the message of a failed liveness check. */
   waitsFor(id: NodeId): string {
-    const node = this.started(id)
+    const node = this.observedNode(id)
     const { state, decided } = node
     const text = JSON.stringify(state) ?? 'unknown'
     const shown = text.length > 300 ? `${text.slice(0, 300)}…` : text
@@ -320,6 +345,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     return `${status}, its state is ${shown}`
   }
 
+  /** The final check: the results of the clients' requests must be linearizable. */
   judge(): void {
     this.requests?.judge(this.honestNodes())
   }

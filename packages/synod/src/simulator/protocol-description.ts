@@ -5,12 +5,12 @@ import type { ParticipantEnvironment, Responds } from '../participant/index.ts'
 import type { ByzantineFaults } from './byzantine.ts'
 import { agreement, consensusInvariants, integrity } from './consensus-invariants.ts'
 import type { ParticipantNode } from './observed-participant.ts'
+import { faultTypes } from './plan/draw-faults.ts'
 import { pick } from './plan/draws.ts'
 import type { FaultType } from './plan/faults.ts'
 import type { Json } from './plan/plan.ts'
 import type { Requests } from './requests.ts'
 import type { Situation } from './subject.ts'
-import { faultTypes } from './swarm.ts'
 
 /** The methods of a protocol that take one argument, except for those that every protocol has. */
 type InputMethod<P> = {
@@ -81,7 +81,9 @@ export interface ProtocolDescription<P extends Protocol<unknown, Message, Durabl
    * the honest nodes. Default: none.
    */
   readonly byzantine?: ByzantineFaults<NoInfer<Message>>
-  /** Returns the nodes for which your own `make` builds a faulty participant. They are never in the core. Default: none. */
+  /**
+   * Returns the nodes for which your own `make` builds a faulty participant. They are never in the core. Default: none.
+   */
   readonly liars?: (settings: Json) => readonly NodeId[]
   /**
    * Returns whether the core has made progress, after each of its nodes got one more input. By default, every node of
@@ -100,6 +102,7 @@ export interface ProtocolDescription<P extends Protocol<unknown, Message, Durabl
 /** A description whose protocol, messages and records are of any type. */
 export type AnyDescription = ProtocolDescription<Protocol<unknown, unknown, unknown>, unknown, unknown>
 
+/** The kind of value that each field of a description accepts. */
 const rules: Rules<AnyDescription> = {
   name: aString,
   make: aFunction,
@@ -141,8 +144,7 @@ const byzantineRules: Rules<ByzantineFaults<unknown>> = { tolerates: aFunction, 
 export function checkDescription<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
 ): void {
-  // A misspelling of one of these fields would silently turn off a check. Then each field's value is checked by its
-  // rule.
+  // A misspelling of one of these fields would silently turn off a check.
   checkSpelling('describeProtocol', description, [
     'inputs',
     'requests',
@@ -151,22 +153,19 @@ export function checkDescription<P extends Protocol<unknown, Message, Durable>, 
     'settled',
     'byzantine',
   ])
+  // Checks each field that is present by its rule. The last argument is the advice for a field that does not exist.
   checkReleasedOptions('describeProtocol', description, rules, { properties: 'use `invariants`' })
 
   const { faults = [], invariants = [], situations = [], inputs = {}, requests, byzantine } = description
+  // The required fields are checked even if they are absent.
   for (const name of ['name', 'make'] as const)
     checkValue(`describeProtocol: \`${name}\``, description[name], rules[name])
+
   for (const fault of faults) checkValue('describeProtocol: each of `faults`', fault, oneOf(...faultTypes))
   for (const [method, draw] of Object.entries(inputs))
     checkValue(`describeProtocol: \`inputs.${method}\``, draw, aFunction)
 
-  if (requests !== undefined) {
-    checkOptions('`requests`', requests, requestRules)
-    for (const name of ['model', 'operation'] as const)
-      checkValue(`describeProtocol: \`requests.${name}\``, requests[name], requestRules[name])
-    if ('request' in inputs)
-      throw new TypeError('describeProtocol: remove `inputs.request`, because `requests` calls that method')
-  }
+  if (requests !== undefined) checkRequests(requests, inputs)
 
   if (invariants.some((invariant) => Array.isArray(invariant)))
     throw new TypeError('describeProtocol: `invariants` contains an array: spread it, as in [...raftInvariants(view)]')
@@ -180,6 +179,15 @@ export function checkDescription<P extends Protocol<unknown, Message, Durable>, 
     if (typeof watch !== 'function')
       throw new TypeError(`"${name}" needs the function \`watch\`, as in \`watch: () => (node, nodes) => …\``)
   }
+}
+
+function checkRequests(requests: Requests, inputs: object): void {
+  checkOptions('`requests`', requests, requestRules)
+  for (const name of ['model', 'operation'] as const)
+    checkValue(`describeProtocol: \`requests.${name}\``, requests[name], requestRules[name])
+
+  if ('request' in inputs)
+    throw new TypeError('describeProtocol: remove `inputs.request`, because `requests` calls that method')
 }
 
 /** Returns the description's time scale, or the default. */
@@ -196,6 +204,7 @@ export function invariantsOf<P extends Protocol<unknown, Message, Durable>, Mess
   return invariants ?? (byzantine === undefined ? consensusInvariants : [agreement, integrity])
 }
 
+/** Generates a random argument for an input method. */
 type Draw = (stream: RandomState) => Json
 
 /** Returns each input method's name, with the function that generates its argument. */

@@ -35,18 +35,21 @@ export function raftInvariants<State>(
   view: (state: State) => RaftView,
 ): readonly Invariant<Pick<ParticipantNode<State>, 'id' | 'state' | 'incarnation'>>[] {
   checkValue('raftInvariants: its argument', view, aFunction)
-  return Object.entries(checks).map(([name, create]) => ({
+  return Object.entries(checkFactories).map(([name, createCheck]) => ({
     name,
     // Tells the model checker that this property is about two consecutive states of one node.
-    isStep: create === leaderAppendOnly,
+    isStep: createCheck === leaderAppendOnly,
     watch: () => {
-      const check = create()
+      const check = createCheck()
       return ({ id, state, incarnation }) => check(id, checkView(view(state)), incarnation)
     },
   }))
 }
 
-const checks: Readonly<Record<string, () => Check>> = {
+/**
+ * For each property, the function that creates its check. A check remembers earlier states, so each run needs its own.
+ */
+const checkFactories: Readonly<Record<string, () => Check>> = {
   'election safety': electionSafety,
   'leader append-only': leaderAppendOnly,
   'log matching': logMatching,
@@ -81,73 +84,88 @@ function electionSafety(): Check {
 
 /** A leader never overwrites or deletes its own entries. */
 function leaderAppendOnly(): Check {
-  const logs = new Logs()
+  const logs = new LogTracker()
   return (id, { isLeader, currentTerm, log }, incarnation) => {
     if (!isLeader) return undefined
 
-    // The log is compared with that of the same leadership: the same node, term and incarnation.
-    const { kept, removed } = logs.update(`${id} ${currentTerm} ${incarnation}`, log)
+    // The log is compared with its earlier contents in the same leadership: the same node, term and incarnation.
+    const { unchanged, removed } = logs.update(`${id} ${currentTerm} ${incarnation}`, log)
     if (removed === undefined) return undefined
-    return `${id}, the leader of term ${currentTerm}, removed its entry ${kept + 1} ${entryText(removed)}`
+    return `${id}, the leader of term ${currentTerm}, removed its entry ${unchanged + 1} ${entryText(removed)}`
   }
 }
 
 /**
- * If two logs have an entry with the same index and term, they are identical up to it. By induction, it suffices that
- * an index and a term determine the entry, and the term of the entry before it (`before`).
+ * If two logs have an entry with the same index and term, they are identical up to it.
+ *
+ * It suffices to check that such entries are equal, and that the entries before them have the same term. Those earlier
+ * entries then share an index and a term too, and so on back to the start of the log.
  */
 function logMatching(): Check {
-  const logs = new Logs()
-  const known = new Map<string, { readonly id: NodeId; readonly entry: Entry; readonly before: Term | undefined }>()
+  const logs = new LogTracker()
+  // The first entry that was seen with each index and term.
+  const firstSeen = new Map<
+    string,
+    { readonly id: NodeId; readonly entry: Entry; readonly previousTerm: Term | undefined }
+  >()
 
   return (id, { log }) => {
-    const { kept } = logs.update(id, log)
-    for (const [offset, entry] of log.slice(kept).entries()) {
-      const index = kept + offset + 1
-      // The previous entry has index `index - 1`, and is at position `index - 2` of the array.
-      const before = log[index - 2]?.term
+    const { unchanged } = logs.update(id, log)
+    for (const [offset, entry] of log.slice(unchanged).entries()) {
+      const position = unchanged + offset
+      const index = position + 1
+      const previousTerm = log[position - 1]?.term
+
       const key = `${index} ${entry.term}`
-      const first = known.get(key) ?? { id, entry, before }
-      known.set(key, first)
+      const first = firstSeen.get(key) ?? { id, entry, previousTerm }
+      firstSeen.set(key, first)
 
       if (!isSameData(first.entry, entry))
         return `entry ${index} is ${entryText(first.entry)} at ${first.id}, but ${entryText(entry)} at ${id}`
-      if (first.before !== before)
-        return `entry ${index} of term ${entry.term} follows term ${first.before} at ${first.id}, but term ${before} at ${id}`
+      if (first.previousTerm !== previousTerm)
+        return `entry ${index} of term ${entry.term} follows term ${first.previousTerm} at ${first.id}, but term ${previousTerm} at ${id}`
     }
     return undefined
   }
 }
 
-/** A committed entry is in the log of every leader of a later term. */
+/**
+ * A committed entry is in the log of every leader of a later term.
+ *
+ * The commit and the later leader can appear in either order, because a deposed leader may still commit an entry after
+ * its successor was elected. So each new commit is checked against all leaders, and each new leader against all
+ * commits.
+ */
 function leaderCompleteness(): Check {
-  const logs = new Logs()
-  /** For each index, the node that committed it in the earliest term. */
+  const logs = new LogTracker()
+  /** For each position of the log, the entry, and the node that committed it in the earliest term. */
   const commits: { readonly id: NodeId; readonly entry: Entry; readonly term: Term }[] = []
-  /** The log with which each leader was first seen. A deposed leader may still commit an entry afterwards. */
+  /** The leader of each term, with its log when it was first seen to lead. */
   const leaders = new Map<Term, { readonly id: NodeId; readonly log: readonly Entry[] }>()
 
   /** Checks the leader of `term` for the commits at the positions from `from` up to `to`, which is excluded. */
   const findMissingEntry = (term: Term, from: number, to: number): string | undefined => {
     const leader = leaders.get(term)
-    for (let i = from; i < to; i++) {
-      const commit = commits[i]
-      if (commit !== undefined && commit.term < term && !isSameData(leader?.log[i], commit.entry))
-        return `${leader?.id} leads term ${term} without entry ${i + 1} ${entryText(commit.entry)}, which ${commit.id} had committed by term ${commit.term}`
+    for (let position = from; position < to; position++) {
+      const commit = commits[position]
+      if (commit !== undefined && commit.term < term && !isSameData(leader?.log[position], commit.entry))
+        return `${leader?.id} leads term ${term} without entry ${position + 1} ${entryText(commit.entry)}, which ${commit.id} had committed by term ${commit.term}`
     }
     return undefined
   }
 
   return (id, { isLeader, currentTerm, log, commitIndex }) => {
     // Check the node's newly committed entries against all leaders so far.
-    const { kept } = logs.update(id, log, commitIndex)
-    for (const [offset, entry] of log.slice(kept, commitIndex).entries()) {
-      const i = kept + offset
-      // Keep the earliest term in which the entry was committed, because it binds the most leaders.
-      if ((commits[i]?.term ?? Infinity) <= currentTerm) continue
-      commits[i] = { id, entry, term: currentTerm }
+    const { unchanged } = logs.update(id, log, commitIndex)
+    for (const [offset, entry] of log.slice(unchanged, commitIndex).entries()) {
+      const position = unchanged + offset
+      // The earliest term in which the entry was committed binds the most leaders, so a later one adds nothing.
+      const earliestTerm = commits[position]?.term ?? Infinity
+      if (earliestTerm <= currentTerm) continue
+
+      commits[position] = { id, entry, term: currentTerm }
       for (const term of leaders.keys()) {
-        const violation = findMissingEntry(term, i, i + 1)
+        const violation = findMissingEntry(term, position, position + 1)
         if (violation !== undefined) return violation
       }
     }
@@ -164,14 +182,14 @@ function leaderCompleteness(): Check {
  * committed entries count as applied.
  */
 function stateMachineSafety(): Check {
-  const logs = new Logs()
+  const logs = new LogTracker()
   const commits: { readonly id: NodeId; readonly entry: Entry }[] = []
 
   return (id, { log, commitIndex }) => {
     if (commitIndex > log.length) return `${id} has commit index ${commitIndex}, but its log ends at ${log.length}`
-    const { kept } = logs.update(id, log, commitIndex)
-    for (const [offset, entry] of log.slice(kept, commitIndex).entries()) {
-      const position = kept + offset
+    const { unchanged } = logs.update(id, log, commitIndex)
+    for (const [offset, entry] of log.slice(unchanged, commitIndex).entries()) {
+      const position = unchanged + offset
       const first = commits[position] ?? { id, entry }
       commits[position] = first
       if (!isSameData(first.entry, entry))
@@ -181,32 +199,37 @@ function stateMachineSafety(): Check {
   }
 }
 
+/** How a log differs from its earlier contents. */
+interface LogChange {
+  /** The number of entries at the start that are the same. */
+  readonly unchanged: number
+  /** The old entry after those, or undefined if the log has only grown. */
+  readonly removed: Entry | undefined
+}
+
 /** Remembers logs, so that a check visits only the entries that have changed. */
-class Logs {
+class LogTracker {
   private readonly copies = new Map<string, Entry[]>()
 
-  /**
-   * Stores the first `length` entries under `key`, and compares them with those stored before. `kept` is the length of
-   * the unchanged prefix. `removed` is the old entry after that prefix, or undefined if the log has only grown.
-   */
-  update(key: string, log: readonly Entry[], length = log.length): { kept: number; removed: Entry | undefined } {
+  /** Stores the first `length` entries under `key`, and compares them with those that were stored there before. */
+  update(key: string, log: readonly Entry[], length = log.length): LogChange {
     const copy = this.copies.get(key) ?? []
     this.copies.set(key, copy)
 
     const common = Math.min(length, copy.length)
-    let kept = 0
-    for (; kept < common; kept++) {
-      const entry = log[kept]
-      if (entry === copy[kept]) continue
-      if (entry === undefined || !isSameData(entry, copy[kept])) break
-      // After a restart, equal entries are new objects. Storing them keeps the next comparison cheap.
-      copy[kept] = entry
+    let unchanged = 0
+    for (; unchanged < common; unchanged++) {
+      const entry = log[unchanged]
+      if (entry === copy[unchanged]) continue
+      if (entry === undefined || !isSameData(entry, copy[unchanged])) break
+      // After a restart, equal entries are new objects. Storing them lets the next comparison succeed by identity.
+      copy[unchanged] = entry
     }
 
-    const removed = copy[kept]
-    copy.length = kept
-    for (const entry of log.slice(kept, length)) copy.push(entry)
-    return { kept, removed }
+    const removed = copy[unchanged]
+    copy.length = unchanged
+    for (const entry of log.slice(unchanged, length)) copy.push(entry)
+    return { unchanged, removed }
   }
 }
 

@@ -35,10 +35,14 @@ const callsShown = 4
 export class RequestHistory<Simulated extends SimulatedNode> {
   private readonly model: Requests['model']
   private readonly context: RunContext<Simulated>
+  /** Records the history: when each request began and ended, and its result. */
   private readonly recorder: Recorder<unknown, unknown>
+  /**
+   * The clients that still wait, by request ID. A client that gives up is removed, although its request has no outcome.
+   */
   private readonly waiting = new Map<number, Waiting>()
   /** The JSON text of each request that has no outcome, by ID. */
-  private readonly unknown = new Map<number, string>()
+  private readonly withoutOutcome = new Map<number, string>()
   /** The JSON texts of all requests so far. */
   private readonly requestTexts = new Set<string>()
 
@@ -58,17 +62,20 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     const text = JSON.stringify(request)
 
     this.requestTexts.add(text)
-    this.unknown.set(id, text)
+    this.withoutOutcome.set(id, text)
     this.waiting.set(id, waiting)
     this.recorder.invoke(String(id), this.context.now(), operation)
 
     const isAccepted = send(request)
-    if (isAccepted) return
-    // The node may have responded during `send`.
+    if (!isAccepted) this.recordRejection(id, waiting)
+  }
+
+  private recordRejection(id: number, waiting: Waiting): void {
+    // The node may have responded before it returned false. The response then stands.
     const wasWaiting = this.waiting.delete(id)
     if (!wasWaiting) return
 
-    this.unknown.delete(id)
+    this.withoutOutcome.delete(id)
     this.recorder.rejected(String(id), this.context.now(), 'rejected')
     waiting.answer('rejected')
   }
@@ -80,7 +87,7 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     if (waiting?.node !== node) return
 
     this.waiting.delete(id)
-    this.unknown.delete(id)
+    this.withoutOutcome.delete(id)
 
     const text = JSON.stringify(result ?? null)
     this.recorder.ok(String(id), this.context.now(), JSON.parse(text))
@@ -93,20 +100,21 @@ export class RequestHistory<Simulated extends SimulatedNode> {
   }
 
   /**
-   * Reports a violation unless the history is linearizable.
+   * Reports a violation unless the history is linearizable: some order of the requests must explain all results.
    *
-   * Each request without a response multiplies the orders to try, and most of them were lost with a deposed leader. So
-   * the history is first checked without the requests that no node has decided. If that check does not pass, the whole
-   * history gets a short search too, and a valid order that it finds overrules the first verdict.
+   * A request without a response may have taken effect at any later time, or never, so each one multiplies the orders
+   * to try. Most of them were lost with a deposed leader, and no node has decided them. The search leaves those out.
    */
   judge(nodes: readonly ParticipantNode<unknown>[]): void {
     const whole = this.recorder.history()
     const lost = this.undecided(nodes)
     const events = whole.events.filter((event) => !('client' in event && lost.has(Number(event.client))))
 
-    const verdict = this.check({ ...whole, events }, stepsMax)
+    const verdict = this.search({ ...whole, events }, stepsMax)
     if (verdict.outcome === 'linearizable') return
-    if (lost.size > 0 && this.check(whole, stepsMax / 100).outcome === 'linearizable') return
+
+    // A request that was left out might explain the results after all, so the whole history gets a short search too.
+    if (lost.size > 0 && this.search(whole, stepsMax / 100).outcome === 'linearizable') return
 
     if (verdict.outcome === 'not-linearizable') {
       this.context.violation('linearizability', anomalyText(verdict, this.model))
@@ -132,11 +140,12 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     const areAllRequests = [...decided].every((text) => this.requestTexts.has(text))
     if (decided.size === 0 || !areAllRequests) return new Set()
 
-    const undecided = [...this.unknown].filter(([, text]) => !decided.has(text))
+    const undecided = [...this.withoutOutcome].filter(([, text]) => !decided.has(text))
     return new Set(undecided.map(([id]) => id))
   }
 
-  private check(history: History, steps: number): Verdict {
+  /** Searches for an order of the requests that explains all results, in at most this many steps. */
+  private search(history: History, steps: number): Verdict {
     // The checker reads this clock regularly, which lets it signal (`beat`) that the run does not hang. The time is
     // always 0, because a real time limit would make the run nondeterministic.
     const clock = (): number => {
@@ -153,7 +162,10 @@ export function checkRequestId(id: number, count: number): void {
     assert(false, `env.respond needs the id of a request: got ${valueText(id)}`)
 }
 
-/** Describes the impossible result, and the last requests before and during it. The history's clients are the request IDs. */
+/**
+ * Describes a history that is not linearizable. `blocked` is the call whose result no order explains, and `calls` are
+ * those to look among for the last requests before and during it. A call's `client` is the ID of its request.
+ */
 export function anomalyText(
   { blocked, calls }: Extract<Verdict, { readonly outcome: 'not-linearizable' }>,
   model: Requests['model'],

@@ -3,6 +3,7 @@ import {
   notPromise,
   present,
   violationOf,
+  type Halt,
   type Invariant,
   type Milliseconds,
   type NodeId,
@@ -74,6 +75,7 @@ export interface Outcome {
   readonly progress: { readonly core: readonly NodeId[]; readonly took: Milliseconds } | undefined
   /** The members that the plan's outage hit. Not set if there was no outage. */
   readonly minority?: readonly NodeId[]
+  /** The subject's own measurements of the run. */
   readonly figures: readonly Figure[]
   /** The invariants and other checks by name, each with whether it was in force, so that it could have failed. */
   readonly checks?: ReadonlyMap<string, boolean>
@@ -83,7 +85,9 @@ export interface Outcome {
 export interface RunOptions {
   /** Skips the final checks, such as linearizability. Default: false. */
   readonly unjudged?: boolean
-  /** Selects the checks by name, and ignores the violations of all others. An exception in a node still ends the run. */
+  /**
+   * Selects the checks by name, and ignores the violations of all others. An exception in a node still ends the run.
+   */
   readonly isCheckEnabled?: ((name: string) => boolean) | undefined
   /** Records every event in `trace.steps`, for `firstDifference`. Default: false. */
   readonly keepSteps?: boolean
@@ -120,8 +124,8 @@ export function simulate<Simulated extends SimulatedNode, Node>(
  * Starts a run that the caller can advance in steps. It has three phases, and stops at the first violation:
  *
  * - Safety: faults are injected, and all invariants are checked after every event.
- * - Liveness: a core is healed and must make progress. In some plans, a minority then has an outage, or all disks
- *   become slow.
+ * - Liveness: the faults of a quorum of nodes, the core, are removed, and it must make progress. In some plans, a
+ *   minority then gets lasting faults (an outage), or all disks become slow (a slowdown).
  * - Final checks of the clients' history.
  */
 export function beginRun<Simulated extends SimulatedNode, Node>(
@@ -141,9 +145,10 @@ export function beginRun<Simulated extends SimulatedNode, Node>(
  */
 export class Run<Simulated extends SimulatedNode, Node> {
   private readonly plan: Plan
+  /** The subject's time scale, which is close to its timeouts. */
   private readonly pace: Milliseconds
   /** Functions that remove the faults which the liveness check has left in place. */
-  private readonly heals: (() => void)[] = []
+  private readonly pendingHeals: (() => void)[] = []
   private readonly world: World<Simulated>
   private readonly subjectRun: SubjectRun<Simulated, Node>
   private readonly faultInjector: FaultInjector<Simulated>
@@ -152,7 +157,10 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly administrator: Administrator<Simulated, Node>
   /** The enabled invariants, each with the function that checks it in this run. */
   private readonly watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
-  /** Every check by name, with whether it has been in force, so that it could have failed. */
+  /**
+   * Every check by name, with whether it has been "in force": the run has reached the situation that the check
+   * examines, so a bug would have made it fail.
+   */
   private readonly checks = new Map<string, boolean>()
   private readonly checkContext: CheckContext = {
     checks: this.checks,
@@ -160,19 +168,23 @@ export class Run<Simulated extends SimulatedNode, Node> {
       if (this.isEnabled(invariant)) this.fail(invariant, message)
     },
   }
+  /** Fails if a process stops by itself, and no injected fault explains that. */
   private readonly haltCheck: Check = declareCheck(this.checkContext, 'no halt without a cause')
   private readonly progressCheck: Check = declareCheck(this.checkContext, 'progress')
   /** The invariants whose preconditions have not held yet. */
   private notYetInForce: readonly Invariant<Node>[]
   /** The coverage goals that have not been reached yet. */
-  private unreached: { readonly name: string; readonly watch: ReturnType<Situation<Node>['watch']> }[]
+  private unreachedGoals: { readonly name: string; readonly watch: ReturnType<Situation<Node>['watch']> }[]
+  /** The names of the coverage goals that have been reached. */
   private readonly reached: string[] = []
+  /** The single messages that random faults have lost, duplicated or corrupted so far. */
   private readonly deviations: Deviation[] = []
   /** The invariants' view of each node that has one. */
   private readonly nodes: Node[] = []
-  /** Whether the final checks, which `judge` the clients' history, are skipped. */
+  /** Whether the final checks of the clients' history are skipped. */
   private readonly unjudged: boolean
   private readonly isEnabled: (check: string) => boolean
+  /** Tells the caller that the run is not hanging. */
   private readonly beat: RunOptions['beat']
   private readonly observer: Partial<RunObserver<Node>>
   /** Whether the run has stopped at a violation. */
@@ -195,6 +207,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.beat = options.beat
 
     this.world = new World<Simulated>({
+      // The world takes its seed, nodes, delays and bottlenecks from the plan's fields of the same names.
       ...plan,
       skew: (id) => plan.skew[id] ?? 0,
       member: (id, ports, diskId) => this.subjectRun.member(id, ports, diskId),
@@ -210,6 +223,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       beat: () => this.beat?.(),
     })
 
+    // Every check is declared, even one that this plan will not reach, so that a report can name the unused ones.
     if (subject.outages === true) {
       declareOutageChecks(this.checkContext)
       declareSlowdownChecks(this.checkContext)
@@ -218,23 +232,29 @@ export class Run<Simulated extends SimulatedNode, Node> {
     const invariants = this.subjectRun.invariants.filter(({ name }) => this.isEnabled(name))
     this.notYetInForce = invariants
     this.watches = invariants.map(({ name, watch }) => ({ name, watch: watch() }))
-    this.unreached = this.subjectRun.situations.map(({ name, watch }) => ({ name, watch: watch() }))
+    this.unreachedGoals = this.subjectRun.situations.map(({ name, watch }) => ({ name, watch: watch() }))
 
     this.faultInjector = new FaultInjector(this.world, plan.duration, this.subjectRun)
     this.clients = new Clients(this.world, this.subjectRun, subject.pace * clientTimeoutPaces, observer)
     this.administrator = new Administrator(this.world, this.subjectRun, plan)
     this.striker = this.createStriker(subject)
 
-    this.world.onEvent = (node) => this.checkAfterEvent(node)
-    if (observer.sent !== undefined) this.world.onSent = (frame) => observer.sent?.(frame)
-    this.world.onDeviation = (deviation) => this.deviations.push(deviation)
-    for (const { link, frame, fate } of plan.deviations)
-      if (this.world.hasLink(link)) this.world.link(link).planned.set(frame, fate)
-
+    this.connectToWorld()
     this.begin()
   }
 
-  /** Returns undefined if the plan has no strikes. */
+  /** Subscribes to the world's events, and tells its links which single messages to lose, duplicate or corrupt. */
+  private connectToWorld(): void {
+    const { world, plan, observer } = this
+    world.onEvent = (node) => this.checkAfterEvent(node)
+    if (observer.sent !== undefined) world.onSent = (frame) => observer.sent?.(frame)
+    world.onDeviation = (deviation) => this.deviations.push(deviation)
+
+    for (const { link, frame, fate } of plan.deviations)
+      if (world.hasLink(link)) world.link(link).planned.set(frame, fate)
+  }
+
+  /** Creates what carries out the plan's strikes, the faults that events trigger. Returns undefined if it has none. */
   private createStriker(subject: Subject<Simulated, Node>): Striker<Simulated> | undefined {
     const { world, plan, subjectRun, faultInjector, clients } = this
     if (plan.strikes === undefined) return undefined
@@ -244,22 +264,24 @@ export class Run<Simulated extends SimulatedNode, Node> {
       target: present(subjectRun.strikeTarget, `${subject.name} supports strikes`),
       faultInjector,
       end: plan.duration,
+      // The nodes whose disks may be damaged.
       frail: frailNodesOf(plan),
       request: (client, node, stream) =>
         clients.offer({ at: world.now, client, node, operation: subject.operation(stream) }),
     })
   }
 
+  /** Starts the nodes, and schedules everything that the plan lists. Its `errands` are the admin operations. */
   private begin(): void {
     const { world, plan } = this
-    this.guarded(() => {
+    this.reportingExceptions(() => {
       for (const id of plan.nodes) world.start(id)
     })
 
     for (const fault of plan.faults) this.faultInjector.schedule(fault)
     for (const strike of plan.strikes ?? []) this.striker?.expect(strike)
-    for (const operation of plan.errands) this.administrator.expect(operation)
-    this.clients.expect(plan.operations)
+    for (const operation of plan.errands) this.administrator.schedule(operation)
+    this.clients.schedule(plan.operations)
   }
 
   get now(): Milliseconds {
@@ -281,7 +303,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     const { world, plan } = this
     this.advance(plan.duration)
 
-    // Copied first, because the faults that keep nodes out of the core are not part of the plan.
+    // Copy the counts of the faults now. The liveness check injects faults of its own, which must not be counted.
     const faults = new Map(world.fired)
     const faultsOverlapped = this.measureOverlap()
 
@@ -296,9 +318,10 @@ export class Run<Simulated extends SimulatedNode, Node> {
     }
 
     const judged = this.violation === undefined && !this.unjudged
-    if (judged) this.guarded(() => this.subjectRun.judge())
+    if (judged) this.reportingExceptions(() => this.subjectRun.judge())
 
-    const fired = new Map<string, number>([...faults, ...(this.striker?.fired ?? []), ...this.administrator.done])
+    const strikes = this.striker?.fired ?? []
+    const fired = new Map<string, number>([...faults, ...strikes, ...this.administrator.successesByType])
     const configured = new Set<string>([...plan.faults, ...plan.errands].map(({ type }) => type))
     return {
       violation: this.violation,
@@ -324,7 +347,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     if (this.plan.faults.length === 0) return undefined
 
     let overlapped: boolean | undefined
-    this.guarded(() => {
+    this.reportingExceptions(() => {
       overlapped = this.subjectRun.faultsOverlapped?.()
     })
     return overlapped
@@ -333,7 +356,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
   /** Runs until this time, a violation, or `done` returns true. Returns whether `done` ended it. */
   private runUntil(until: Milliseconds, done?: () => boolean): boolean {
     let isDone = false
-    this.guarded(() => {
+    this.reportingExceptions(() => {
       isDone = this.world.runUntil(until, () => {
         this.beat?.()
         return this.violation !== undefined || done?.() === true
@@ -352,7 +375,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       patience: plan.patience,
       advance: (duration, done) => this.runUntil(world.now + duration, done),
       check: this.progressCheck,
-      onHeal: (remove) => this.heals.push(remove),
+      onHeal: (remove) => this.pendingHeals.push(remove),
     })
   }
 
@@ -363,7 +386,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     if (faults.length === 0) return []
 
     let minority: readonly NodeId[] = []
-    this.guarded(() => {
+    this.reportingExceptions(() => {
       this.healAll()
       minority = runOutage({
         world,
@@ -379,12 +402,13 @@ export class Run<Simulated extends SimulatedNode, Node> {
     return minority
   }
 
+  /** Runs the plan's slowdown of all disks, if it has one. */
   private checkSlowdown(): void {
     const { world, subjectRun, plan, pace } = this
     const { slowdown, patience } = plan
     if (slowdown === undefined || this.violation !== undefined) return
 
-    this.guarded(() => {
+    this.reportingExceptions(() => {
       this.healAll()
       runSlowdown({
         world,
@@ -403,16 +427,16 @@ export class Run<Simulated extends SimulatedNode, Node> {
     const { calmTime = 0 } = this.subjectRun
     if (calmTime === 0 || this.violation !== undefined) return
 
-    this.guarded(() => this.healAll())
+    this.reportingExceptions(() => this.healAll())
     this.runUntil(this.world.now + calmTime)
   }
 
   private healAll(): void {
-    for (const heal of this.heals.splice(0)) heal()
+    for (const heal of this.pendingHeals.splice(0)) heal()
   }
 
   /** Reports an exception in a node, or an endless loop at one instant, as a violation. */
-  private guarded(step: () => void): void {
+  private reportingExceptions(step: () => void): void {
     try {
       step()
     } catch (error) {
@@ -421,13 +445,15 @@ export class Run<Simulated extends SimulatedNode, Node> {
         return
       }
 
+      // Shrinking must recognize the same violation in a different run, so its name must not hold details of this run.
+      // Those follow a colon or begin with a digit: "gap in the log: entry 7" is named "assertion: gap in the log".
       const message = messageOf(error)
-      // Run-specific details follow a colon or begin with a digit. Dropping them gives a name that survives shrinking.
       const [claim = message] = message.split(/[:\d]/, 1)
       this.fail(`assertion: ${claim.trim()}`, message)
     }
   }
 
+  /** Records a violation, unless there is one already. */
   private fail(invariant: string, message: string): void {
     const { world } = this
     this.violation ??= { invariant, message, at: world.now, event: world.trace.count }
@@ -436,22 +462,21 @@ export class Run<Simulated extends SimulatedNode, Node> {
   /** Runs after every event, for the machine that handled it. */
   private checkAfterEvent(machine: VirtualNode<Simulated>): void {
     const { id } = machine
-    this.clients.checkNode(machine)
+    this.clients.abandonIfDown(machine)
 
-    // These cases return early below, but the observer must still learn of the change.
+    // `member` is the machine's process, or undefined after a crash. `halted` is set if it has stopped by itself.
     const isUp = machine.member !== undefined && machine.halted === undefined
+    // After a violation, or if the node is down, no invariant is checked. The observer must still learn of the change.
     if (this.violation !== undefined || !isUp) this.observer.changed?.(id, isUp ? this.subjectRun.node(id) : undefined)
     if (this.violation !== undefined) return
 
     this.haltCheck.markInForce()
     if (machine.halted !== undefined) {
-      const { code, message } = machine.halted
-      if (!this.subjectRun.mayHalt(id, code)) this.haltCheck.fail(`${id} stopped by itself: ${message}`)
-      // A member that finds its disk to be an older copy stops, and its peers repair it after a restart.
-      if (code === 'reverted') this.faultInjector.supervise(machine)
+      this.handleHalt(machine, machine.halted)
       return
     }
     if (machine.member === undefined) return
+
     // The system under test may tell us that nothing which the invariants read has changed.
     if (this.subjectRun.changed?.(id) === false) return
 
@@ -460,9 +485,18 @@ export class Run<Simulated extends SimulatedNode, Node> {
     if (node !== undefined) this.checkInvariantsAndGoals(node)
   }
 
+  /** A process has stopped by itself. That is a violation, unless the system under test allows it for this reason. */
+  private handleHalt(machine: VirtualNode<Simulated>, { code, message }: Halt): void {
+    const { id } = machine
+    if (!this.subjectRun.mayHalt(id, code)) this.haltCheck.fail(`${id} stopped by itself: ${message}`)
+
+    // A member that finds its disk to be an older copy stops, and its peers repair it after a restart.
+    if (code === 'reverted') this.faultInjector.supervise(machine)
+  }
+
   private checkInvariantsAndGoals(node: Node): void {
     if (!this.nodes.includes(node)) this.nodes.push(node)
-    this.noteInvariantsInForce(node)
+    this.markInvariantsInForce(node)
 
     for (const { name, watch } of this.watches) {
       const message = violationOf(watch(node, this.nodes), 'the invariant', name)
@@ -472,14 +506,15 @@ export class Run<Simulated extends SimulatedNode, Node> {
       }
     }
 
-    for (const situation of this.unreached) {
+    for (const situation of this.unreachedGoals) {
       if (!notPromise(situation.watch(node, this.nodes), 'the coverage goal', situation.name)) continue
       this.reached.push(situation.name)
-      this.unreached = this.unreached.filter((other) => other !== situation)
+      this.unreachedGoals = this.unreachedGoals.filter((other) => other !== situation)
     }
   }
 
-  private noteInvariantsInForce(node: Node): void {
+  /** An invariant is in force from the first time that its precondition holds, or at once if it has none. */
+  private markInvariantsInForce(node: Node): void {
     for (const invariant of this.notYetInForce) {
       if (invariant.precondition?.(node, this.nodes) === false) continue
       this.checks.set(invariant.name, true)

@@ -9,7 +9,10 @@ import type { World } from './world.ts'
 
 type SlowdownChecks = Readonly<Record<'progress' | 'leader', Check>>
 
-/** Declares the two checks of `runSlowdown`, which is a final phase of some simulated runs. */
+/**
+ * Declares the two checks of `runSlowdown`, which is a final phase of some simulated runs. A check's `markInForce`
+ * records that the run got far enough for the check to fail if there were a bug.
+ */
 export function declareSlowdownChecks(context: CheckContext): SlowdownChecks {
   return {
     progress: declareCheck(context, 'a cluster of slow disks serves'),
@@ -22,6 +25,7 @@ export interface SlowdownContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
   /** The system under test. */
   readonly subjectRun: Pick<SubjectRun<Simulated, unknown>, 'service' | 'waitsFor'>
+  /** How slow the disks become, and whether the leader then crashes. */
   readonly slowdown: Slowdown
   /** The time scale, which is close to the election timeout. */
   readonly pace: Milliseconds
@@ -33,7 +37,7 @@ export interface SlowdownContext<Simulated extends SimulatedNode> {
 }
 
 /** Each client must have this many writes acknowledged, before the leader's crash and after it. */
-const writesDemanded = 3
+const writesRequired = 3
 
 /** The syncs that a client may have to wait for between two acknowledgements, which includes repeated elections. */
 const syncsPerWriteMax = 25
@@ -75,6 +79,7 @@ function isSettled(service: Service): boolean {
 /** One slowdown: it keeps all disks slow while a client writes at each member, and may then crash the leader. */
 class SlowCluster<Simulated extends SimulatedNode> {
   private readonly context: SlowdownContext<Simulated>
+  /** The cluster as its clients see it. Its `leader` is the one from before the slowdown. */
   private readonly service: Service
   /** The members at which clients write. */
   private members: readonly NodeId[]
@@ -94,19 +99,28 @@ class SlowCluster<Simulated extends SimulatedNode> {
     this.keepDisksSlow()
     for (const id of this.members) this.keepWriting(id)
 
-    const hasServed = this.demandWrites(() => this.demandSameLeader())
-    if (hasServed && slowdown.crashesLeader && spare > 0 && leader !== undefined) {
-      this.members = this.members.filter((id) => id !== leader)
-      world.kill(leader)
-      this.demandWrites(() => undefined)
-      world.start(leader)
-    }
+    const hasServed = this.awaitWrites(() => this.checkSameLeader())
+    const canLoseLeader = spare > 0 && leader !== undefined
+    if (hasServed && slowdown.crashesLeader && canLoseLeader) this.checkFailover(leader)
 
     this.isOver = true
     for (const { disk } of world.nodes.values()) disk.faults.syncTime = undefined
   }
 
-  /** Varies the sync times, but no disk is ever twice as fast as another. Its member would then be a better leader. */
+  /** Crashes the leader, checks that the other members serve writes again, and restarts it. */
+  private checkFailover(leader: NodeId): void {
+    const { world } = this.context
+    this.members = this.members.filter((id) => id !== leader)
+    world.kill(leader)
+    // The leader must change now, so there is nothing to check after each event.
+    this.awaitWrites(() => undefined)
+    world.start(leader)
+  }
+
+  /**
+   * Keeps changing each disk's sync time, within 80 to 100 % of the slowdown's. If one disk were twice as fast as
+   * another, its member would be a better leader, and the cluster would be right to change leaders.
+   */
   private keepDisksSlow(): void {
     const { world, slowdown } = this.context
     const stream = world.draws.for('the slowdown')
@@ -126,22 +140,23 @@ class SlowCluster<Simulated extends SimulatedNode> {
       if (isAcknowledged) this.acknowledged.set(id, (this.acknowledged.get(id) ?? 0) + 1)
       world.schedule.after(pace / 4, () => this.keepWriting(id))
     }
-    // The plan's replication windows pass only one large write per sync, so large writes would measure those instead.
+    // A plan limits how many bytes may be in replication at once, and only one large write per sync would fit. Large
+    // writes would therefore test that limit instead of the slow disks.
     const isSmall = true
     world.act(id, () => this.service.write(id, done, isSmall))
   }
 
   /**
-   * Runs until each member has acknowledged `writesDemanded` writes, and calls `afterEvent` after every event. Returns
+   * Runs until each member has acknowledged `writesRequired` writes, and calls `afterEvent` after every event. Returns
    * false, and fails the check, if a client has to wait for too long.
    */
-  private demandWrites(afterEvent: () => void): boolean {
+  private awaitWrites(afterEvent: () => void): boolean {
     const { slowdown, patience, checks } = this.context
     const limit = patience / 4 + syncsPerWriteMax * slowdown.syncTime
     checks.progress.markInForce()
     this.acknowledged = new Map()
 
-    for (let count = 1; count <= writesDemanded; count++) {
+    for (let count = 1; count <= writesRequired; count++) {
       const isWaiting = (id: NodeId): boolean => (this.acknowledged.get(id) ?? 0) < count
       const isServed = this.context.advance(limit, () => {
         afterEvent()
@@ -155,7 +170,8 @@ class SlowCluster<Simulated extends SimulatedNode> {
     return true
   }
 
-  private demandSameLeader(): void {
+  /** Checks that every member still follows the leader from before the slowdown, and reports no problem. */
+  private checkSameLeader(): void {
     const { service, members } = this
     const { checks } = this.context
     // The system under test leaves this function out if its leadership may move without a fault.

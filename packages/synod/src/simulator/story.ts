@@ -15,7 +15,7 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   plan: Plan,
 ): string[] {
-  // The planned events come first. `strikes` are scripted faults, and `errands` are admin operations.
+  // Begin with what the plan lists. Its `strikes` are faults that events trigger, and `errands` are admin operations.
   const events: { readonly at: Milliseconds; readonly text: string }[] = [
     ...plan.faults.map((fault) => ({ at: fault.at, text: `fault: ${faultText(fault, plan.nodes)}` })),
     ...(plan.strikes ?? []).map((strike) => ({ at: strike.at, text: strikeText(strike) })),
@@ -29,13 +29,14 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
     })),
   ]
 
+  // The run adds the nodes' log messages, and its result.
   const { violation, simulated } = simulate(subject, plan, {
     log: (at, id, _level, message, fields) => events.push({ at, text: `${id} ${logText(message, fields)}` }),
   })
   if (violation === undefined) events.push({ at: simulated, text: 'no violation' })
   else events.push({ at: violation.at, text: `"${violation.invariant}" is violated: ${violation.message}` })
 
-  // These have no time, so they come first.
+  // These parts of the plan have no time, so they are listed before the timeline.
   const conditions = [
     ...(plan.bottlenecks ?? []).map(bottleneckText),
     ...plan.deviations.map(deviationText),

@@ -1,3 +1,11 @@
+// The interfaces between the simulator and a system under test, which is called the subject.
+//
+// A `Subject` says what kinds of runs suit it. From that and a seed, the simulator generates a `Plan`, which lists the
+// faults and operations of one run. To run the plan, it calls the subject's `play`, and gets a `SubjectRun`.
+//
+// In the type parameters, `Simulated` is the process on a simulated machine, and `Node` is the view of that process
+// which invariants receive.
+
 import type { Invariant, Milliseconds, NodeId, Ports, RandomState } from '../core/index.ts'
 import type { Fault, FaultType } from './plan/faults.ts'
 import type { AdminOperation, Plan } from './plan/plan.ts'
@@ -54,15 +62,18 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   /** @deprecated Return these settings from `settings`. */
   withFastFailover?(settings: unknown): unknown
   /**
-   * Whether the nodes are production members. If so, plans also have bottlenecks, flapping links, truncated files and
-   * reverted disks. Default: false.
+   * Whether the nodes are Synod's production members. If so, plans also have bottlenecks (permanently slow links, disks
+   * and state machines), flapping links, truncated files and disks that revert to an older copy. Default: false.
    */
   readonly runsMembers?: boolean
   /** Generates one client operation, which must be a JSON value. */
   operation(stream: RandomState): unknown
   /** Generates admin operations. Without it, the membership never changes. */
   readonly administration?: Administration
-  /** Whether some plans end with an outage of a minority, or a slowdown of all disks. If true, `SubjectRun.service` is required. */
+  /**
+   * Whether some plans end with an outage of a minority, or a slowdown of all disks. If true, `SubjectRun.service` is
+   * required.
+   */
   readonly outages?: boolean
   /**
    * @internal Returns true if this plan should get a slowdown for certain, instead of by chance. It is for a subject
@@ -103,7 +114,9 @@ export interface RunContext<Simulated extends SimulatedNode> {
   readonly now: () => Milliseconds
   /** Reports a violation that no invariant checks. The run ends with the first violation. */
   violation(invariant: string, message: string): void
-  /** The run's checks by name, each with whether it has been in force: its precondition held, so it could have failed. */
+  /**
+   * The run's checks by name, each with whether it has been in force: its precondition held, so it could have failed.
+   */
   readonly checks?: Map<string, boolean>
   /** Call this regularly during long computations, so that the run is not mistaken for a hang. */
   beat(): void
@@ -115,15 +128,19 @@ export interface Service {
   readonly members: readonly NodeId[]
   /** How many of them may fail while the others still form a quorum. */
   readonly spare: number
+  /** The member that was the leader when this object was created. */
   readonly leader: NodeId | undefined
-  /** Submits a write at this member. `done` is called once. Unless it `isSmall`, it may be large enough to fill disks. */
+  /**
+   * Submits a write at this member. `done` is called once. Unless it `isSmall`, it may be large enough to fill disks.
+   */
   write(id: NodeId, done: (isAcknowledged: boolean) => void, isSmall?: boolean): void
   /** The index of the last entry that this member has applied. */
   applied(id: NodeId): number
-  /** Runs this member's health check. Called once per `pace`. */
+  /** Runs this member's health check. Called at intervals of the subject's `pace`. */
   checkHealth(id: NodeId): void
   /** The problem that this member's health check reports, apart from a missing leader. Undefined if it is healthy. */
   problem(id: NodeId): string | undefined
+  /** Whether this member knows of a leader. */
   hasLeader(id: NodeId): boolean
   /** False if the plan's limits or delays leave no time for slow disks. A slowdown is then skipped. */
   readonly hasTimeToSpare?: boolean
@@ -138,9 +155,9 @@ export interface Service {
 export interface SubjectRun<Simulated extends SimulatedNode, Node> {
   readonly invariants: readonly Invariant<Node>[]
   readonly situations: readonly Situation<Node>[]
-  /** @internal Required if the plan has strikes. */
+  /** @internal Tells strikes about the cluster's events and roles. Required if the plan has strikes. */
   readonly strikeTarget?: StrikeTarget | undefined
-  /** Creates a node's process on the given ports. Called at each start of the node. */
+  /** Creates a node's process, at each start of the node. `ports` are its disk, network and clock. */
   member(id: NodeId, ports: Ports, diskId: string): Simulated
   /**
    * Returns the invariants' view of a node, or undefined if there is none yet. It must return the same object every
@@ -176,7 +193,7 @@ export interface SubjectRun<Simulated extends SimulatedNode, Node> {
    */
   faultsOverlapped?(): boolean | undefined
 
-  // Liveness
+  // The liveness check: after the faults have ended, a quorum of nodes, the core, is healed and must make progress.
 
   /** Bottlenecks with a longer round trip are sped up to this one before the liveness check. Default: no limit. */
   readonly roundTripMax?: Milliseconds

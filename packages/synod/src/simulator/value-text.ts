@@ -9,7 +9,8 @@ type Fields = Readonly<Record<string, unknown>>
  * and nested objects are in parentheses. The format is not meant to be parsed.
  */
 export function valueText(value: unknown): string {
-  // At the top level, the fields need no parentheses, unless there are none.
+  // At the top level, an object's fields need no parentheses. An empty object still gets them, or it would be
+  // invisible.
   const text = hasFields(value) ? fieldsText(value) : ''
   return text === '' ? nestedText(value) : text
 }
@@ -53,6 +54,7 @@ function stringText(text: string): string {
   return isPlainWord ? text : JSON.stringify(text)
 }
 
+/** A command is the value of a log entry. It is shown as the JSON value that it holds, or else by number and bytes. */
 function commandText(command: Command): string {
   const value = jsonOf(command)
   if (value !== undefined) return nestedText(value)
@@ -66,6 +68,7 @@ function isCommand(value: unknown): value is Command {
   return isInstance(bytes, Uint8Array) && typeof checksum === 'number' && typeof sequence === 'number'
 }
 
+/** Whether the value is an object that has no format of its own, and so is shown as a list of fields. */
 function hasFields(value: unknown): value is Fields {
   if (typeof value !== 'object' || value === null) return false
   return !(Array.isArray(value) || isInstance(value, Uint8Array) || isError(value) || isCommand(value))

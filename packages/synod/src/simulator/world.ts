@@ -59,13 +59,28 @@ const defaults = {
 export interface SentFrame {
   readonly from: NodeId
   readonly to: NodeId
-  /** Its number on its link, as in `Deviation`. */
+  /** The number of frames that were sent on this link before it. */
   readonly number: number
   readonly bytes: Uint8Array
   /** The arrival time of each copy. Empty if the frame is lost. */
   readonly arrivals: readonly Milliseconds[]
   /** What a fault did to it. */
   readonly fate: Deviation['fate'] | 'cut' | undefined
+}
+
+/** A handshake in progress, by which `node` connects to `peer`. */
+interface Handshake<Simulated extends SimulatedNode> {
+  readonly node: VirtualNode<Simulated>
+  /** The incarnation of `node` that began the handshake. */
+  readonly nodeLife: number
+  readonly peer: VirtualNode<Simulated>
+  readonly linkToPeer: VirtualLink
+  readonly linkFromPeer: VirtualLink
+  /** How often `linkToPeer` had been reset when the handshake began. */
+  readonly resets: number
+  /** Whether both processes are still the ones that were running when the handshake began. */
+  readonly bothLive: () => boolean
+  readonly retryLater: () => void
 }
 
 /** Milliseconds before a handshake that was blocked or deferred is retried. */
@@ -75,17 +90,24 @@ const handshakeRetryAfter = 50
  * A simulated cluster. It runs production code on virtual disks, links and clocks, and the same seed always gives the
  * same run. It does not use real time or promises. Nodes are stopped until you call `start`.
  *
- * Each start of a node begins a new incarnation, whose number is called `life`. Events carry the life that they are
- * meant for, and are dropped once it has ended. A frame is one encoded message, and a link is one direction between two
- * nodes, written `from>to`. As in production, a node can send over a link only after a handshake: its `welcomedBy`
- * lists the peers that have accepted one. A node's `member` is its process.
+ * These terms are used throughout:
+ *
+ * - A node is a machine, and its `member` is the process that runs on it.
+ * - Each start of a node begins a new incarnation, whose number is called `life`. Events carry the life that they are
+ *   meant for, and are dropped once it has ended.
+ * - A frame is one encoded message. A link is one direction between two nodes, and is named `from>to`.
+ * - As in production, a node can send to a peer only after a handshake. Its `welcomedBy` lists the peers that have
+ *   accepted one, and its `contacts` lists the addresses of those that it wants to reach.
+ * - A turn is one event of a process, and the `flush` calls that the process asks for at its end.
  */
 export class World<Simulated extends SimulatedNode> {
   readonly schedule: Schedule = new Schedule()
   readonly options: WorldOptions<Simulated>
+  /** Provides a separate random stream for each purpose. */
   readonly draws: Draws
   readonly bottlenecks: VirtualBottlenecks
   private readonly frameCopies = new Copies()
+  /** A hash of all events, by which two runs are compared. */
   readonly trace: Trace
   readonly nodes: Map<NodeId, VirtualNode<Simulated>> = new Map()
   /** Links, written `from>to`, that drop every frame. Tests use this; planned faults impair the links themselves. */
@@ -103,7 +125,7 @@ export class World<Simulated extends SimulatedNode> {
   /** Called for each frame after its link has determined the arrival time. */
   onSent: ((frame: SentFrame) => void) | undefined
   /** Collects what the link does to the frame being sent. Set only if there is an `onSent` callback. */
-  private sending: { readonly arrivals: Milliseconds[]; fate: SentFrame['fate'] } | undefined
+  private frameBeingSent: { readonly arrivals: Milliseconds[]; fate: SentFrame['fate'] } | undefined
 
   constructor(options: WorldOptions<Simulated>) {
     this.options = options
@@ -127,6 +149,7 @@ export class World<Simulated extends SimulatedNode> {
 
     const skew = this.options.skew?.(id) ?? 0
     if (skew > 0) this.count('skew')
+    // The last argument is called when the node's alarm clock rings.
     const node: VirtualNode<Simulated> = new VirtualNode(id, this.nodes.size, disk, this.schedule, skew, () =>
       this.enter(node, node.life, traced.alarm, 0, () => node.member?.alarm()),
     )
@@ -143,14 +166,15 @@ export class World<Simulated extends SimulatedNode> {
   private newLink(from: NodeId, to: NodeId): VirtualLink {
     const link: VirtualLink = new VirtualLink(from, to, this.options.latency ?? defaults.latency, this.draws, {
       arrives: (at, frame) => {
-        this.sending?.arrivals.push(at)
+        this.frameBeingSent?.arrivals.push(at)
         this.schedule.add(at, new FrameArrival(this, this.node(to), from, frame, this.trace.count))
       },
+      // `fate` says what happened to this one frame, if the fault lost, duplicated or corrupted it at random.
       faultOccurred: (fault, fate) => {
         this.count(fault)
-        if (this.sending !== undefined) {
-          if (fault === 'partition') this.sending.fate = 'cut'
-          else if (fate !== undefined) this.sending.fate = fate
+        if (this.frameBeingSent !== undefined) {
+          if (fault === 'partition') this.frameBeingSent.fate = 'cut'
+          else if (fate !== undefined) this.frameBeingSent.fate = fate
         }
         if (fate !== undefined) this.onDeviation?.({ link: link.name, frame: link.sent - 1, fate })
       },
@@ -261,6 +285,7 @@ export class World<Simulated extends SimulatedNode> {
     if (!this.isUp(from) || !node.welcomedBy.has(to)) return
 
     this.count('flapping')
+    // Counting the reset also cancels any handshake that is in flight on this link.
     this.linkBetween(node, to).resets++
     this.reportClosed(node, peer)
     this.requireHandshake(peer, from)
@@ -277,6 +302,7 @@ export class World<Simulated extends SimulatedNode> {
       // Like the real transport, ignore the end of a connection that a newer one has replaced.
       if (link.handshakes === handshakes) member.disconnected?.(node.id)
     })
+    // The report travels over the link like a frame of 0 bytes.
     this.schedule.add(link.closeArrival(this.transmit(node, link, 0)), report)
   }
 
@@ -311,8 +337,11 @@ export class World<Simulated extends SimulatedNode> {
       return
     }
 
+    // A pause (`stalled`) or a slow process (`turnTime`) counts as a fault once it has delayed an event.
     if (node.stalled || node.turnTime > 0) this.count(node.stalled ? 'stall' : 'slow')
+
     node.waiting.push(event)
+    // Only the first event in the queue schedules a wake-up. `runQueuedEvent` schedules the later ones.
     if (node.waiting.length === 1) this.schedule.at(node.busyUntil, () => this.runQueuedEvent(node, life))
   }
 
@@ -329,6 +358,7 @@ export class World<Simulated extends SimulatedNode> {
   /** Runs the first queued event of a busy node. The others wait until it has finished. */
   private runQueuedEvent(node: VirtualNode<Simulated>, life: number): void {
     if (!node.lives(life)) return
+    // The node may have become busy for longer since this call was scheduled.
     if (node.busyUntil <= this.schedule.now) {
       const next = node.waiting.shift()
       if (next !== undefined) this.runEvent(next)
@@ -350,9 +380,10 @@ export class World<Simulated extends SimulatedNode> {
     node.busyUntil = Math.max(node.busyUntil, node.clock.worldTime)
   }
 
-  /** Ends an event: flushes the process as often as it has asked for, and then calls `onEvent`. */
+  /** Ends a turn: flushes the process for as long as it asks for that (`turnAsked`), and then calls `onEvent`. */
   private endTurn(node: VirtualNode<Simulated>, life: number): void {
     while (node.turnAsked && node.lives(life)) {
+      // Throws if the process never stops asking.
       this.schedule.goOn()
       node.turnAsked = false
       node.member?.flush()
@@ -360,7 +391,7 @@ export class World<Simulated extends SimulatedNode> {
     this.onEvent?.(node)
   }
 
-  // Ports
+  // The machine as its process sees it: disk, clock and network
 
   /** Makes the disk's operations take simulated time, and complete only within this incarnation. */
   private connectDisk(node: VirtualNode<Simulated>, life: number): void {
@@ -378,6 +409,7 @@ export class World<Simulated extends SimulatedNode> {
         }
         if (operation === 'sync') time += this.bottlenecks.syncTime(node.id)
 
+        // `worldTime` is the simulated time, plus the time that the node has already spent in the current event.
         const at = node.clock.worldTime + time
         if (at < node.diskStalledUntil) this.count('stalledDisk')
         this.schedule.add(Math.max(at, node.diskStalledUntil), new LocalEvent(this, node, life, traced.disk, 0, step))
@@ -408,7 +440,8 @@ export class World<Simulated extends SimulatedNode> {
       },
       links: {
         send: (to, channel, parts) => node.lives(life) && this.send(node, to, channel, parts),
-        // Only bottlenecks are measured. To the member, random latency and faults look like jitter and loss.
+        // The reported round trip covers only the link's bottleneck. Random latency and faults are left out, so to the
+        // process they look like jitter and loss.
         roundTrip: (to) => {
           if (!node.welcomedBy.has(to)) return 0
           return significantRoundTrip(this.bottlenecks.roundTrip(this.linkBetween(node, to).name))
@@ -455,19 +488,23 @@ export class World<Simulated extends SimulatedNode> {
     const passes = this.onFrame?.(node.id, to, frame) ?? true
     if (!passes || (this.cut.size > 0 && this.cut.has(link.name))) return true
 
-    const sending = this.onSent && { arrivals: [], fate: undefined }
-    this.sending = sending
-    // On a link without a bottleneck, nothing queues, and all channels share one order.
+    // During `link.send`, the callbacks in `newLink` fill in this report for `onSent`.
+    const report = this.onSent && { arrivals: [], fate: undefined }
+    this.frameBeingSent = report
+    // Urgent frames can overtake bulk ones only where frames queue, which is at a bottleneck. On other links, all
+    // frames share the urgent connection, and so stay in order.
     const connection = this.bottlenecks.limits(link.name) ? channel : 'urgent'
     link.send(this.transmit(node, link, frame.length, connection), frame, connection)
-    this.sending = undefined
+    this.frameBeingSent = undefined
 
-    if (sending !== undefined) this.onSent?.({ from: node.id, to, number: link.sent - 1, bytes: frame, ...sending })
+    if (report !== undefined) this.onSent?.({ from: node.id, to, number: link.sent - 1, bytes: frame, ...report })
     if (channel === 'bulk') this.bottlenecks.expectReceipt(link.name, node.clock.worldTime)
     return true
   }
 
-  /** Returns when these bytes have passed the link's bottleneck. The link's random latency follows. */
+  /**
+   * Queues bytes at the link's bottleneck, and returns the time when they have passed it. Random latency comes on top.
+   */
   private transmit(
     { clock }: VirtualNode<Simulated>,
     link: VirtualLink,
@@ -487,6 +524,8 @@ export class World<Simulated extends SimulatedNode> {
     const nodeLife = node.life
     const peerLife = peer.life
     const bothLive = (): boolean => node.lives(nodeLife) && peer.lives(peerLife)
+
+    // Both processes must be running. The node must also have read its disk, and must want to reach this peer.
     const { member } = node
     const diskId = member?.diskId
     if (member === undefined || diskId === undefined || node.contacts?.[to] === undefined) return
@@ -508,35 +547,44 @@ export class World<Simulated extends SimulatedNode> {
     const { protocol } = member.codec
     const contact = node.contacts[from] ?? ''
     const lastSeen = member.lastSeen?.(to)
-    // A node without a contact of its own sends the smallest valid one, which has only a version.
+    // The hello includes the node's own address. Without one, it has the smallest valid address: only a format version.
     const hello = { cluster, from, to, diskId, protocol, contact: contact === '' ? '{"v":1}' : contact, lastSeen }
 
-    // The three steps follow in reverse order: the hello arrives, the peer responds, and the node handles the response.
-    const handleResponse = (refusal: Refusal | undefined): void => {
-      if (refusal !== undefined) {
-        node.member?.refused(to, refusal)
-        return
-      }
-      // A reset also ends the handshakes in flight, and begins a new one.
-      if (linkToPeer.resets !== resets) return
-      // The peer may have ended while this node was paused, and its next process needs a new handshake.
-      if (bothLive()) node.welcomedBy.add(to)
-      node.member?.connected(to)
-    }
-
+    // The hello travels to the peer, whose process accepts or refuses it by calling `respond`.
+    const handshake = { node, nodeLife, peer, linkToPeer, linkFromPeer, resets, bothLive, retryLater }
     const respond = (refusal: Refusal | undefined): void => {
       if (refusal === undefined && lastSeen !== undefined) linkToPeer.handshakes++
-      this.schedule.at(this.transmit(peer, linkFromPeer, 0) + linkFromPeer.latency(), () => {
-        if (!bothLive()) return
-        if (refusal?.code === 'busy') retryLater()
-        this.enter(node, nodeLife, traced.start, peer.number, () => handleResponse(refusal))
-      })
+      this.sendHandshakeResponse(handshake, refusal)
     }
-
     this.schedule.at(this.transmit(node, linkToPeer, 0) + linkToPeer.latency(), () => {
       if (!bothLive()) return
       this.enter(peer, peerLife, traced.start, node.number, () => peer.member?.greeted(hello, respond))
     })
+  }
+
+  /** Carries the peer's response back to the node that began the handshake. No `refusal` means that it has accepted. */
+  private sendHandshakeResponse(handshake: Handshake<Simulated>, refusal: Refusal | undefined): void {
+    const { node, nodeLife, peer, linkFromPeer, bothLive, retryLater } = handshake
+    this.schedule.at(this.transmit(peer, linkFromPeer, 0) + linkFromPeer.latency(), () => {
+      if (!bothLive()) return
+      if (refusal?.code === 'busy') retryLater()
+      this.enter(node, nodeLife, traced.start, peer.number, () => this.finishHandshake(handshake, refusal))
+    })
+  }
+
+  /** Tells the node's process whether it is connected. This runs as an event of the node, so a pause may delay it. */
+  private finishHandshake(handshake: Handshake<Simulated>, refusal: Refusal | undefined): void {
+    const { node, peer, linkToPeer, resets, bothLive } = handshake
+    if (refusal !== undefined) {
+      node.member?.refused(peer.id, refusal)
+      return
+    }
+
+    // If the link was reset in the meantime, this handshake is void, and the reset has begun a new one.
+    if (linkToPeer.resets !== resets) return
+    // The peer may have ended while this node was paused, and its next process needs a new handshake.
+    if (bothLive()) node.welcomedBy.add(peer.id)
+    node.member?.connected(peer.id)
   }
 
   /** @deprecated Use `deliver`. */

@@ -1,3 +1,6 @@
+// Reads the files in which Bitcoin software stores headers or blocks: those of Bitcoin Core, the reference node, those
+// of the Electrum wallet, and plain dumps. Both programs fill parts of their files with zeros, which hold no data.
+
 import { Malformed } from '../../core/index.ts'
 import { headerBytes } from '../double-sha256.ts'
 import { BlockReader } from './block-reader.ts'
@@ -24,10 +27,10 @@ export interface BlockFile {
   readonly entries: Iterable<FileEntry>
 }
 
-/** The length of the key in Bitcoin Core's `xor.dat`. */
+/** Bitcoin Core obfuscates its block files by XOR with a repeating key of this length, which it keeps in `xor.dat`. */
 export const keyBytes = 8
 
-/** In `blk*.dat`, each block is preceded by four magic bytes and by its length in four bytes. */
+/** In `blk*.dat`, each block is preceded by a frame: four magic bytes that name the network, and the block's length. */
 const magicBytes = 4
 const frameBytes = 8
 
@@ -40,12 +43,18 @@ export function openBlockFile(bytes: Uint8Array): BlockFile {
   if (network !== undefined) return { network, height: undefined, entries: readFramedBlocks(bytes, network) }
 
   // Bitcoin Core and Electrum both reserve space before they write anything.
-  if (bytes.length > 0 && isEmpty(bytes, 0, bytes.length)) return { network, height: undefined, entries: [] }
+  const isUnwritten = bytes.length > 0 && isAllZero(bytes, 0, bytes.length)
+  if (isUnwritten) return { network: undefined, height: undefined, entries: [] }
 
-  if (isBlock(bytes)) return { network, height: undefined, entries: readBlocks(bytes) }
+  if (beginsWithBlock(bytes)) return { network: undefined, height: undefined, entries: readBlocks(bytes) }
 
+  return openHeaderFile(bytes)
+}
+
+/** Opens a file that is in no other format, and so must consist of headers. */
+function openHeaderFile(bytes: Uint8Array): BlockFile {
   const leftover = bytes.length % headerBytes
-  if (leftover > 0 && areHeaders(bytes))
+  if (leftover > 0 && beginsWithHeaders(bytes))
     throw new Malformed(`the last header is truncated after ${leftover} of ${headerBytes} bytes`)
   if (bytes.length === 0 || leftover > 0) {
     throw new Malformed(
@@ -54,10 +63,11 @@ export function openBlockFile(bytes: Uint8Array): BlockFile {
     )
   }
 
-  // Electrum leaves an empty slot for each earlier header that it has not downloaded.
+  // Electrum leaves an empty slot for each earlier header that it has not downloaded, so their number is the height.
   let firstOffset = 0
-  while (isEmpty(bytes, firstOffset, headerBytes)) firstOffset += headerBytes
-  return { network, height: firstOffset === 0 ? undefined : firstOffset / headerBytes, entries: readHeaders(bytes) }
+  while (isAllZero(bytes, firstOffset, headerBytes)) firstOffset += headerBytes
+  const height = firstOffset === 0 ? undefined : firstOffset / headerBytes
+  return { network: undefined, height, entries: readHeaders(bytes) }
 }
 
 /** Undoes the obfuscation of Bitcoin Core's block files, in place. Reserved space is not obfuscated, and stays zero. */
@@ -66,9 +76,16 @@ export function deobfuscate(bytes: Uint8Array, key: Uint8Array): void {
 
   for (let i = 0; i < bytes.length; i++) bytes[i] = (bytes[i] ?? 0) ^ (key[i & (keyBytes - 1)] ?? 0)
 
-  if (networkAt(bytes, 0) === undefined) return
+  const hasFrames = networkAt(bytes, 0) !== undefined
+  if (hasFrames) restoreReservedSpace(bytes, key)
+}
 
-  // Only the bytes between blocks are restored: an obfuscated byte of a block may be zero too.
+/**
+ * Bitcoin Core does not obfuscate the zeros of its reserved space, so the XOR has turned them into bytes of the key.
+ * This sets them back to zero. It skips the blocks, where a byte may equal the key by chance, and it stops at the first
+ * byte that is neither in a block nor reserved.
+ */
+function restoreReservedSpace(bytes: Uint8Array, key: Uint8Array): void {
   let at = 0
   while (at < bytes.length) {
     const isFrame = at + frameBytes <= bytes.length && networkAt(bytes, at) !== undefined
@@ -77,7 +94,6 @@ export function deobfuscate(bytes: Uint8Array, key: Uint8Array): void {
       continue
     }
 
-    // The loop above has turned each zero of the reserved space into a byte of the key.
     const isReserved = bytes[at] === 0 || bytes[at] === key[at % keyBytes]
     if (!isReserved) return
     bytes[at] = 0
@@ -87,7 +103,7 @@ export function deobfuscate(bytes: Uint8Array, key: Uint8Array): void {
 
 function* readHeaders(bytes: Uint8Array): Generator<FileEntry> {
   for (let offset = 0; offset < bytes.length; offset += headerBytes) {
-    if (isEmpty(bytes, offset, headerBytes)) continue
+    if (isAllZero(bytes, offset, headerBytes)) continue
     yield { offset, header: bytes.subarray(offset, offset + headerBytes), block: undefined }
   }
 }
@@ -131,13 +147,13 @@ function blockLengthAt(bytes: Uint8Array, frameStart: number): number {
 function networkAt(bytes: Uint8Array, at: number): Network | undefined {
   if (at + magicBytes > bytes.length) return undefined
 
-  const low = bytes[at]
-  // Reserved space is searched byte by byte, so the first byte decides most cases.
-  return networks.find(({ magic }) => (magic & 0xff) === low && magic === new BlockReader(bytes, at).u32())
+  // This is called for every byte of reserved space, so compare the first byte before reading all four.
+  const firstByte = bytes[at]
+  return networks.find(({ magic }) => (magic & 0xff) === firstByte && magic === new BlockReader(bytes, at).u32())
 }
 
 /** Whether the file begins with a block. Other data is very unlikely to have a matching Merkle root. */
-function isBlock(bytes: Uint8Array): boolean {
+function beginsWithBlock(bytes: Uint8Array): boolean {
   try {
     checkBlock(readBlock(new BlockReader(bytes)))
     return true
@@ -146,13 +162,13 @@ function isBlock(bytes: Uint8Array): boolean {
   }
 }
 
-/** Whether the second header links to the first. */
-function areHeaders(bytes: Uint8Array): boolean {
+/** Whether the file begins with two headers, of which the second links to the first. */
+function beginsWithHeaders(bytes: Uint8Array): boolean {
   if (bytes.length < 2 * headerBytes) return false
   return readHeader(bytes, headerBytes).previous === headerHash(bytes.subarray(0, headerBytes))
 }
 
-function isEmpty(bytes: Uint8Array, from: number, length: number): boolean {
+function isAllZero(bytes: Uint8Array, from: number, length: number): boolean {
   for (let i = from; i < from + length; i++) if (bytes[i] !== 0) return false
   return true
 }

@@ -13,6 +13,7 @@ export class BlockReader {
     this.end = Math.min(end, bytes.length)
   }
 
+  /** The number of bytes that have not been read yet. */
   get left(): number {
     return this.end - this.at
   }
@@ -36,10 +37,12 @@ export class BlockReader {
   }
 
   /**
-   * Reads a list's length in CompactSize encoding: one byte below 0xfd, or 0xfd and two bytes, or 0xfe and four. Throws
-   * `Malformed` if the remaining input is too short for that many elements of at least `least` bytes each.
+   * Reads a list's length in CompactSize encoding. A first byte below 0xfd is the length itself. After 0xfd, the length
+   * is in the next two bytes, after 0xfe in the next four, and after 0xff in the next eight, which no real list needs.
+   *
+   * Throws `Malformed` if the remaining input is too short for that many elements of at least `elementBytesMin` bytes.
    */
-  count(least: number): number {
+  count(elementBytesMin: number): number {
     const { at } = this
     const first = this.u8()
     if (first === 0xff) throw new Malformed(`the list at offset ${at} claims 2^32 or more elements`)
@@ -48,7 +51,7 @@ export class BlockReader {
     if (first === 0xfd) count = this.u8() | (this.u8() << 8)
     else if (first === 0xfe) count = this.u32()
 
-    if (count * least > this.left)
+    if (count * elementBytesMin > this.left)
       throw new Malformed(
         `a list of ${count} elements at offset ${at} does not fit in the remaining ${this.left} bytes`,
       )

@@ -30,7 +30,8 @@ export function readBlock(input: BlockReader): Block {
   const header = input.take(headerBytes)
   const transactions: Transaction[] = []
   const hasher = new DoubleSha256()
-  for (let left = input.count(transactionBytesMin); left > 0; left--) transactions.push(readTransaction(input, hasher))
+  const count = input.count(transactionBytesMin)
+  for (let i = 0; i < count; i++) transactions.push(readTransaction(input, hasher))
   return { header, transactions }
 }
 
@@ -38,7 +39,9 @@ export function readBlock(input: BlockReader): Block {
  * Throws `InvalidBlock` unless exactly these transactions belong to the header. Scripts and amounts are not checked.
  */
 export function checkBlock({ header, transactions }: Block): void {
-  // A coinbase cannot be mistaken for an inner node of the Merkle tree.
+  // The header commits to the root of a hash tree (Merkle tree) of the transactions. An attacker could present inner
+  // nodes of that tree as if they were the transactions. Requiring a coinbase prevents it: no inner node looks like
+  // one.
   const coinbases = transactions.filter(({ coinbase }) => coinbase !== undefined).length
   if (coinbases !== 1 || transactions[0]?.coinbase === undefined)
     throw new InvalidBlock('its first transaction, and no other, must be a coinbase', { code: 'no-coinbase' })
@@ -50,25 +53,28 @@ export function checkBlock({ header, transactions }: Block): void {
     throw new InvalidBlock(message, { code: 'wrong-merkle-root' })
   }
 
+  // Repeating the last transactions of a valid block can leave its root unchanged, so the root does not reveal it.
   if (repeats)
     throw new InvalidBlock('it repeats transactions; a copy without them may be valid', {
       code: 'repeated-transactions',
     })
 }
 
-/** Throws `InvalidBlock` unless the coinbase starts with the block's height, once BIP 34 is active. */
+/** Throws `InvalidBlock` unless the coinbase's script starts with the block's height, where BIP 34 requires that. */
 export function checkHeight(coinbase: Uint8Array, height: number, network: Network): void {
-  if (height < network.versionHeights[0]) return
+  const [requiredFromHeight] = network.versionHeights
+  if (height < requiredFromHeight) return
   if (heightScript(height).every((byte, i) => byte === coinbase[i])) return
 
   throw new InvalidBlock(`its coinbase does not begin with its height ${height}`, { code: 'wrong-height' })
 }
 
-/** A script that pushes the number: one opcode up to 16, otherwise a length and sign-magnitude bytes. */
+/** The bytes with which Bitcoin's script language pushes this number. */
 function heightScript(height: number): number[] {
-  // The opcodes for the numbers 1 to 16 follow 0x50.
+  // Small numbers have their own opcodes: 0x00 for 0, and 0x51 to 0x60 for 1 to 16.
   if (height <= 16) return [height === 0 ? 0 : 0x50 + height]
 
+  // A larger number is written as a length, followed by its bytes, the lowest first.
   const bytes: number[] = []
   for (let rest = height; rest > 0; rest = Math.floor(rest / 256)) bytes.push(rest % 256)
   // The highest bit of the last byte is the sign, so add a byte if the number needs that bit.

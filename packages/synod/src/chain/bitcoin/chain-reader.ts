@@ -36,7 +36,7 @@ interface WaitingBlock {
   readonly hash: string
   readonly previous: string
   readonly header: Uint8Array
-  /** The first bytes of the coinbase script. */
+  /** The first bytes of the script of the block's first transaction (the coinbase), which encode the block's height. */
   readonly coinbase: Uint8Array
   readonly position: FilePosition
 }
@@ -47,6 +47,15 @@ interface FilePosition {
   /** The number of the entry in its file, from 1. */
   readonly count: number
   readonly offset: number
+}
+
+/** Where a header is in a header file. */
+interface HeaderSlot {
+  /** The header's height, if its position in the file reveals that. */
+  readonly height: number | undefined
+  readonly position: FilePosition
+  /** Whether empty slots precede the header. */
+  readonly isAfterGap: boolean
 }
 
 /** The length of the coinbase prefix that is kept. It is enough for the encoded height. */
@@ -62,9 +71,12 @@ const networksByGenesis = new Map(networks.map((network) => [headerHash(writeHea
  * Blocks may be in any order, as in Bitcoin Core's files, and header files may have empty slots, as Electrum's do. The
  * files may therefore hold several unconnected segments of the chain. Each segment is checked separately.
  *
- * A segment is a `HeaderTree`. It is "anchored" if it starts at the genesis block or comes from a header file. A block
- * whose parent is not in the growing anchored segment waits, and is linked when the parent arrives. `finish` builds
- * "loose" segments from the blocks that are still waiting.
+ * A segment is a `HeaderTree`, and is of one of two kinds:
+ *
+ * - An _anchored_ segment starts at the genesis block or comes from a header file. Only the latest one grows. A block
+ *   whose parent is not in it waits, and is linked when the parent arrives.
+ * - A _loose_ segment is built by `finish` from blocks that are still waiting. A later file may supply their missing
+ *   parent, so each `finish` builds the loose segments anew.
  */
 export class ChainReader {
   /**
@@ -83,22 +95,22 @@ export class ChainReader {
   /** The number of blocks that are not connected to `tree`, because a block in between is missing. */
   waitingBlocks = 0
   private readonly options: ReaderOptions
-  private readonly wanted: ReadonlySet<string>
+  private readonly wantedTransactions: ReadonlySet<string>
   /** Segments whose start no later file can change: from genesis or from header files. Only the last one grows. */
   private readonly anchored: HeaderTree[] = []
   /** Blocks that are not in an anchored segment, by parent hash. */
-  private waiting = new Map<string, WaitingBlock[]>()
+  private waitingByParent = new Map<string, WaitingBlock[]>()
   /** Segments that lost to another segment with the same missing parent. */
-  private readonly forks = new Set<HeaderTree>()
+  private readonly losingSegments = new Set<HeaderTree>()
   /** The hashes of the blocks that contain each wanted transaction. */
-  private readonly found = new Map<string, string[]>()
+  private readonly blocksByTransaction = new Map<string, string[]>()
   /** The hash of the first header or block, to which `options.height` refers. */
   private firstHash: string | undefined
 
   constructor(options: ReaderOptions) {
     this.options = options
     this.network = options.network
-    this.wanted = new Set(options.transactions)
+    this.wantedTransactions = new Set(options.transactions)
   }
 
   /** Reads a whole file and updates the results. `name` is used as the prefix of error messages. */
@@ -111,7 +123,7 @@ export class ChainReader {
   add(bytes: Uint8Array, name: string): void {
     try {
       const file = openBlockFile(bytes)
-      this.checkNetwork(file.network)
+      this.adoptNetwork(file.network)
       this.addEntries(file, name)
     } catch (error) {
       if (error instanceof Malformed) throw new Malformed(`${name}: ${error.message}`, { cause: error })
@@ -123,31 +135,38 @@ export class ChainReader {
    * Checks the blocks that still have no parent, starting from their oldest known ancestors, and updates the results.
    */
   finish(): void {
-    const waitingBlocks = [...this.waiting.values()].flat()
-    const blocks = new Map(waitingBlocks.map((block) => [block.hash, block]))
-    const start = this.findStartOfFirstBlock(blocks)
-
-    // Each block whose parent is in no file starts a loose segment. Of several with one parent, the best is the chain.
-    const loose: HeaderTree[] = []
-    this.forks.clear()
-    for (const [parent, children] of this.waiting) {
-      if (blocks.has(parent)) continue
-
-      const height = parent === start?.parent ? start.height : undefined
-      const rivals = children.map((root) => {
-        const tree = this.newTree(root.header, height, root.position)
-        this.link(tree, root)
-        return tree
-      })
-      const losers = rivals.toSorted(byWork).slice(1)
-      for (const tree of losers) this.forks.add(tree)
-      loose.push(...rivals)
-    }
+    const loose = this.buildLooseSegments()
 
     this.segments = [...this.anchored, ...loose]
-    this.tree = this.anchored.at(-1) ?? loose.toSorted(byWork)[0]
+    this.tree = this.anchored.at(-1) ?? loose.toSorted(mostWorkFirst)[0]
     const unconnected = loose.filter((tree) => tree !== this.tree)
     this.waitingBlocks = unconnected.reduce((sum, tree) => sum + tree.size, 0)
+  }
+
+  /** Builds a segment for each waiting block whose parent is in no file, and records which of them lose to a rival. */
+  private buildLooseSegments(): HeaderTree[] {
+    const waitingBlocks = [...this.waitingByParent.values()].flat()
+    const blocksByHash = new Map(waitingBlocks.map((block) => [block.hash, block]))
+    const knownStart = this.findStartOfFirstBlock(blocksByHash)
+
+    const loose: HeaderTree[] = []
+    this.losingSegments.clear()
+    for (const [parent, children] of this.waitingByParent) {
+      if (blocksByHash.has(parent)) continue
+
+      const height = parent === knownStart?.parent ? knownStart.height : undefined
+      const rivals = children.map((root) => {
+        const tree = this.newTree(root.header, height, root.position)
+        this.addWithDescendants(tree, root)
+        return tree
+      })
+
+      // Segments with the same missing parent are forks of one chain, and the one with the most work wins.
+      const losers = rivals.toSorted(mostWorkFirst).slice(1)
+      for (const tree of losers) this.losingSegments.add(tree)
+      loose.push(...rivals)
+    }
+    return loose
   }
 
   /**
@@ -163,7 +182,7 @@ export class ChainReader {
    * The hashes of all blocks in the files that contain this transaction, which must be one of `options.transactions`.
    */
   blocksWith(transaction: string): readonly string[] {
-    return this.found.get(transaction) ?? []
+    return this.blocksByTransaction.get(transaction) ?? []
   }
 
   /** Finds one of the blocks with these hashes, preferring a best chain to a fork, and `tree` to other segments. */
@@ -172,7 +191,7 @@ export class ChainReader {
       hashes.flatMap((hash) => {
         const header = tree.find(hash)
         if (header === undefined) return []
-        return { tree, header, isOnBestChain: !this.forks.has(tree) && tree.isOnBestChain(header) }
+        return { tree, header, isOnBestChain: !this.losingSegments.has(tree) && tree.isOnBestChain(header) }
       }),
     )
 
@@ -181,7 +200,7 @@ export class ChainReader {
   }
 
   /** Adopts the network that a file reveals, or throws if it is not the one that is known already. */
-  private checkNetwork(seen: Network | undefined): void {
+  private adoptNetwork(seen: Network | undefined): void {
     this.network ??= seen
     if (seen !== undefined && seen !== this.network)
       throw new Malformed(`it contains ${seen.name} blocks, but the network is ${this.network?.name}`)
@@ -190,7 +209,7 @@ export class ChainReader {
   /** Adds a file's headers to the anchored segments, and links its blocks or leaves them waiting. */
   private addEntries({ height: firstHeight, entries }: BlockFile, name: string): void {
     let count = 0
-    // The file's previous header, if any.
+    // The header that was read last from this file, if any.
     let last: { readonly offset: number; readonly tree: HeaderTree; readonly height: number } | undefined
 
     for (const { offset, header, block } of entries) {
@@ -201,14 +220,17 @@ export class ChainReader {
         continue
       }
 
-      const startsAfterGap = firstHeight !== undefined
-      let tree = last?.tree ?? this.segmentFor(header, firstHeight, position, startsAfterGap)
-      // After empty slots, the header may start a new segment. Its height follows from the distance to the last one.
-      if (last !== undefined && offset > last.offset + headerBytes) {
+      let tree: HeaderTree
+      if (last === undefined) {
+        // The file's height is known only if it begins with empty slots.
+        tree = this.segmentFor(header, { height: firstHeight, position, isAfterGap: firstHeight !== undefined })
+      } else if (offset > last.offset + headerBytes) {
+        // Empty slots were skipped. Each stands for one header, so the height follows from the distance.
         const slots = (offset - last.offset) / headerBytes
         const height = last.tree.heightsKnown ? last.height + slots : undefined
-        const isAfterGap = true
-        tree = this.segmentFor(header, height, position, isAfterGap)
+        tree = this.segmentFor(header, { height, position, isAfterGap: true })
+      } else {
+        tree = last.tree
       }
 
       const added = withPosition(position, () => tree.add(header))
@@ -219,29 +241,26 @@ export class ChainReader {
     if (last === undefined) return
     this.hasHeaders = true
 
-    // These headers may link the blocks of earlier files.
-    const blocks = [...this.waiting.values()].flat()
-    this.waiting = new Map()
-    for (const block of blocks) this.addOrWait(block)
+    // The new headers may include the parents of blocks from earlier files, so try to link those again.
+    const blocks = [...this.waitingByParent.values()].flat()
+    this.waitingByParent = new Map()
+    for (const block of blocks) this.linkOrWait(block)
   }
 
   /**
-   * The segment for a header at the start of a file or after empty slots. `height` is derived from its slot. The header
-   * continues the growing segment, unless it follows a gap and does not connect to that segment.
+   * Returns the segment for a header at the start of a file or after empty slots. The header continues the growing
+   * segment, unless it follows a gap and does not connect to that segment. It then starts a new one.
    */
-  private segmentFor(
-    header: Uint8Array,
-    height: number | undefined,
-    position: FilePosition,
-    isAfterGap: boolean,
-  ): HeaderTree {
+  private segmentFor(header: Uint8Array, { height, position, isAfterGap }: HeaderSlot): HeaderTree {
     const hash = headerHash(header)
     const { previous } = readHeader(header)
+    // The height in the options applies only to the very first header.
     const givenHeight = this.firstHash === undefined ? this.options.height : undefined
     if (givenHeight !== undefined && height !== undefined && givenHeight !== height)
       throw new Malformed(`its first header is in the slot of height ${height}, not ${givenHeight}`)
 
-    const current = this.growingSegment(hash, previous)
+    this.noteHeader(hash, previous)
+    const current = this.anchored.at(-1)
     if (current !== undefined) {
       if (!isAfterGap) return current
       const isConnected = current.find(previous) !== undefined || current.find(hash) !== undefined
@@ -253,15 +272,17 @@ export class ChainReader {
     return tree
   }
 
-  /** Returns the growing anchored segment. The genesis block or one of its children starts the first one. */
-  private growingSegment(hash: string, previous: string): HeaderTree | undefined {
+  /**
+   * Learns what it can from a header's hash and its parent's. The genesis block and its children reveal the network,
+   * and start the first anchored segment.
+   */
+  private noteHeader(hash: string, previous: string): void {
     this.firstHash ??= hash
 
     const network = networksByGenesis.get(hash) ?? networksByGenesis.get(previous)
-    this.checkNetwork(network)
+    this.adoptNetwork(network)
     if (network !== undefined && this.anchored.length === 0)
       this.anchored.push(new HeaderTree({ network, now: this.options.now }))
-    return this.anchored.at(-1)
   }
 
   private newTree(header: Uint8Array, height: number | undefined, position: FilePosition): HeaderTree {
@@ -283,37 +304,43 @@ export class ChainReader {
     const coinbase = Uint8Array.from(block.transactions[0]?.coinbase?.subarray(0, coinbasePrefixBytes) ?? [])
     const hash = headerHash(header)
 
-    for (const { id } of block.transactions) if (this.wanted.has(id)) addTo(this.found, id, hash)
-    this.addOrWait({ hash, previous: readHeader(header).previous, header, coinbase, position })
+    for (const { id } of block.transactions)
+      if (this.wantedTransactions.has(id)) addTo(this.blocksByTransaction, id, hash)
+    this.linkOrWait({ hash, previous: readHeader(header).previous, header, coinbase, position })
   }
 
   /** Links the block and its waiting descendants to the growing segment, or keeps it until its parent arrives. */
-  private addOrWait(block: WaitingBlock): void {
+  private linkOrWait(block: WaitingBlock): void {
     const { hash, previous } = block
-    const tree = this.growingSegment(hash, previous)
+    this.noteHeader(hash, previous)
+    const tree = this.anchored.at(-1)
     if (tree !== undefined && tryToAdd(tree, block)) {
-      for (const linkedHash of this.link(tree, block)) this.waiting.delete(linkedHash)
+      for (const linkedHash of this.addWithDescendants(tree, block)) this.waitingByParent.delete(linkedHash)
       return
     }
 
-    const siblings = this.waiting.get(previous) ?? []
+    const siblings = this.waitingByParent.get(previous) ?? []
     const isDuplicate = siblings.some((sibling) => sibling.hash === hash)
-    if (!isDuplicate) addTo(this.waiting, previous, block)
+    if (!isDuplicate) addTo(this.waitingByParent, previous, block)
   }
 
   /** Adds a block and its waiting descendants to a tree, and returns their hashes. */
-  private link(tree: HeaderTree, first: WaitingBlock): string[] {
+  private addWithDescendants(tree: HeaderTree, first: WaitingBlock): string[] {
     // The list grows while the loop runs over it.
     const ready = [first]
     for (const { hash, header, coinbase, position } of ready) {
       const { height } = withPosition(position, () => tree.add(header))
       if (tree.heightsKnown) withPosition(position, () => checkHeight(coinbase, height, tree.network))
-      ready.push(...(this.waiting.get(hash) ?? []))
+      ready.push(...(this.waitingByParent.get(hash) ?? []))
     }
     return ready.map(({ hash }) => hash)
   }
 
-  /** If the first block is unconnected and its height was given, returns its segment's missing parent and height. */
+  /**
+   * `options.height` is the height of the first block that was read, but a loose segment starts at that block's oldest
+   * known ancestor. Returns the ancestor's height and the hash of its missing parent. Returns undefined if no height
+   * was given, or if the first block is not among the waiting `blocks`.
+   */
   private findStartOfFirstBlock(
     blocks: ReadonlyMap<string, WaitingBlock>,
   ): { readonly parent: string; readonly height: number } | undefined {
@@ -345,8 +372,7 @@ function tryToAdd(tree: HeaderTree, { header, position }: WaitingBlock): boolean
   }
 }
 
-/** Orders trees with the most work first. */
-function byWork(a: HeaderTree, b: HeaderTree): number {
+function mostWorkFirst(a: HeaderTree, b: HeaderTree): number {
   return Number(b.best.work - a.best.work)
 }
 

@@ -36,10 +36,12 @@ export interface TreeOptions {
   }
 }
 
+/** A proof-of-work target, decoded from its compact form, `bits`. */
 interface Difficulty {
   readonly bits: number
-  /** The target, in the form that `isAtMost` compares with a hash. */
+  /** The target as 32-bit words. A header is valid only if its hash is at most this number. */
   readonly target: Int32Array
+  /** The expected number of hashes that it takes to meet the target. */
   readonly work: bigint
 }
 
@@ -61,23 +63,25 @@ const bitsOffset = 72
  * chains have equal work, the one that was added first wins.
  *
  * A header's `bits` are its proof-of-work target in compact form. Files hold hundreds of thousands of headers, mostly
- * in order, so hashes are kept as words in one array, and become text only when a lookup needs them.
+ * in order, so hashes are kept as words in one array, and become text only when a lookup needs them. For the same
+ * reason, the hash of the header that is being added is not passed around: it stays in `hasher.hash`.
  */
 export class HeaderTree {
   readonly network: Network
+  /** The root of the tree. It is trusted, and only its proof of work is checked. */
   readonly start: AcceptedHeader
   /** Whether the tree starts at the genesis block, so that all rules were checked from the beginning. */
   readonly fromGenesis: boolean
+  /** False if the root's height is unknown. Heights then count from the root, and rules that need them are skipped. */
   readonly heightsKnown: boolean
   best: AcceptedHeader
   /** The number of headers in the tree. */
   size = 0
   private readonly now: number
-  /** The header that was added last. */
-  private last: AcceptedHeader
+  private lastAdded: AcceptedHeader
   private readonly hasher = new DoubleSha256()
   /** A reusable buffer for the parent hash of the header that is being added. */
-  private readonly previous = new Int32Array(hashWords)
+  private readonly parentHashWords = new Int32Array(hashWords)
   /** The hash of each header, in order of arrival. A header's `place` is its position here. */
   private hashes: Int32Array = new Int32Array(hashWords * 16)
   /** Headers by hash. Built only when a header does not follow the previous one, which is rare in most files. */
@@ -101,28 +105,22 @@ export class HeaderTree {
     const height = this.fromGenesis ? 0 : (start?.height ?? 0)
     this.start = { parent: undefined, place: 0, height, time, bits, work: this.difficulty.work }
     this.best = this.start
-    this.last = this.start
-    this.storeHash(this.start)
+    this.lastAdded = this.start
+    this.register(this.start)
   }
 
   /** Validates and adds the 80-byte header at offset `from`, or throws `InvalidHeader`. Duplicates are not added. */
   add(bytes: Uint8Array, from = 0): AcceptedHeader {
-    const { hasher, previous } = this
-    readWords(previous, bytes, from + previousOffset, hashWords)
+    const { hasher, parentHashWords } = this
+    readWords(parentHashWords, bytes, from + previousOffset, hashWords)
     hasher.header(bytes, from)
 
-    // Usually the parent is the last header. Otherwise this is a duplicate or a fork, which needs the index.
-    let parent: AcceptedHeader | undefined = this.last
-    if (!this.isHashOf(parent, previous)) {
-      if (this.isHashOf(parent, hasher.hash)) return parent
-      const index = this.buildIndex()
-      const known = index.get(hashText(hasher.hash))
-      if (known !== undefined) return known
-
-      const parentHash = hashText(previous)
-      parent = index.get(parentHash)
-      if (parent === undefined)
-        throw new InvalidHeader(`its parent ${parentHash} is missing`, { code: 'unknown-parent', previous: parentHash })
+    // Usually the parent is the header that was added last. Otherwise this header is a duplicate, or is on a fork.
+    let parent = this.lastAdded
+    if (!this.isHashOf(parent, parentHashWords)) {
+      const duplicate = this.findDuplicate()
+      if (duplicate !== undefined) return duplicate
+      parent = this.lookUpParent()
     }
 
     const time = timeOf(bytes, from)
@@ -132,10 +130,26 @@ export class HeaderTree {
 
     const { work } = this.difficulty
     const header = { parent, place: this.size, height: parent.height + 1, time, bits, work: parent.work + work }
-    this.storeHash(header)
-    this.last = header
+    this.register(header)
+    this.lastAdded = header
     if (header.work > this.best.work) this.best = header
     return header
+  }
+
+  /** Returns the header that is being added, if the tree has it already. */
+  private findDuplicate(): AcceptedHeader | undefined {
+    // A repetition of the last header is recognized without building the index.
+    if (this.isHashOf(this.lastAdded, this.hasher.hash)) return this.lastAdded
+    return this.indexByHash().get(hashText(this.hasher.hash))
+  }
+
+  /** Returns the parent of the header that is being added, or throws if the tree does not have it. */
+  private lookUpParent(): AcceptedHeader {
+    const parentHash = hashText(this.parentHashWords)
+    const parent = this.indexByHash().get(parentHash)
+    if (parent === undefined)
+      throw new InvalidHeader(`its parent ${parentHash} is missing`, { code: 'unknown-parent', previous: parentHash })
+    return parent
   }
 
   /** Returns the header with this hash, or undefined if it is not in the tree. */
@@ -144,7 +158,7 @@ export class HeaderTree {
 
     const words = hashOfText(hash)
     // Without an index there has been no fork, so all headers are ancestors of the last one.
-    let at: AcceptedHeader | undefined = this.last
+    let at: AcceptedHeader | undefined = this.lastAdded
     while (at !== undefined && !this.isHashOf(at, words)) at = at.parent
     return at
   }
@@ -161,10 +175,10 @@ export class HeaderTree {
   }
 
   /** Returns the index, and builds it on first use. */
-  private buildIndex(): Map<string, AcceptedHeader> {
+  private indexByHash(): Map<string, AcceptedHeader> {
     if (this.index === undefined) {
       this.index = new Map()
-      for (let at: AcceptedHeader | undefined = this.last; at !== undefined; at = at.parent)
+      for (let at: AcceptedHeader | undefined = this.lastAdded; at !== undefined; at = at.parent)
         this.index.set(this.hashOf(at), at)
     }
     return this.index
@@ -175,6 +189,7 @@ export class HeaderTree {
     return true
   }
 
+  /** Throws unless a child of `parent` may have this target, time and version. */
   private checkRules(
     parent: AcceptedHeader,
     { time, bits, version }: { readonly time: number; readonly bits: number; readonly version: number },
@@ -190,10 +205,12 @@ export class HeaderTree {
 
     if (!isAfterMedian(time, parent, fromGenesis))
       throw new InvalidHeader('it is not later than the median of the 11 blocks before it', { code: 'too-early' })
+
     if (network.bip94 && heightsKnown && height % periodBlocks === 0 && time < parent.time - timewarpMax)
       throw new InvalidHeader('it starts a difficulty period more than ten minutes before its parent', {
         code: 'too-early',
       })
+
     if (time > this.now + futureMax)
       throw new InvalidHeader('it is more than two hours in the future', { code: 'in-the-future' })
 
@@ -220,8 +237,8 @@ export class HeaderTree {
     throw new InvalidHeader(message, { code: 'no-proof-of-work' })
   }
 
-  /** Stores the hash in `hasher` as that of this header, and counts the header. */
-  private storeHash(header: AcceptedHeader): void {
+  /** Records a new header under the hash in `hasher`, and counts it. */
+  private register(header: AcceptedHeader): void {
     if (hashWords * this.size === this.hashes.length) {
       const larger = new Int32Array(2 * this.hashes.length)
       larger.set(this.hashes)

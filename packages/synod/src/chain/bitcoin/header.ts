@@ -14,7 +14,7 @@ export interface Header {
   readonly nonce: number
 }
 
-/** The position of each field in a serialized header. Numbers are little-endian. */
+/** The position of each field in a serialized header. Numbers are little-endian: hence the `true` arguments below. */
 const offsets = { version: 0, previous: 4, merkleRoot: 36, time: 68, bits: 72, nonce: 76 }
 
 /** Decodes the 80-byte header at offset `from`, without validating it. */
@@ -22,8 +22,8 @@ export function readHeader(bytes: Uint8Array, from = 0): Header {
   const view = new DataView(bytes.buffer, bytes.byteOffset + from, headerBytes)
   return {
     version: view.getInt32(offsets.version, true),
-    previous: hashText(hashAt(view, offsets.previous)),
-    merkleRoot: hashText(hashAt(view, offsets.merkleRoot)),
+    previous: hashText(readHash(view, offsets.previous)),
+    merkleRoot: hashText(readHash(view, offsets.merkleRoot)),
     time: view.getUint32(offsets.time, true),
     bits: view.getUint32(offsets.bits, true),
     nonce: view.getUint32(offsets.nonce, true),
@@ -36,8 +36,8 @@ export function writeHeader(header: Header): Uint8Array {
   const view = new DataView(bytes.buffer)
 
   view.setInt32(offsets.version, header.version, true)
-  for (const [i, word] of hashOfText(header.previous).entries()) view.setInt32(offsets.previous + 4 * i, word)
-  for (const [i, word] of hashOfText(header.merkleRoot).entries()) view.setInt32(offsets.merkleRoot + 4 * i, word)
+  writeHash(view, offsets.previous, header.previous)
+  writeHash(view, offsets.merkleRoot, header.merkleRoot)
   view.setUint32(offsets.time, header.time, true)
   view.setUint32(offsets.bits, header.bits, true)
   view.setUint32(offsets.nonce, header.nonce, true)
@@ -51,6 +51,11 @@ export function headerHash(bytes: Uint8Array): string {
   return hashText(hasher.hash)
 }
 
-function hashAt(view: DataView, from: number): Int32Array {
+/** Reads a hash as eight big-endian 32-bit words, the form in which SHA-256 computes it. */
+function readHash(view: DataView, from: number): Int32Array {
   return Int32Array.from({ length: 8 }, (_, i) => view.getInt32(from + 4 * i))
+}
+
+function writeHash(view: DataView, from: number, hash: string): void {
+  for (const [i, word] of hashOfText(hash).entries()) view.setInt32(from + 4 * i, word)
 }

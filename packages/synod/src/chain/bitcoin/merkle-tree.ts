@@ -4,13 +4,14 @@ import { DoubleSha256, hashOfText, hashText } from '../double-sha256.ts'
 export interface MerkleRoot {
   readonly root: string
   /**
-   * Whether two siblings are equal. Bitcoin hashes the last node of an odd row with itself, so [a, b, c] and [a, b, c,
-   * c] have the same root (CVE-2012-2459). A valid block never repeats a transaction, so such a list must be rejected.
+   * Whether two siblings are equal. Bitcoin pairs the last node of an odd row with itself, so the lists [a, b, c] and
+   * [a, b, c, c] have the same root (CVE-2012-2459). A valid block never repeats a transaction, so the second list must
+   * be rejected.
    */
   readonly repeats: boolean
 }
 
-/** Computes the Merkle root of a nonempty list of transaction IDs. */
+/** Computes the Merkle root of a nonempty list of transaction IDs: it hashes them in pairs until one hash is left. */
 export function merkleRoot(ids: readonly string[]): MerkleRoot {
   const hasher = new DoubleSha256()
   let row = ids.map(hashOfText)
@@ -19,18 +20,26 @@ export function merkleRoot(ids: readonly string[]): MerkleRoot {
   while (row.length > 1) {
     const parents: Int32Array[] = []
     for (let i = 0; i < row.length; i += 2) {
-      const left = row[i] ?? new Int32Array(8)
+      const left = row[i] ?? zeroHash()
       const right = row[i + 1]
       if (right !== undefined && isSame(left, right)) repeats = true
+
       hasher.pair(left, right ?? left)
+      // The hasher reuses its buffer, so the result must be copied.
       parents.push(hasher.hash.slice())
     }
     row = parents
   }
 
-  return { root: hashText(row[0] ?? new Int32Array(8)), repeats }
+  return { root: hashText(row[0] ?? zeroHash()), repeats }
 }
 
+/** Stands in for an element that the compiler cannot know to exist. */
+function zeroHash(): Int32Array {
+  return new Int32Array(8)
+}
+
+/** Whether two hashes are equal. */
 export function isSame(left: Int32Array, right: Int32Array): boolean {
   return left.every((word, i) => word === right[i])
 }

@@ -7,7 +7,7 @@ export interface Network {
   /** The magic number that precedes each block in a block file. */
   readonly magic: number
   readonly genesis: Header
-  /** The highest target, in compact form. */
+  /** The highest, and so easiest, proof-of-work target, in the compact form of a header's `bits`. */
   readonly limit: number
   /** Whether the target is adjusted every 2016 blocks. If false, it never changes. */
   readonly retargets: boolean
@@ -18,16 +18,22 @@ export interface Network {
    * retargeting uses the target of the period's first block.
    */
   readonly bip94: boolean
-  /** The heights from which block versions 2, 3 and 4 are required. From version 2, the coinbase has the height. */
+  /**
+   * The heights from which block versions 2, 3 and 4 are required. From version 2, a block's first transaction (the
+   * coinbase) must also contain the block's height.
+   */
   readonly versionHeights: readonly [number, number, number]
 }
 
 /** The Merkle root of every genesis block except testnet4's. */
-const merkleRoot = '4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b'
-const previous = '0'.repeat(64)
+const usualMerkleRoot = '4a5e1e4baab89f3a32518a88c31bc87f618f76673e2cc77ab2127b7afdeda33b'
+/** A genesis block has no parent, and has zeros in place of its hash. */
+const noParent = '0'.repeat(64)
 
-function genesis(time: number, bits: number, nonce: number, root = merkleRoot): Header {
-  return { version: 1, previous, merkleRoot: root, time, bits, nonce }
+/** The header of a network's first block. */
+function genesis(fields: { time: number; bits: number; nonce: number; merkleRoot?: string }): Header {
+  const { time, bits, nonce, merkleRoot = usualMerkleRoot } = fields
+  return { version: 1, previous: noParent, merkleRoot, time, bits, nonce }
 }
 
 const defaults = {
@@ -43,7 +49,7 @@ export const mainnet: Network = {
   ...defaults,
   name: 'mainnet',
   magic: 0xd9b4bef9,
-  genesis: genesis(1_231_006_505, 0x1d00ffff, 2_083_236_893),
+  genesis: genesis({ time: 1_231_006_505, bits: 0x1d00ffff, nonce: 2_083_236_893 }),
   versionHeights: [227_931, 363_725, 388_381],
 }
 
@@ -54,7 +60,7 @@ export const networks: readonly Network[] = [
     ...defaults,
     name: 'testnet3',
     magic: 0x0709110b,
-    genesis: genesis(1_296_688_602, 0x1d00ffff, 414_098_458),
+    genesis: genesis({ time: 1_296_688_602, bits: 0x1d00ffff, nonce: 414_098_458 }),
     easyAfterPause: true,
     versionHeights: [21_111, 330_776, 581_885],
   },
@@ -62,12 +68,12 @@ export const networks: readonly Network[] = [
     ...defaults,
     name: 'testnet4',
     magic: 0x283f161c,
-    genesis: genesis(
-      1_714_777_860,
-      0x1d00ffff,
-      393_743_547,
-      '7aa0a7ae1e223414cb807e40cd57e667b718e42aaf9306db9102fe28912b7b4e',
-    ),
+    genesis: genesis({
+      time: 1_714_777_860,
+      bits: 0x1d00ffff,
+      nonce: 393_743_547,
+      merkleRoot: '7aa0a7ae1e223414cb807e40cd57e667b718e42aaf9306db9102fe28912b7b4e',
+    }),
     easyAfterPause: true,
     bip94: true,
   },
@@ -75,14 +81,14 @@ export const networks: readonly Network[] = [
     ...defaults,
     name: 'signet',
     magic: 0x40cf030a,
-    genesis: genesis(1_598_918_400, 0x1e0377ae, 52_613_770),
+    genesis: genesis({ time: 1_598_918_400, bits: 0x1e0377ae, nonce: 52_613_770 }),
     limit: 0x1e0377ae,
   },
   {
     ...defaults,
     name: 'regtest',
     magic: 0xdab5bffa,
-    genesis: genesis(1_296_688_602, 0x207fffff, 2),
+    genesis: genesis({ time: 1_296_688_602, bits: 0x207fffff, nonce: 2 }),
     limit: 0x207fffff,
     retargets: false,
   },

@@ -1,5 +1,6 @@
 // Bitcoin's rules for a header's target and timestamp, which depend on the header's ancestors. `HeaderTree` applies
-// them. `bits` is a target in compact form, and a network's `limit` is its easiest target.
+// them. A header's hash must not exceed its target, so a higher target is easier. `bits` is a target in compact form,
+// and a network's `limit` is its easiest target.
 
 import { bitsOf, nextTarget, targetOf } from '../target.ts'
 import type { Network } from './networks.ts'
@@ -32,16 +33,20 @@ const medianBlocks = 11
 export function requiredBits(network: Network, parent: AcceptedHeader, time: number): number | undefined {
   if (!network.retargets) return network.limit
 
+  // Within a period, the target stays the same. Test networks make an exception for a block that follows a long pause.
   const startsPeriod = (parent.height + 1) % periodBlocks === 0
   if (!startsPeriod) {
     if (!network.easyAfterPause) return parent.bits
     return time > parent.time + pause ? network.limit : lastRegularBits(network, parent)
   }
 
-  // 2015 intervals for 2016 blocks: Bitcoin's off-by-one error, which allows the timewarp attack.
+  // A new period scales the target by the time that the last one took. Bitcoin measures that from the period's first
+  // block to its last, which is only 2015 intervals. This off-by-one error is part of the consensus rules, although it
+  // allows the timewarp attack.
   const first = ancestor(parent, periodBlocks - 1)
   if (first === undefined) return undefined
 
+  // The last block may have had the easy target after a pause. BIP 94 therefore starts from the first block's target.
   const target = targetOf(network.bip94 ? first.bits : parent.bits) ?? 0n
   const limit = targetOf(network.limit) ?? 0n
   return bitsOf(nextTarget({ target, elapsed: parent.time - first.time, timespan, limit }))
@@ -64,8 +69,11 @@ function ancestor(header: AcceptedHeader, generations: number): AcceptedHeader |
 }
 
 /**
- * Whether `time` is later than the median of the 11 blocks that end with `last`, or of fewer near genesis. Elsewhere,
- * unknown blocks could have any time, so the result is true.
+ * Whether `time` is later than the median time of the 11 blocks that end with `last`. That is so if most of them are
+ * earlier than `time`.
+ *
+ * Fewer than 11 blocks may be known. If the chain is known `fromGenesis`, there are no more, and the median of those
+ * counts. Otherwise the unknown blocks could have any time, so the header is accepted.
  */
 export function isAfterMedian(time: number, last: AcceptedHeader, fromGenesis: boolean): boolean {
   let counted = 0

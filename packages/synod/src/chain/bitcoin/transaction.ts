@@ -44,11 +44,12 @@ export function readTransaction(input: BlockReader, hasher: DoubleSha256 = new D
   const start = input.at
   input.take(versionBytes)
 
-  // SegWit puts a zero and a flag in place of the input count.
+  // A SegWit transaction keeps its signatures apart, as "witnesses". It is marked by the bytes 0 and 1 at this point.
   const hasWitnesses = input.left > 1 && input.bytes[input.at] === 0 && input.bytes[input.at + 1] === 1
   if (hasWitnesses) input.take(segwitMarkerBytes)
 
   const inputsStart = input.at
+  // Each input is an outpoint, a script and a sequence number.
   const inputCount = input.count(inputBytesMin)
   if (inputCount === 0) throw new Malformed(`a transaction without inputs at offset ${start}`)
 
@@ -60,6 +61,7 @@ export function readTransaction(input: BlockReader, hasher: DoubleSha256 = new D
     input.take(sequenceBytes)
   }
 
+  // Each output is an amount and a script.
   const outputCount = input.count(outputBytesMin)
   for (let i = 0; i < outputCount; i++) {
     input.take(amountBytes)
@@ -82,6 +84,7 @@ export function readTransaction(input: BlockReader, hasher: DoubleSha256 = new D
 /** Each input has one witness, which is a list of byte strings. */
 function skipWitnesses(input: BlockReader, inputCount: number): void {
   for (let i = 0; i < inputCount; i++) {
+    // An item has at least one byte, its length.
     const itemCount = input.count(1)
     for (let item = 0; item < itemCount; item++) takePrefixedBytes(input)
   }
@@ -92,7 +95,10 @@ function takePrefixedBytes(input: BlockReader): Uint8Array {
   return input.take(input.count(1))
 }
 
-/** Whether an input spends output 2³² − 1 of the all-zero transaction ID, as only a coinbase does. */
+/**
+ * Whether an input spends no real output, as only a coinbase does. Its outpoint is then 32 zeros and four 0xff bytes.
+ */
 function spendsNothing(outpoint: Uint8Array): boolean {
-  return outpoint.every((byte, i) => byte === (i < 32 ? 0 : 0xff))
+  const idBytes = 32
+  return outpoint.every((byte, i) => byte === (i < idBytes ? 0 : 0xff))
 }

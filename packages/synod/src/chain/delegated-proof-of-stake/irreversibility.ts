@@ -1,11 +1,12 @@
-// Finality in delegated proof of stake, in two stages. Producers take turns, and each block confirms some of its
-// ancestors.
+// Finality in delegated proof of stake. An elected list of producers, the schedule, takes turns to make blocks. With
+// each block, its producer also confirms that block and some of its ancestors. A quorum is more than two thirds of the
+// producers. A block becomes final in two stages:
 //
-// 1. A block is "proposed" once more than two thirds of the producers (a quorum) have confirmed it.
-// 2. It is "irreversible" once a quorum has built blocks that show it to be proposed. Those producers are locked on it.
+// 1. It is "proposed" once a quorum has confirmed it.
+// 2. It is "irreversible" once a quorum has built later blocks on this branch, and so has shown that it knows the block
+//    to be proposed. Those producers are "locked" on the block: they leave it only for a higher proposed one.
 //
-// Each block has an `Agreement`, which `agreementAfter` computes from its parent's. A schedule is an elected list of
-// producers.
+// Each block has an `Agreement`, which records this progress. `agreementAfter` computes it from that of the parent.
 
 import type { NodeId } from '../../core/index.ts'
 
@@ -25,26 +26,33 @@ export interface Agreement {
   /** The greatest height confirmed by ⌊2k/3⌋ + 1 of the k producers. Other producers may not know this yet. */
   readonly proposed: number
   /**
-   * The greatest height that more than two thirds of the producers have shown they know to be proposed, without having
-   * reached it on another branch. These producers cannot make a conflicting block irreversible.
+   * The greatest height on which a quorum is locked. These producers cannot make a conflicting block irreversible.
    */
   readonly irreversible: number
   /**
-   * The producers that confirmed each block after the proposed one, oldest first. While nothing is proposed for a long
-   * time, it omits the blocks that cannot reach a quorum before a later one does.
+   * For each block after the proposed one, oldest first, the producers that have confirmed it. If nothing is proposed
+   * for a long time, the list omits the blocks that cannot reach a quorum before a later one does.
    */
   readonly confirmations: readonly (readonly NodeId[])[]
   /** The height of each block in `confirmations`. Default: the heights that follow the proposed one. */
   readonly confirmedHeights?: readonly number[]
-  /**
-   * The height of each producer's last block in this branch, and the proposed height as of that block. `skipped` is
-   * the greatest height that it left unconfirmed here, which it may have reached on another branch.
-   */
+  /** What each producer's last block in this branch shows about that producer. */
   readonly last: Readonly<
-    Record<NodeId, { readonly height: number; readonly proposed: number; readonly skipped?: number }>
+    Record<
+      NodeId,
+      {
+        /** The height of the producer's last block. */
+        readonly height: number
+        /** The proposed height as of that block. */
+        readonly proposed: number
+        /** The greatest height that the producer left unconfirmed here. It may have reached it on another branch. */
+        readonly skipped?: number
+      }
+    >
   >
 }
 
+/** The agreement of the chain's first block. */
 export const firstAgreement: Agreement = { height: 0, proposed: 0, irreversible: 0, confirmations: [], last: {} }
 
 /**
@@ -83,7 +91,8 @@ export function agreementAfter(
   const confirmed = tallies.findLast(({ by }) => by.length >= needed)
   const proposed = Math.min(confirmed?.height ?? before.proposed, upTo)
 
-  // The second stage. Record what this producer knows to be proposed, and any heights that it has left unconfirmed.
+  // The second stage. Record what this producer knows to be proposed. If its confirmations do not continue where its
+  // last block here ended, it may have produced on another branch in between, so record that too.
   const leavesGap = confirmsFrom > previous.height + 1
   const skipped = leavesGap ? confirmsFrom - 1 : (previous.skipped ?? 0)
   const last = { ...before.last, [producer]: { height, proposed, skipped } }
@@ -105,11 +114,13 @@ interface Tally {
 /** Adds the next block and its confirmations to the tallies of the blocks that are not proposed yet. */
 function talliesAfter(before: Agreement, { producer, confirmsFrom }: ProducedBlock): Tally[] {
   const tallies = before.confirmations.map((by, i) => {
+    // Without `confirmedHeights`, no block is omitted, and the heights follow the proposed one in order.
     const height = before.confirmedHeights?.[i] ?? before.proposed + 1 + i
     return { height, by }
   })
   tallies.push({ height: before.height + 1, by: [] })
 
+  // The new block's producer confirms every height from `confirmsFrom` on.
   return tallies.map(({ height, by }) => ({ height, by: height >= confirmsFrom ? by.concat(producer) : by }))
 }
 
@@ -132,8 +143,9 @@ function compact(tallies: readonly Tally[], producers: number): readonly Tally[]
 }
 
 /**
- * The greatest height on which a quorum is locked. A producer that knows of a proposed block leaves it only for a
- * higher one. If it has reached that height on another branch, it may already have helped to propose such a rival.
+ * The greatest height on which a quorum is locked. A producer is locked on a height if it knows that height to be
+ * proposed, and has skipped only lower heights. If it has skipped that height or a higher one, it may have been there
+ * on another branch, and may already have helped to propose a rival block.
  */
 function highestLocked(last: Agreement['last'], producers: readonly NodeId[]): number {
   const locks = producers.flatMap((id) => last[id] ?? [])

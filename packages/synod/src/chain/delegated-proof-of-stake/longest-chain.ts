@@ -6,7 +6,7 @@ import type { BlockId } from '../block-tree.ts'
  */
 export interface Rank {
   readonly height: number
-  /** The height of the block that elected the branch's producers. Each schedule has its own term. Default: 0. */
+  /** The height of the block that elected the branch's producers, so a later election has a higher term. Default: 0. */
   readonly term?: number
   /** The height up to which the branch proves blocks proposed. Default: 0. */
   readonly proposed?: number
@@ -40,13 +40,15 @@ export function longestAboveIrreversible(blocks: readonly TurnBlock[], irreversi
 
 /** Whether `one` ranks higher, or ranks the same and arrived earlier. */
 function isBetter(one: TurnBlock, other: TurnBlock): boolean {
+  // In this file, `a || b` breaks ties: `b` counts only if the difference `a` is 0.
   const lead = compareBranches(one, other) || other.arrival - one.arrival
   return lead > 0
 }
 
 /**
- * Positive if a node switches from `other` to `one`. The later term and the higher proposed block come first, because
- * other nodes may already have decided that block. Ties go to the higher irreversible block, and then to the length.
+ * Positive if a node switches from `other` to `one`. It compares, in this order: the term, the proposed height, the
+ * irreversible height, and the length. The proposed height outranks the length because other nodes may already have
+ * decided the proposed block.
  */
 export function compareBranches(one: Rank, other: Rank): number {
   const finalityLead = (one.irreversible ?? 0) - (other.irreversible ?? 0)
@@ -56,7 +58,7 @@ export function compareBranches(one: Rank, other: Rank): number {
 /** What a producer commits to by signing a block: it builds on no branch that compares lower from then on. */
 export type Lock = Pick<Rank, 'term' | 'proposed'>
 
-/** Positive if `one` is the higher lock. The proposed heights of different terms cannot be compared. */
+/** Positive if `one` is the higher lock. The later term wins, and within one term, the higher proposed block. */
 export function compareLocks(one: Lock, other: Lock): number {
   const termLead = (one.term ?? 0) - (other.term ?? 0)
   const proposedLead = (one.proposed ?? 0) - (other.proposed ?? 0)

@@ -1,3 +1,7 @@
+// Finality in proof of stake, by the rules of Casper FFG. Time is divided into epochs, and a checkpoint is an epoch
+// with its boundary block (`root`). Validators vote for links between checkpoints. A checkpoint is first "justified" by
+// a link that leads to it, and then "finalized" by a link that leads on from it.
+
 import type { BlockId } from '../block-tree.ts'
 import { isSame, type Checkpoint } from './fork-choice.ts'
 
@@ -47,6 +51,7 @@ export function finalityAfter(
   total: number,
   isAncestor: (ancestor: BlockId, descendant: BlockId) => boolean,
 ): Finality {
+  // Whether a checkpoint is in the epoch after `source`, and on the branch from `source` to `target`.
   const isBetween = ({ epoch, root }: Checkpoint, source: Checkpoint, target: Checkpoint): boolean =>
     epoch === source.epoch + 1 && isAncestor(source.root, root) && isAncestor(root, target.root)
 

@@ -31,6 +31,7 @@ export interface LatestVote {
   readonly targetEpoch: number
 }
 
+/** Everything that the choice of the head depends on. */
 export interface ForkChoice {
   /** The candidate blocks, parents first. */
   readonly blocks: readonly VotedBlock[]
@@ -51,8 +52,8 @@ export interface ForkChoice {
  * larger ID wins a tie.
  */
 export function heaviestHead(choice: ForkChoice): BlockId {
-  const tree = numberBlocks(choice)
-  const { ids, parents, numbers } = tree
+  const tree = indexBlocks(choice)
+  const { ids, parents, indexes } = tree
   const weights = subtreeWeights(tree, choice)
   const eligible = eligibleBlocks(tree, choice)
 
@@ -63,6 +64,7 @@ export function heaviestHead(choice: ForkChoice): BlockId {
     return (ids[one] ?? '') > (ids[other] ?? '')
   }
 
+  // For each block, find its heaviest eligible child.
   const heaviestChild = new Int32Array(ids.length).fill(none)
   for (const [block, parent] of parents.entries()) {
     if (parent === none || eligible[block] === 0) continue
@@ -71,7 +73,7 @@ export function heaviestHead(choice: ForkChoice): BlockId {
   }
 
   // Descend from the justified checkpoint, always to the heaviest child, until there is none.
-  let head = numbers.get(choice.justified.root) ?? none
+  let head = indexes.get(choice.justified.root) ?? none
   for (let next = head; next !== none; next = heaviestChild[next] ?? none) head = next
   return ids[head] ?? choice.justified.root
 }
@@ -80,47 +82,48 @@ export function heaviestHead(choice: ForkChoice): BlockId {
 const none = -1
 
 /**
- * The block tree with integer indexes, parents first. Without finality, the tree can grow for weeks and lookups by ID
- * become slow, so traversals use the indexes.
+ * The block tree with its blocks numbered from 0, parents first. Without finality, the tree can grow for weeks, and
+ * lookups by ID become slow, so the traversals use these indexes and arrays instead.
  */
-interface NumberedTree {
+interface IndexedTree {
+  /** The ID of the block at each index. */
   readonly ids: readonly BlockId[]
-  /** The index of each block's parent. */
+  /** The index of the parent of the block at each index, or `none` for the root. */
   readonly parents: readonly number[]
-  /** The index of each block. */
-  readonly numbers: ReadonlyMap<BlockId, number>
+  /** The index of each block, by ID. */
+  readonly indexes: ReadonlyMap<BlockId, number>
 }
 
-function numberBlocks({ blocks }: ForkChoice): NumberedTree {
+function indexBlocks({ blocks }: ForkChoice): IndexedTree {
   const ids: BlockId[] = []
   const parents: number[] = []
-  const numbers = new Map<BlockId, number>()
+  const indexes = new Map<BlockId, number>()
 
   const add = (id: BlockId, parent: number): number => {
     const index = ids.length
     ids.push(id)
     parents.push(parent)
-    numbers.set(id, index)
+    indexes.set(id, index)
     return index
   }
 
   for (const { id, parent } of blocks) {
     // The first block's parent may not be in `blocks`.
-    const parentIndex = numbers.get(parent) ?? add(parent, none)
+    const parentIndex = indexes.get(parent) ?? add(parent, none)
     add(id, parentIndex)
   }
-  return { ids, parents, numbers }
+  return { ids, parents, indexes }
 }
 
 /** The stake behind each block and its descendants. */
-function subtreeWeights({ parents, numbers }: NumberedTree, { votes, stakes, boost }: ForkChoice): Float64Array {
+function subtreeWeights({ parents, indexes }: IndexedTree, { votes, stakes, boost }: ForkChoice): Float64Array {
   const weights = new Float64Array(parents.length)
   const add = (block: number | undefined, weight: number): void => {
     if (block !== undefined && block !== none) weights[block] = (weights[block] ?? 0) + weight
   }
 
-  for (const [validator, { root }] of Object.entries(votes)) add(numbers.get(root), stakes[validator] ?? 0)
-  if (boost !== undefined) add(numbers.get(boost.root), boost.weight)
+  for (const [validator, { root }] of Object.entries(votes)) add(indexes.get(root), stakes[validator] ?? 0)
+  if (boost !== undefined) add(indexes.get(boost.root), boost.weight)
 
   // Children follow their parents, so one backward pass adds each subtree's weight to its parent.
   for (let block = parents.length - 1; block >= 0; block--) add(parents[block], weights[block] ?? 0)
@@ -128,19 +131,21 @@ function subtreeWeights({ parents, numbers }: NumberedTree, { votes, stakes, boo
 }
 
 /** Marks with 1 each block that is consistent with the finalized and justified checkpoints, and its ancestors. */
-function eligibleBlocks({ parents, numbers }: NumberedTree, choice: ForkChoice): Uint8Array {
+function eligibleBlocks({ parents, indexes }: IndexedTree, choice: ForkChoice): Uint8Array {
   const { blocks, finalized, justified } = choice
 
+  // Parents come first, so one forward pass marks the finalized block's whole subtree.
   const descendsFromFinalized = new Uint8Array(parents.length)
-  const root = numbers.get(finalized.root)
+  const root = indexes.get(finalized.root)
   if (root !== undefined) descendsFromFinalized[root] = 1
   for (const [block, parent] of parents.entries())
     if (descendsFromFinalized[parent] === 1) descendsFromFinalized[block] = 1
 
   const eligible = new Uint8Array(parents.length)
   for (const { id, finalized: branchFinalized, justified: branchJustified = justified } of blocks) {
-    const block = numbers.get(id) ?? none
-    // The branch's own finalized epoch may lag, because the finalizing votes may be in another branch.
+    const block = indexes.get(id) ?? none
+    // Epoch 0 is the start of the chain, with which nothing conflicts. A branch's own finalized epoch may be lower than
+    // the node's, because the votes that finalized the later checkpoint may be in another branch.
     const keepsFinality =
       finalized.epoch === 0 || (descendsFromFinalized[block] === 1 && branchFinalized.epoch <= finalized.epoch)
     if (keepsFinality && isSame(branchJustified, justified)) eligible[block] = 1

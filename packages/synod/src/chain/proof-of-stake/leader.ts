@@ -1,6 +1,9 @@
 import { assert, sha256, encodeUtf8, type NodeId } from '../../core/index.ts'
 
-/** A random number has 48 bits, or 53 if there are more tickets than that. Stored chains depend on both sizes. */
+/**
+ * Random numbers are drawn from the narrow range, or from the wide one if the total stake exceeds the narrow one.
+ * Changing either would change the leaders of chains that are already stored.
+ */
 const narrowRange = 2 ** 48
 const wideRange = 2 ** 53
 
@@ -13,6 +16,7 @@ export function leaderOf(seed: string, slot: number, stakes: Readonly<Record<Nod
   const total = validators.reduce((sum, [, stake]) => sum + stake, 0)
   if (total === 0) return undefined
 
+  // Each validator holds one ticket per unit of stake. Count through the tickets until the winning one is reached.
   let remaining = ticketOf(seed, slot, total)
   for (const [validator, stake] of validators) {
     remaining -= stake
@@ -26,15 +30,18 @@ export function ticketOf(seed: string, slot: number, total: number): number {
   assert(total > 0 && total <= wideRange, 'the total stake is positive and at most 2⁵³')
   const range = total <= narrowRange ? narrowRange : wideRange
 
-  // Rejection sampling avoids modulo bias, which would favor the first validators.
+  // Unless `total` divides the range, `% total` would favor the first validators. So a number from the incomplete last
+  // round of tickets is rejected, and another is drawn.
   for (let attempt = 0; ; attempt++) {
     const ticket = numberBelow(range, sha256(encodeUtf8(`${seed} ${slot} ${attempt}`)))
     if (ticket < range - (range % total)) return ticket % total
   }
 }
 
-/** Reads a number from a hexadecimal digest: its first 48 bits, and five more from the next byte for the wide range. */
+/** Turns a hexadecimal digest into a number below `range`. */
 function numberBelow(range: number, digest: string): number {
+  // The first 12 digits give 48 bits. For the wide range, `scale` is 32, and the next byte gives five more bits. For
+  // the narrow range, it is 1, and that byte adds nothing.
   const scale = range / narrowRange
   const high = Number.parseInt(digest.slice(0, 12), 16)
   const low = Number.parseInt(digest.slice(12, 14), 16) % scale

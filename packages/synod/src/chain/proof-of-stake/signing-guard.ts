@@ -10,9 +10,11 @@ export type Verdict =
   | 'surrounded-by-previous'
 
 /**
- * Slashing protection: checks whether a validator may sign a vote, given those it has already signed. The validator
- * must check every vote, and persist it before sending it. An incomplete history, as after restoring a backup or
- * starting a second instance, can get it slashed.
+ * Slashing protection. A validator that signs two conflicting votes is slashed: it loses stake. This function checks
+ * whether a validator may sign a vote, given those that it has already signed.
+ *
+ * The validator must check every vote, and persist it before sending it. An incomplete history, as after restoring a
+ * backup or starting a second instance, can get it slashed.
  *
  * A vote spans the epochs from its source to its target. Two votes conflict if they differ and have the same target (a
  * double vote), or if one's span lies strictly within the other's (a surround).
@@ -20,6 +22,7 @@ export type Verdict =
 export function judgeVote(vote: Span, signed: readonly Span[]): Verdict {
   if (vote.source > vote.target) return 'source-exceeds-target'
 
+  // Two votes with the same target are no offence only if they are identical.
   const sameTarget = signed.find(({ target }) => target === vote.target)
   if (sameTarget !== undefined) return offenceOf(vote, sameTarget) === undefined ? 'same' : 'double-vote'
 

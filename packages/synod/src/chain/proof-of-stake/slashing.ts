@@ -1,10 +1,13 @@
 import type { BlockId } from '../block-tree.ts'
 import type { NodeId } from '../../core/index.ts'
 
-/** The vote fields that the slashing conditions use: the source epoch, the target epoch and the block. */
+/** The fields of a finality vote that decide whether its validator is slashed, which means that it loses stake. */
 export interface Span {
+  /** The epoch from which the vote leads. */
   readonly source: number
+  /** The later epoch to which it leads. */
   readonly target: number
+  /** The block that it votes for. */
   readonly root: BlockId
 }
 

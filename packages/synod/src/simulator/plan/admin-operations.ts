@@ -7,7 +7,7 @@ import type { SimulatedNode } from '../simulated-node.ts'
 /** A node that an administrator adds, and when it is started. */
 export interface AddedNode {
   readonly id: NodeId
-  readonly from: Milliseconds
+  readonly startsAt: Milliseconds
 }
 
 /** Returns the nodes that a plan's admin operations (`errands`) add and start, in the order in which they start. */
@@ -15,16 +15,17 @@ export function addedNodesOf(errands: readonly AdminOperation[]): AddedNode[] {
   const started: AddedNode[] = []
   for (const { at, newcomers } of errands) {
     for (const { id, after } of newcomers) {
-      if (after !== null) started.push({ id, from: at + after })
+      // `after` is the delay until the new machine starts, or null if it never does.
+      if (after !== null) started.push({ id, startsAt: at + after })
     }
   }
-  return started.toSorted((a, b) => a.from - b.from)
+  return started.toSorted((a, b) => a.startsAt - b.startsAt)
 }
 
 /**
- * Generates a plan's admin operations (`errands`), such as membership changes. Half of the runs have none. This chooses
- * their times, and the subject's `administration` chooses what they do. `lossy` are the nodes whose disks may lose
- * durable data.
+ * Generates a plan's admin operations (`errands`), such as membership changes. Half of the runs have none. This
+ * function chooses their times, and the `administration` of the system under test chooses what they do. `lossy` are the
+ * nodes whose disks may lose durable data. `draws.for` returns a separate random stream for each purpose.
  */
 export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
   { administration, pace }: Subject<Simulated, Node>,
@@ -36,7 +37,9 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
   const mix = draws.for('swarm: mix of errands')
   if (administration === undefined || !chance(mix, 0.5)) return []
 
+  // The administration must not remove the `lasting` nodes.
   const lasting = drawPermanentNodes(draws, nodes, lossy)
+
   // The subject's `pace` is its time scale, which is close to its timeouts.
   const meanInterval = pace * between(mix, 2, 15)
   const stream = draws.for('swarm: times of errands')
@@ -54,7 +57,10 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
   return administration.draw(draws.for('swarm: errands'), times, { nodes, lasting, pace })
 }
 
-/** Generates admin operations at the given times, for a run with strikes (scripted faults), which determine those times. */
+/**
+ * Like `drawAdminOperations`, but for a run with strikes. Those are scripted faults, some of which wait for a
+ * membership change, so the strikes determine the `times`.
+ */
 export function drawAdminOperationsAt<Simulated extends SimulatedNode, Node>(
   { administration, pace }: Subject<Simulated, Node>,
   draws: Draws,
@@ -74,10 +80,10 @@ function drawPermanentNodes(draws: Draws, nodes: readonly NodeId[], lossy: reado
   if (lossy.length === 0) return []
   const stream = draws.for('swarm: who stays')
 
-  const sound = nodes.filter((id) => !lossy.includes(id))
-  const order = shuffled(stream, sound)
-  const countMin = Math.min(lossy.length + 1, sound.length)
-  return order.slice(0, within(stream, countMin, sound.length))
+  const reliable = nodes.filter((id) => !lossy.includes(id))
+  const order = shuffled(stream, reliable)
+  const countMin = Math.min(lossy.length + 1, reliable.length)
+  return order.slice(0, within(stream, countMin, reliable.length))
 }
 
 /** Generates the operations of one more client, which sends them to the added nodes that have started. */
@@ -93,12 +99,9 @@ export function drawClientOfAddedNodes<Simulated extends SimulatedNode, Node>(
   const stream = draws.for('swarm: guest')
   const meanInterval = subject.pace * between(stream, 0.3, 3)
   const operations: ClientOperation[] = []
-  for (
-    let at = first.from + exponential(stream) * meanInterval;
-    at < duration;
-    at += exponential(stream) * meanInterval
-  ) {
-    const started = addedNodes.filter(({ from }) => from < at)
+  const pause = (): Milliseconds => exponential(stream) * meanInterval
+  for (let at = first.startsAt + pause(); at < duration; at += pause()) {
+    const started = addedNodes.filter(({ startsAt }) => startsAt < at)
     const node = started[within(stream, 0, started.length - 1)]?.id ?? first.id
     operations.push({ at: Math.round(at), client: 'guest', node, operation: subject.operation(stream) })
   }

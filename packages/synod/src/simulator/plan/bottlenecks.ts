@@ -44,23 +44,25 @@ export function drawBottlenecks(
   { added = [], limits }: BottleneckOptions = {},
 ): Bottleneck[] {
   const stream = draws.for('swarm: bottlenecks')
-  const { apply, sync, roundTrip } = { ...defaultLimits, ...limits }
+  const longest = { ...defaultLimits, ...limits }
 
-  // First choose the limits of this run, of which 0 means no bottleneck. Every node and link then gets a random time up
-  // to its limit, in hundredths of a millisecond.
+  // First choose the limits of this run, as fractions of the longest times. A limit of 0 means no bottleneck.
   const slowMember = chance(stream, 1 / 3) ? pick(stream, initial) : undefined
-  const applyMax = apply / pick(stream, [400, 40, 10])
-  const syncMax = pick(stream, [0, 0, sync / 6, sync])
-  const roundTripMax = pick(stream, [0, 0, 0, roundTrip / 30, roundTrip / 4, roundTrip])
+  const applyMax = longest.apply / pick(stream, [400, 40, 10])
+  const syncMax = pick(stream, [0, 0, longest.sync / 6, longest.sync])
+  const roundTripMax = pick(stream, [0, 0, 0, longest.roundTrip / 30, longest.roundTrip / 4, longest.roundTrip])
+
+  // Then give every node and link a random time up to its limit, rounded up to a hundredth of a millisecond.
   const upTo = (max: Milliseconds): Milliseconds => Math.ceil(100 * between(stream, 0, max)) / 100
 
   const nodes = [...initial, ...added]
   const drawn: Bottleneck[] = []
   for (const [i, node] of nodes.entries()) {
-    drawn.push({ type: 'apply', node, time: upTo(node === slowMember ? apply : applyMax) })
+    drawn.push({ type: 'apply', node, time: upTo(node === slowMember ? longest.apply : applyMax) })
     if (syncMax > 0) drawn.push({ type: 'sync', node, time: upTo(syncMax) })
 
     if (roundTripMax === 0) continue
+    // Pair the node with those before it, so that each pair is drawn once.
     for (const peer of nodes.slice(0, i)) {
       const megabits = pick(stream, [10, 100, 1000])
       drawn.push({ type: 'link', between: [peer, node], roundTrip: Math.ceil(upTo(roundTripMax)), megabits })

@@ -60,13 +60,14 @@ export function draw(stream: RandomState, duration: Duration): Milliseconds {
  * Returns an exponentially distributed number with mean 1, by comparisons alone (von Neumann 1951). A logarithm would
  * differ between platforms in its last bit, and with it the whole run.
  *
- * Each attempt draws a fraction, and then more numbers for as long as they decrease. That run has an odd length with
- * probability e^-fraction, and the fraction is then accepted. Each failed attempt adds 1 to the result.
+ * The result has a whole part and a fraction. Each attempt draws a candidate for the fraction, and accepts it with
+ * probability e^-fraction. Each rejected attempt adds 1 to the whole part.
  */
 export function exponential(stream: RandomState): number {
   for (let whole = 0; ; whole++) {
     const fraction = random(stream)
 
+    // Draw numbers for as long as they decrease. The length of such a run is odd with probability e^-fraction.
     let runLength = 1
     let last = fraction
     for (let next = random(stream); next < last; next = random(stream)) {
@@ -105,6 +106,7 @@ export function shuffled<T>(stream: RandomState, items: readonly T[]): T[] {
     const j = choose(stream, i + 1)
     const a = result[i]
     const b = result[j]
+    // Both indexes are in range, but the compiler cannot know that.
     if (a === undefined || b === undefined) continue
     result[i] = b
     result[j] = a

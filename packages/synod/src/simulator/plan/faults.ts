@@ -76,7 +76,7 @@ export type Fault =
   | (OnNode & {
       /** The disk is copied at `at`. Later the process is killed, and after `for` it starts on that copy. */
       readonly type: 'revert'
-      /** The minimum age of the copy. The fault also waits until the subject can tolerate it. */
+      /** The minimum age of the copy. The fault also waits until the system under test can tolerate the loss. */
       readonly age: Milliseconds
     })
 
@@ -87,8 +87,11 @@ export type FaultType = Fault['type']
  * The ways to divide the nodes. `halves` makes two groups, `isolated` cuts off one node, and `random` cuts any links. A
  * `deaf` node receives nothing, and a `mute` one sends nothing.
  *
- * Three shapes are from OmniPaxos (EuroSys 2023): in `quorumLoss`, only one server is connected to a quorum; in
- * `constrained`, that server's log is also behind; in `chained`, each server reaches only its neighbors.
+ * Three shapes are from OmniPaxos (EuroSys 2023):
+ *
+ * - `quorumLoss`: only one server is connected to a quorum.
+ * - `constrained`: the same, and that server's log is behind.
+ * - `chained`: the servers form a line, and each reaches only its neighbors.
  */
 export const partitionShapes = [
   'halves',
@@ -105,8 +108,8 @@ export const partitionShapes = [
 export type PartitionShape = (typeof partitionShapes)[number]
 
 /**
- * `deaf`: no message reaches the node. `mute`: none of its messages arrives. `partial`: it is connected to only one
- * node of the healthy majority.
+ * The types of `LastingFault`. The first three are like the faults of the same name. A `deaf` node receives nothing,
+ * a `mute` one sends nothing, and a `partial` one is connected to only one node of the healthy majority.
  */
 export const lastingFaultTypes = ['fullDisk', 'stalledDisk', 'noDescriptors', 'deaf', 'mute', 'partial'] as const
 
@@ -129,7 +132,7 @@ export interface Slowdown {
 /** A name under which faults are counted: a `FaultType`, the effect of a power failure on a write, or clock skew. */
 export type FaultName = FaultType | 'tornWrite' | 'lostWrite' | 'skew'
 
-/** Faults that destroy durable data. They are injected only on nodes that the subject allows to lose data. */
+/** Faults that destroy durable data. They hit only as many nodes as the system under test can tolerate. */
 export const destructiveFaults: ReadonlySet<FaultType> = new Set([
   'wipe',
   'bitFlip',

@@ -1,9 +1,10 @@
+// The wording of the parts of a simulator's plan, for timelines and for the messages of violations. Two helpers format
+// the numbers: `grouped` adds thousands separators, and `counted` adds a noun in the singular or plural.
+
 import type { Bottleneck } from './bottlenecks.ts'
 import type { Duration } from './draws.ts'
 import type { Fault, LastingFault, Slowdown } from './faults.ts'
 import type { AdminOperation, Plan } from './plan.ts'
-
-// The wording of the parts of a simulator's plan, for timelines and for the messages of violations.
 
 /** Describes a fault, without its time: `power cut at b, for 300 ms, after 4 disk operations`. */
 export function faultText(fault: Fault, nodes: Plan['nodes']): string {
@@ -98,7 +99,10 @@ export function bottleneckText(bottleneck: Bottleneck): string {
   }
 }
 
-/** Describes an admin operation, without its time. `describe` formats the subject's own part of it. */
+/**
+ * Describes an admin operation, without its time. Only the system under test understands the `operation` itself, so the
+ * caller supplies `describe` for it.
+ */
 export function adminOperationText(
   { nodes, operation, newcomers }: AdminOperation,
   describe: (operation: unknown) => string,
@@ -114,6 +118,7 @@ export function adminOperationText(
 /** Describes the loss, duplication or corruption of a single message. */
 export function deviationText({ link, frame, fate }: Plan['deviations'][number]): string {
   const words = { lost: 'lost', doubled: 'duplicated', damaged: 'corrupted' }
+  // The cluster's nodes are needed only to recognize "all links", which a single link never is.
   return `message ${frame} on ${linksText([link], [])} is ${words[fate]}`
 }
 
@@ -132,14 +137,15 @@ export function durationText(duration: Duration): string {
 /** Describes links, which are named `a>b`: `a – b` for both directions, `a → b` for one, or `all links`. */
 function linksText(links: readonly string[], nodes: Plan['nodes']): string {
   const all = new Set(links)
+  // The two links of a two-node cluster are shown as `a – b` instead.
   if (all.size > 2 && all.size === nodes.length * (nodes.length - 1)) return 'all links'
 
   const texts: string[] = []
   for (const link of links) {
     const [from = '', to = ''] = link.split('>')
     const isOneWay = !all.has(`${to}>${from}`)
+    // A link that is listed in both directions is named once, when its nodes are in alphabetical order.
     if (isOneWay) texts.push(`${from} → ${to}`)
-    // Both directions are named together, and only once.
     else if (from < to) texts.push(`${from} – ${to}`)
   }
   return texts.join(', ')
@@ -152,6 +158,7 @@ function percent(share: number): string {
 /** Formats a number with thousands separators: `1,200`, `0.25`. */
 export function grouped(value: number, decimals = 0): string {
   const [whole = '', fraction] = value.toFixed(decimals).split('.')
+  // Insert a comma wherever a multiple of three digits follows.
   const text = whole.replaceAll(/\B(?=(\d{3})+$)/g, ',')
   return fraction === undefined ? text : `${text}.${fraction}`
 }

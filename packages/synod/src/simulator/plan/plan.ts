@@ -56,7 +56,7 @@ export interface Plan {
   readonly skew: Readonly<Record<NodeId, Milliseconds>>
   readonly operations: readonly ClientOperation[]
   readonly faults: readonly Fault[]
-  /** @internal Faults that are triggered by events and aimed by role. Default: none. */
+  /** @internal Scripted faults that wait for an event, such as "crash the next leader at once". Default: none. */
   readonly strikes?: readonly Strike[]
   /** The admin operations. */
   readonly errands: readonly AdminOperation[]
@@ -65,8 +65,8 @@ export interface Plan {
   /** How long faults and clients are active, in milliseconds. */
   readonly duration: Milliseconds
   /**
-   * The liveness timeout. After `duration`, a core of nodes is healed, and must make progress within this many
-   * milliseconds. With 0, only safety is checked.
+   * The liveness timeout. After `duration`, a quorum of nodes (the core) is healed, and must make progress within this
+   * many milliseconds. With 0, only safety is checked.
    */
   readonly patience: Milliseconds
   /**
@@ -77,8 +77,8 @@ export interface Plan {
   /** Slow disks for all nodes, after the liveness check and any outage. The cluster must keep serving. */
   readonly slowdown?: Slowdown | undefined
   /**
-   * The format version of the older replay file that this plan comes from. `readArtefact` sets it, and the members then
-   * have the default settings of that release.
+   * Set by `readArtefact` if the plan comes from a replay file of one of these older formats. The members then have the
+   * default settings of the release that wrote the file, so that the run can be reproduced.
    */
   readonly fromVersion?: 2 | 3
 }
@@ -92,7 +92,10 @@ export const artefactVersion = 5
  */
 export interface Artefact {
   readonly synod: 'artefact'
-  /** Version 2 has no `outage` in its plan, version 3 has no `bottlenecks`, and version 4 has no `strikes` or `slowdown`. */
+  /**
+   * Version 2 has no `outage` in its plan, version 3 has no `bottlenecks`, and version 4 has no `strikes` or
+   * `slowdown`.
+   */
   readonly version: 2 | 3 | 4 | typeof artefactVersion
   readonly plan: Plan
   /** The violation that the run ended with. */
@@ -109,12 +112,13 @@ export class ArtefactUnreadable extends Error {
 /** Returns the text of a replay file, which `readArtefact` reads. */
 export function writeArtefact(artefact: Omit<Artefact, 'synod' | 'version'>): string {
   const { plan, violation, trace } = artefact
-  const { operations, faults, errands, deviations, bottlenecks, strikes, ...settings } = plan
+  // The JSON is assembled by hand, so that the long lists come last and have one item on each line.
+  const { operations, faults, errands, deviations, bottlenecks, strikes, ...otherFields } = plan
 
   const headerFields = fieldsJson({ synod: 'artefact', version: artefactVersion, violation, trace })
   const bottlenecksField = bottlenecks === undefined ? '' : `\n  "bottlenecks":${listJson(bottlenecks)},`
   const strikesField = strikes === undefined ? '' : `\n  "strikes":${listJson(strikes)},`
-  return `{${headerFields},"plan":{${fieldsJson(settings)},${bottlenecksField}${strikesField}
+  return `{${headerFields},"plan":{${fieldsJson(otherFields)},${bottlenecksField}${strikesField}
   "faults":${listJson(faults)},
   "errands":${listJson(errands)},
   "operations":${listJson(operations)},

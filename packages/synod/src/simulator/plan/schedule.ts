@@ -37,16 +37,18 @@ export class EndlessInstant extends Error {
 }
 
 /**
- * The simulator's event queue, which also keeps the simulated time. It is a binary heap, ordered by time and then by
- * the order of scheduling.
+ * The simulator's event queue, which also keeps the simulated time. Events happen in order of time, and those at the
+ * same time in the order in which they were scheduled.
+ *
+ * The queue is a binary heap: the event at index `i` happens before its children at `2i + 1` and `2i + 2`.
  */
 export class Schedule {
   now: Milliseconds = 0
   private readonly heap: ScheduledEvent[] = []
-  /** The time of each event in `heap`, at the same index. A number inside an object would be slower to compare. */
+  /** The time of each event in `heap`, at the same index. Comparing them here is faster than in the event objects. */
   private readonly times: Milliseconds[] = []
   /** How many events were ever scheduled. */
-  private count = 0
+  private scheduledCount = 0
   /** How many events have happened at this instant. */
   private eventsAtThisInstant = 0
 
@@ -61,9 +63,9 @@ export class Schedule {
   /** Schedules an event. One whose time has passed happens now. */
   add(time: Milliseconds, event: ScheduledEvent): void {
     const at = Math.max(time, this.now)
-    event.order = this.count++
+    event.order = this.scheduledCount++
 
-    // Append the event, and sift it up.
+    // Append the event, and move it up past every parent that happens later.
     const { heap, times } = this
     let i = heap.length
     heap.push(event)
@@ -93,7 +95,7 @@ export class Schedule {
       return false
     }
 
-    this.pop()
+    this.removeFirst()
     if (at > this.now) this.eventsAtThisInstant = 0
     this.now = at
     this.goOn()
@@ -109,8 +111,8 @@ export class Schedule {
     if (++this.eventsAtThisInstant > eventsPerInstantMax) throw new EndlessInstant(this.now)
   }
 
-  /** Removes the first event: the last one takes its place, and is sifted down. */
-  private pop(): void {
+  /** Removes the first event. The last one takes its place, and moves down past every child that happens earlier. */
+  private removeFirst(): void {
     const { heap, times } = this
     const last = heap.pop()
     const lastAt = times.pop() ?? 0
@@ -119,17 +121,19 @@ export class Schedule {
 
     let i = 0
     for (;;) {
+      // Choose the earlier of the two children.
       let child = 2 * i + 1
       if (child >= length) break
       if (child + 1 < length && this.isBefore(child + 1, child)) child++
-      const least = heap[child]
-      const leastAt = times[child] ?? 0
-      if (least === undefined) break
-      const isInPlace = lastAt < leastAt || (lastAt === leastAt && last.order < least.order)
+
+      const childEvent = heap[child]
+      const childAt = times[child] ?? 0
+      if (childEvent === undefined) break
+      const isInPlace = lastAt < childAt || (lastAt === childAt && last.order < childEvent.order)
       if (isInPlace) break
 
-      heap[i] = least
-      times[i] = leastAt
+      heap[i] = childEvent
+      times[i] = childAt
       i = child
     }
     heap[i] = last

@@ -26,7 +26,9 @@ export interface Shrunk {
   readonly stoppedEarly: boolean
 }
 
-/** Returns the number of operations, faults, strikes, deviations and bottlenecks in a plan, which `shrink` minimizes. */
+/**
+ * Returns the number of operations, faults, strikes, deviations and bottlenecks in a plan, which `shrink` minimizes.
+ */
 export function sizeOf(plan: Plan): number {
   return lists.reduce((size, name) => size + (plan[name]?.length ?? 0), 0)
 }
@@ -84,7 +86,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   shrink(plan: Plan): Shrunk | undefined {
     if (!this.tryPlan(plan)) return undefined
 
-    this.truncate()
+    this.removeAfterFailure()
     this.removeEvents()
     this.removeJitter()
     // Without jitter, more events may have become removable.
@@ -98,22 +100,24 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     let sizeBefore = Infinity
     while (this.size < sizeBefore && !this.shouldStop()) {
       sizeBefore = this.size
-      this.removeKinds()
+      this.removeWholeTypes()
       this.removeClients()
       this.removeNodes()
 
-      // Goes from coarse to fine over all lists together, because early removals make every later run cheaper.
+      // Try to remove halves, then quarters, and so on, until the parts are single events. Each size is tried on all
+      // lists before the next, because the large removals make every later run cheaper.
       for (let parts = 2; parts / 2 < this.size && !this.shouldStop(); parts *= 2) {
         this.removeTimeRanges(parts)
         for (const name of lists) this.removeListParts(name, parts)
-        // Pinning random faults early, once the coarse removals are done, lets the finer ones remove single deviations.
-        if (parts === 8) this.pinDeviations()
+        // Once the largest removals are done, turn the random faults into a list that the smaller removals can thin
+        // out.
+        if (parts === 8) this.replaceRandomFaults()
       }
 
-      this.pinDeviations()
-      this.removeSteps()
-      this.closeGaps()
-      this.truncate()
+      this.replaceRandomFaults()
+      this.removeStrikeSteps()
+      this.shortenGaps()
+      this.removeAfterFailure()
     }
   }
 
@@ -132,19 +136,23 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   }
 
   /**
-   * Whether this plan still violates the invariant. If so, it becomes the best plan. A removed event may have decided a
-   * race that is now random, so short runs are tried with a few more seeds.
+   * Returns whether this plan still violates the invariant. If so, it becomes the best plan.
+   *
+   * Removing an event changes the timing of the others, so a race may now go the other way although the bug is still
+   * within reach. Short runs are cheap, and so are tried with a few more seeds.
    */
   private tryPlan(smaller: Plan): boolean {
+    // The first call, when there is no best plan yet, runs the original plan as it is.
     const plan = this.best === undefined ? smaller : withoutOrphanedNodes(smaller, this.plan)
-    // With fewer nodes, the same faulty nodes may exceed what the protocol tolerates. That failure would not be a bug.
+    // With fewer nodes, the same faulty nodes may exceed what the protocol tolerates. Such a failure would not be a
+    // bug, so a change must not turn a survivable plan into one that is not.
     if (this.best !== undefined && !this.isSurvivable(plan) && this.isSurvivable(this.plan)) return false
 
     const seeds = seedsToTry(this.best?.outcome.trace.count ?? Infinity)
     for (let attempt = 0; attempt < seeds; attempt++) {
       if (this.best !== undefined && this.shouldStop()) return false
       const reseeded = attempt === 0 ? plan : { ...plan, seed: plan.seed + attempt * seedStride }
-      if (this.violates(reseeded)) return true
+      if (this.runAndKeepIfFailing(reseeded)) return true
     }
     return false
   }
@@ -152,15 +160,17 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   /** Whether the subject tolerates the plan's settings, and the number of disks that lose durable data. */
   private isSurvivable(plan: Plan): boolean {
     const { nodes } = plan
-    // In a cluster that it was not written for, a protocol may stall for another reason: a lone node waits for votes.
+    // In a smaller cluster than it was written for, a protocol may stall without any bug, for example because a lone
+    // node waits for votes.
     if (this.invariant === 'progress' && nodes.length < Math.min(...this.subject.sizes)) return false
     if (this.subject.tolerates?.(plan) === false) return false
+    // A frail node is one whose disk loses durable data.
     return frailNodesOf(plan).length <= this.subject.frail(nodes.length)
   }
 
-  private violates(plan: Plan): boolean {
+  private runAndKeepIfFailing(plan: Plan): boolean {
     this.runs++
-    // If the failure came before the end, the checks at the end are not needed.
+    // A run is `judged` if it reaches the final checks. If the best run failed before them, they can be skipped.
     const unjudged = this.best !== undefined && !this.best.outcome.judged
     const outcome = simulate(this.subject, plan, { unjudged, beat: this.options.beat })
 
@@ -175,31 +185,33 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     return this.tryPlan({ ...this.plan, ...change })
   }
 
-  /**
-   * Removes everything after the failure. A safety violation needs no liveness check, which `patience: 0` turns off.
-   * `judged` means that the run reached its final checks.
-   */
-  private truncate(): void {
+  /** Removes everything after the failure. */
+  private removeAfterFailure(): void {
     const { plan } = this
-    const end = this.best?.outcome.violation.at ?? plan.duration
-
-    if (end < plan.duration) {
-      this.endAt(end)
-    } else if (this.invariant !== 'progress') {
-      this.tryChange({ patience: 0 })
-      // A final check, such as linearizability, does not say when the run went wrong.
-      while (this.best?.outcome.judged === true && this.plan.duration > this.subject.pace)
-        if (!this.endAt(this.plan.duration / 2)) return
+    const failedAt = this.best?.outcome.violation.at ?? plan.duration
+    if (failedAt < plan.duration) {
+      this.tryEndingAt(failedAt)
+      return
     }
+
+    // The failure came after the planned events. Unless the liveness check found it, try without that check.
+    if (this.invariant === 'progress') return
+    this.tryChange({ patience: 0 })
+
+    // A final check, such as linearizability, does not say when the run went wrong. Halve the run while it still fails.
+    while (this.best?.outcome.judged === true && this.plan.duration > this.subject.pace)
+      if (!this.tryEndingAt(this.plan.duration / 2)) return
   }
 
-  /** Tries to end the plan at this time, without a liveness check. Returns whether it still fails. */
-  private endAt(end: Milliseconds): boolean {
+  /**
+   * Tries to end the plan at this time, and to skip the liveness check (`patience: 0`). Returns whether it still fails.
+   */
+  private tryEndingAt(end: Milliseconds): boolean {
     return this.tryChange({ duration: Math.ceil(end), patience: 0, ...selectEvents(this.plan, ({ at }) => at <= end) })
   }
 
   /** Removes all bottlenecks, faults or admin operations of one type at a time, and the slowdown and the outage. */
-  private removeKinds(): void {
+  private removeWholeTypes(): void {
     for (const kind of new Set(this.plan.bottlenecks?.map(({ type }) => type))) {
       this.tryChange({ bottlenecks: (this.plan.bottlenecks ?? []).filter(({ type }) => type !== kind) })
     }
@@ -244,18 +256,22 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 
   /** Delta debugging: removes each of `parts` parts of one list in turn. */
   private removeListParts(name: (typeof lists)[number], parts: number): void {
-    const all = (): readonly unknown[] => this.plan[name] ?? []
-    const size = Math.ceil(all().length / parts)
-    if (size === 0) return
+    // Each successful removal replaces the plan, so the list is looked up again every time.
+    const currentList = (): readonly unknown[] => this.plan[name] ?? []
+    const partLength = Math.ceil(currentList().length / parts)
+    if (partLength === 0) return
+
     // Start from the end, because late events are the least likely to matter.
-    for (let end = all().length; end > 0 && !this.shouldStop(); end = Math.min(end - size, all().length)) {
-      const start = Math.max(0, end - size)
-      this.tryChange({ [name]: all().toSpliced(start, end - start) })
+    let end = currentList().length
+    while (end > 0 && !this.shouldStop()) {
+      const start = Math.max(0, end - partLength)
+      this.tryChange({ [name]: currentList().toSpliced(start, end - start) })
+      end = Math.min(end - partLength, currentList().length)
     }
   }
 
   /** Removes single steps from the strikes, the last first. */
-  private removeSteps(): void {
+  private removeStrikeSteps(): void {
     const allSteps = (this.plan.strikes ?? []).flatMap(({ steps }) => steps)
     for (const step of allSteps.toReversed()) {
       const without = (strike: Strike): Strike => ({ ...strike, steps: strike.steps.filter((other) => other !== step) })
@@ -263,34 +279,38 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     }
   }
 
-  /** Shortens the gaps between planned events that last for at least four paces (the time scale), the longest first. */
-  private closeGaps(): void {
+  /**
+   * Shortens long gaps between planned events. A gap is long if it lasts four times the subject's time scale, `pace`.
+   */
+  private shortenGaps(): void {
     const { pace } = this.subject
-    for (let tries = 0; tries < 20 && !this.shouldStop(); tries++) {
+    // Each round takes the gap of the next rank, so that a gap which cannot be shortened is not tried again.
+    for (let rank = 0; rank < 20 && !this.shouldStop(); rank++) {
       const { operations, faults, strikes, errands } = this.plan
-      const events = [...operations, ...faults, ...(strikes ?? []), ...errands]
-      const times = [0, ...events.map(({ at }) => at).toSorted((a, b) => a - b)]
-      const gaps = times.slice(1).map((at, i) => ({ from: times[i] ?? 0, length: at - (times[i] ?? 0) }))
-      const longest = gaps.toSorted((a, b) => b.length - a.length)[tries]
-      if (longest === undefined || longest.length < 4 * pace) return
+      const gap = gapsLongestFirst([...operations, ...faults, ...(strikes ?? []), ...errands])[rank]
+      if (gap === undefined || gap.length < 4 * pace) return
 
       // Everything after the gap moves forward, so that the gap becomes two paces long.
-      const shift = Math.floor(longest.length - 2 * pace)
+      const shift = Math.floor(gap.length - 2 * pace)
       const earlier = <E extends { at: Milliseconds }>(event: E): E =>
-        event.at > longest.from ? { ...event, at: event.at - shift } : event
+        event.at > gap.from ? { ...event, at: event.at - shift } : event
       const duration = this.plan.duration - shift
       const all = { operations: operations.map(earlier), faults: faults.map(earlier), errands: errands.map(earlier) }
       this.tryChange({ ...all, ...(strikes && { strikes: strikes.map(earlier) }), duration })
     }
   }
 
-  /** Replaces random message faults with the individual deviations that they caused. */
-  private pinDeviations(): void {
+  /**
+   * Replaces random message faults, such as "lose 20 % of the messages", with the single deviations that they caused in
+   * the best run, such as "lose message 7 from a to b". Then removes the deviations that are not needed.
+   */
+  private replaceRandomFaults(): void {
     const randomTypes = new Set<Fault['type']>(['loss', 'duplication', 'corruption'])
     const { faults } = this.plan
     if (!faults.some(({ type }) => randomTypes.has(type))) return
 
     const deviations = [...this.plan.deviations, ...(this.best?.outcome.deviations ?? [])]
+    // Keep one deviation for each message.
     const byFrame = new Map(deviations.map((deviation) => [`${deviation.link} ${deviation.frame}`, deviation]))
 
     const before = this.best
@@ -329,6 +349,18 @@ function seedsToTry(events: number): number {
   return events < 16_000 ? 4 : 1
 }
 
+/** Returns the intervals between consecutive events, including the one from time 0 to the first. */
+function gapsLongestFirst(
+  events: readonly { readonly at: Milliseconds }[],
+): { readonly from: Milliseconds; readonly length: Milliseconds }[] {
+  const times = [0, ...events.map(({ at }) => at).toSorted((a, b) => a - b)]
+  const gaps = times.slice(1).map((at, i) => {
+    const from = times[i] ?? 0
+    return { from, length: at - from }
+  })
+  return gaps.toSorted((a, b) => b.length - a.length)
+}
+
 function selectEvents(plan: Plan, wanted: (event: { readonly at: Milliseconds }) => boolean): Timed {
   const { operations, faults, strikes, errands } = plan
   return {
@@ -347,11 +379,15 @@ function roundTimes(event: { at: Milliseconds; for?: Milliseconds }): { at: Mill
     : { at: coarse(event.at), for: Math.max(100, coarse(event.for)) }
 }
 
+/** The machines that the plan's admin operations add to the cluster. */
 function addedNodeIds({ errands }: Plan): NodeId[] {
   return errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))
 }
 
-/** Nodes that a removed operation would have added never exist, so their events are removed too. */
+/**
+ * If an admin operation of the plan `before` is missing from `plan`, the nodes that it would have added never exist.
+ * Returns `plan` without the events of those nodes.
+ */
 function withoutOrphanedNodes(plan: Plan, before: Plan): Plan {
   const stillAdded = addedNodeIds(plan)
   const orphans = addedNodeIds(before).filter((id) => !stillAdded.includes(id))

@@ -8,16 +8,23 @@ import type { Moment, Role, Step } from './strikes.ts'
  *
  * A step first waits for the cluster event `on`, if it has one, and then for `after` milliseconds. So
  * `{ on: 'elected', after: 5, type: 'crash', target: 'actor' }` crashes the next leader 5 ms after its election. Steps
- * name members by role: `actor` is the member at which the awaited event happened, and `frail` is the one whose disk
- * may be damaged. A `hold` step delays messages until a `release` step, and `heal` ends the strike's partitions.
- * strikes.ts defines all events (moments), roles and actions.
+ * name members by role: `actor` is the member at which the awaited event happened, `firstLeader` led when the strike
+ * began, `leaving` is a voter that is being removed, and `frail` is the member whose disk may be damaged.
+ *
+ * These actions need a word of explanation (strikes.ts defines all events, roles and actions):
+ *
+ * - `partition` cuts the links between a `group` and the other members, in one `direction` or both. `only` and `except`
+ *   narrow down the other members, and `resets` closes the connections first. `heal` ends the strike's partitions.
+ * - `hold` delays the messages that are sent on such links within `window`, until a `release` step. With `copies`, they
+ *   also arrive on time.
+ * - `truncation` crashes the frail member, and its journal loses its last writes. The member must then be repaired.
  *
  * The generator's times are random: `instant()` is within a round trip, `brief()` is too short for a timeout, `long()`
  * suffices for an election, and `time(min, max)` is between these multiples of the election timeout (`pace`).
  */
 export type Pattern = (generator: StepGenerator) => Step[]
 
-/** Faults at one or two of these moments, each aimed at the member concerned, the leader or a follower. */
+/** One or two random faults. Each waits for one of these events, and hits its actor, the leader or a follower. */
 function faultsAt(generator: StepGenerator, moments: readonly Moment[]): Step[] {
   const { stream } = generator
   const fault = (): Step => {
@@ -68,7 +75,7 @@ const duringCatchUp: Pattern = (generator) => [
   ...faultsAt(generator, ['started', 'snapshot']),
 ]
 
-/** A member's state machine lags behind its engine, while clients use the cluster and another fault may strike. */
+/** A member's state machine falls behind its log, while clients use the cluster and an election may take place. */
 const laggingState: Pattern = (generator) => {
   const { stream } = generator
   const disturbance: Step[] = chance(stream, 0.5) ? [{ after: generator.brief(), ...generator.election() }] : []
@@ -115,6 +122,7 @@ const divergingLogs: Pattern = (generator) => {
 const messagesFromThePast: Pattern = (generator) => {
   const { stream, pace } = generator
   const direction = pick(stream, ['both', 'both', 'in', 'out'] as const)
+  // The leader's messages are held for this long before it is interrupted.
   const window = generator.time(0.12, 0.3)
   const interruption = chance(stream, 0.7) ? generator.restart('leader', generator.brief()) : generator.election()
 
@@ -141,7 +149,7 @@ const followerFromThePast: Pattern = (generator) => [
  * A member restarts twice, so both new processes number their requests alike. The second process then gets the
  * responses that were meant for the first.
  */
-const repeatedLife: Pattern = (generator) => {
+const responsesAcrossRestarts: Pattern = (generator) => {
   const { pace } = generator
   const uptime = generator.time(0.4, 0.9)
 
@@ -157,20 +165,24 @@ const repeatedLife: Pattern = (generator) => {
   ]
 }
 
-/** The frail member forgets a vote of which only the candidate knows. The candidate is then silent for a while. */
-function forgetVote(generator: StepGenerator): Step[] {
-  const period = generator.time(2, 4)
+/**
+ * Steps that make the frail member forget a vote of which only the candidate knows. The candidate is then cut off for a
+ * while, so that the frail member is repaired without hearing of that vote. An earlier step must cause the election.
+ */
+function voteLossSteps(generator: StepGenerator): Step[] {
+  const holdTime = generator.time(2, 4)
 
   return [
+    // Only the frail member receives the candidate's request for votes.
     {
       on: 'campaign',
       type: 'hold',
       group: ['actor'],
       direction: 'out',
       except: 'frail',
-      window: period,
+      window: holdTime,
       copies: false,
-      for: period,
+      for: holdTime,
     },
     { on: 'vote', of: 'frail', ...generator.truncation() },
     { type: 'heal' },
@@ -180,7 +192,8 @@ function forgetVote(generator: StepGenerator): Step[] {
   ]
 }
 
-const forgottenVote: Pattern = (generator) => [generator.election(), ...forgetVote(generator)]
+/** The frail member forgets its vote in an ordinary election. */
+const forgottenVote: Pattern = (generator) => [generator.election(), ...voteLossSteps(generator)]
 
 /** The frail member forgets entries that only the leader shares with it. */
 const forgottenEntries: Pattern = (generator) => [
@@ -205,16 +218,16 @@ const duringRepair: Pattern = (generator) => {
 }
 
 /**
- * The frail member runs for a while in contact with only one peer, the witness, and its disk then goes back to a copy
- * from before that time. It writes a lot with the other members before it meets the witness again.
+ * The frail member's disk goes back to an older copy, and only one peer, the witness (here `follower`), has seen the
+ * member in the lost period. The member then writes a lot with the others before it meets the witness again.
  */
 const lateWitness: Pattern = (generator) => {
-  const lostRun = generator.time(0.6, 1.2)
+  const lostPeriod = generator.time(0.6, 1.2)
 
   return [
-    { type: 'partition', group: ['frail'], direction: 'both', except: 'follower', resets: false, for: lostRun },
+    { type: 'partition', group: ['frail'], direction: 'both', except: 'follower', resets: false, for: lostPeriod },
     { type: 'copy', for: 1 },
-    { after: lostRun, type: 'revert', for: 1 },
+    { after: lostPeriod, type: 'revert', for: 1 },
     { type: 'partition', group: ['frail'], direction: 'both', only: 'follower', resets: false, for: generator.long() },
     generator.requests('leader'),
   ]
@@ -227,7 +240,7 @@ const duringChange: Pattern = (generator) => [
 ]
 
 /** Some members do not learn of a change, and hold an election with the old voters. */
-const changeOfAFew: Pattern = (generator) => [
+const changeKnownToFew: Pattern = (generator) => [
   {
     on: 'changeLogged',
     ...generator.partition({
@@ -275,30 +288,37 @@ const forgottenVoteDuringChange: Pattern = (generator) => {
       ]
     : [{ on: 'changeLogged', type: 'transfer', target: 'leaving' }]
 
-  return [...election, ...forgetVote(generator)]
+  return [...election, ...voteLossSteps(generator)]
 }
 
-/** All patterns. `damages` means that one needs a frail member, and `changes` that it needs a membership change. */
-export const patterns: readonly { readonly pattern: Pattern; readonly damages: boolean; readonly changes: boolean }[] =
-  [
-    { pattern: duringElection, damages: false, changes: false },
-    { pattern: duringHandover, damages: false, changes: false },
-    { pattern: duringWrites, damages: false, changes: false },
-    { pattern: fullPipeline, damages: false, changes: false },
-    { pattern: duringCatchUp, damages: false, changes: false },
-    { pattern: laggingState, damages: false, changes: false },
-    { pattern: leaderInMinority, damages: false, changes: false },
-    { pattern: divergingLogs, damages: false, changes: false },
-    { pattern: messagesFromThePast, damages: false, changes: false },
-    { pattern: followerFromThePast, damages: false, changes: false },
-    { pattern: repeatedLife, damages: false, changes: false },
-    { pattern: forgottenVote, damages: true, changes: false },
-    { pattern: forgottenEntries, damages: true, changes: false },
-    { pattern: duringRepair, damages: true, changes: false },
-    { pattern: lateWitness, damages: true, changes: false },
-    { pattern: duringChange, damages: false, changes: true },
-    { pattern: changeOfAFew, damages: false, changes: true },
-    { pattern: damageDuringChange, damages: true, changes: true },
-    { pattern: repairAfterMissedChange, damages: true, changes: true },
-    { pattern: forgottenVoteDuringChange, damages: true, changes: true },
-  ]
+/** A pattern, and what a run must have for it. */
+interface PatternEntry {
+  readonly pattern: Pattern
+  /** Whether the pattern damages a disk, and so needs a frail member. */
+  readonly damages: boolean
+  /** Whether the pattern waits for a membership change. */
+  readonly changes: boolean
+}
+
+export const patterns: readonly PatternEntry[] = [
+  { pattern: duringElection, damages: false, changes: false },
+  { pattern: duringHandover, damages: false, changes: false },
+  { pattern: duringWrites, damages: false, changes: false },
+  { pattern: fullPipeline, damages: false, changes: false },
+  { pattern: duringCatchUp, damages: false, changes: false },
+  { pattern: laggingState, damages: false, changes: false },
+  { pattern: leaderInMinority, damages: false, changes: false },
+  { pattern: divergingLogs, damages: false, changes: false },
+  { pattern: messagesFromThePast, damages: false, changes: false },
+  { pattern: followerFromThePast, damages: false, changes: false },
+  { pattern: responsesAcrossRestarts, damages: false, changes: false },
+  { pattern: forgottenVote, damages: true, changes: false },
+  { pattern: forgottenEntries, damages: true, changes: false },
+  { pattern: duringRepair, damages: true, changes: false },
+  { pattern: lateWitness, damages: true, changes: false },
+  { pattern: duringChange, damages: false, changes: true },
+  { pattern: changeKnownToFew, damages: false, changes: true },
+  { pattern: damageDuringChange, damages: true, changes: true },
+  { pattern: repairAfterMissedChange, damages: true, changes: true },
+  { pattern: forgottenVoteDuringChange, damages: true, changes: true },
+]

@@ -3,8 +3,11 @@ import { between, chance, pick, within } from './draws.ts'
 import type { Action, AimedLinks, Role, Step } from './strikes.ts'
 
 /**
- * Generates the random times and single steps from which strike-patterns.ts builds strikes, the scripted fault sequences
- * that strikes.ts defines. Times are multiples of `pace`, which is close to the election timeout.
+ * Generates random times and single steps for strikes. A strike is a script of faults in a simulated run. Its steps
+ * name their target by role, such as `leader`, and `for` is how long a step's fault lasts.
+ *
+ * Times are multiples of `pace`, which is close to the election timeout. `pick` chooses each item of a list with the
+ * same probability, so an item that is listed twice is twice as likely.
  */
 export class StepGenerator {
   readonly stream: RandomState
@@ -41,9 +44,10 @@ export class StepGenerator {
 
   /** A random fault at this member, of any kind that destroys no durable data. */
   fault(target: Role): Action {
+    // In case the fault hits links: those of the target, sometimes except for its links with one follower.
     const direction = pick<AimedLinks['direction']>(this.stream, ['both', 'in', 'out'])
-    const spared = chance(this.stream, 0.3) && { except: 'follower' as const }
-    const links: AimedLinks = { group: [target], direction, ...spared }
+    const exception = chance(this.stream, 0.3) ? { except: 'follower' as const } : undefined
+    const links: AimedLinks = { group: [target], direction, ...exception }
 
     const generate = pick<() => Action>(this.stream, [
       () => this.restart(target, this.brief()),
@@ -68,14 +72,13 @@ export class StepGenerator {
     return { type: 'partition', ...links, resets: chance(this.stream, 0.7), for: this.long() }
   }
 
-  /**
-   * Delays the messages on these links. Either it holds all of them, which keeps their order as TCP would, or it holds
-   * only those of a short `window`, so that later ones overtake them. With `copies`, they also arrive on time.
-   */
+  /** Delays the messages that are sent on these links within a `window` of time. */
   hold(links: AimedLinks): Action {
     const period = this.long()
+    // Holding all messages keeps their order, as TCP would.
     if (chance(this.stream, 0.5)) return { type: 'hold', ...links, window: period, copies: false, for: period }
 
+    // With a short window, later messages overtake the held ones. With `copies`, the held ones also arrive on time.
     return { type: 'hold', ...links, window: this.time(0.1, 0.5), copies: chance(this.stream, 0.5), for: period }
   }
 

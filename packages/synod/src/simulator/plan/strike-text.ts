@@ -27,6 +27,8 @@ export type NameOf = (role: Role) => string
  * `strike: crash of the leader, for 9 ms; when a member is elected, …`.
  */
 export function strikeText({ steps, frail = 'the frail member' }: Strike): string {
+  // A step names its members by role. The `actor` is the member at which the awaited event happened, and `frail` is the
+  // one whose disk the strike may damage.
   const names: Readonly<Record<Role, string>> = {
     actor: 'that member',
     leader: 'the leader',
@@ -42,6 +44,7 @@ export function strikeText({ steps, frail = 'the frail member' }: Strike): strin
   return `strike: ${texts.join('; ')}`
 }
 
+/** A step waits for the moment `on` at the member `of`, then for `after` milliseconds, and then performs its action. */
 function stepText(step: Step, nameOf: NameOf): string {
   const { on, of, after = 0 } = step
   const member = of === undefined ? 'a member' : nameOf(of)
@@ -91,6 +94,7 @@ export function actionText(action: Action, nameOf: NameOf): string {
   }
 }
 
+/** Describes the links between a group and the other members: `from the leader to the others except the follower`. */
 function linksText({ group, direction, only, except }: AimedLinks, nameOf: NameOf): string {
   const members = group.map(nameOf).join(' with ')
   const allOthers = except === undefined ? 'the others' : `the others except ${nameOf(except)}`

@@ -1,11 +1,11 @@
-import type { Milliseconds, NodeId } from '../../core/index.ts'
-import { lossyNodes, type Fault } from './faults.ts'
-
 // The data types of strikes. A strike is a short script in a simulator's plan. Each of its steps may wait for a moment,
 // such as an election, and then performs an action on a member that it names by role, such as crashing the leader.
 
+import type { Milliseconds, NodeId } from '../../core/index.ts'
+import { lossyNodes, type Fault } from './faults.ts'
+
 /**
- * The events of a cluster for which a step can wait. Each happens at one member.
+ * The events of a cluster for which a step can wait. Each happens at one member, which is "it" in this list.
  *
  * - `campaign`: it is the first to enter a new term. Its requests for votes have not left yet.
  * - `vote`: it has followed another member into a new term, and has synced that.
@@ -16,8 +16,8 @@ import { lossyNodes, type Fault } from './faults.ts'
  * - `decided`: it is the first to decide an entry.
  * - `acknowledged`: it has acknowledged a client's write.
  * - `snapshot`: it has taken or installed a snapshot.
- * - `started`: its engine has started.
- * - `repairBegan`, `repaired`: it has begun or finished a repair.
+ * - `started`: its consensus engine has started.
+ * - `repairBegan`, `repaired`: it has begun or finished recovering lost data from its peers.
  */
 export const moments = [
   'campaign',
@@ -66,11 +66,14 @@ export interface AimedLinks {
 
 /** What a step does. An action that names a role which no member has is skipped. */
 export type Action =
-  /** Like the faults of these types. A member whose disk may be damaged crashes instead of losing power. */
+  /**
+   * The member is killed, loses power, is paused, or has a disk that hangs. A member whose disk may be damaged crashes
+   * instead of losing power.
+   */
   | { readonly type: 'crash' | 'powerCut' | 'stall' | 'stalledDisk'; readonly target: Role; readonly for: Milliseconds }
   /** The member keeps running, but its state machine applies no command. */
   | { readonly type: 'stalledApply'; readonly target: Role; readonly for: Milliseconds }
-  /** With `resets`, the connections are closed first, so both sides notice at once. */
+  /** Cuts the links. With `resets`, the connections are closed first, so both sides notice at once. */
   | (AimedLinks & { readonly type: 'partition'; readonly resets: boolean; readonly for: Milliseconds })
   /**
    * Holds the messages that are sent within `window`, and releases them in order after `for`. If the window is shorter,
@@ -86,20 +89,25 @@ export type Action =
   | { readonly type: 'heal' | 'release' }
   /** The frail member crashes, and its journal loses what its last `syncs` syncs wrote. It notices the loss. */
   | { readonly type: 'truncation'; readonly syncs: number; readonly for: Milliseconds }
-  /** The frail member crashes, and its disk is copied. `revert` restarts it on that copy, if the subject tolerates it. */
+  /**
+   * The frail member crashes. `copy` then copies its disk. A later `revert` restarts it on that copy, if the system
+   * under test can tolerate the loss.
+   */
   | { readonly type: 'copy' | 'revert'; readonly for: Milliseconds }
   /** The leader transfers its leadership. */
   | { readonly type: 'transfer'; readonly target: Role }
   /** Clients send random operations to one member. */
   | { readonly type: 'requests'; readonly target: Role; readonly count: number; readonly every: Milliseconds }
-  /** Every member gets a read right after each moment, other than `stored`. */
+  /** For this long, a client reads from every member right after each moment, except after `stored`. */
   | { readonly type: 'reads'; readonly for: Milliseconds }
 
-/** A step follows the previous one. It first waits for the moment `on`, if it has one, and then for `after`. */
+/** An action, and what it waits for once the previous step is done. */
 export type Step = Action & {
+  /** The moment to wait for first, if any. */
   readonly on?: Moment
   /** The moment counts only if it happens at this member. */
   readonly of?: Role
+  /** A further delay before the action. */
   readonly after?: Milliseconds
 }
 

@@ -1,0 +1,257 @@
+// Generates the faults of a simulator's plan that happen at random times.
+//
+// `subject` is the system under test. Most times are multiples of its `pace`, which is close to its timeouts.
+// `draws.for(purpose)` returns a separate random stream for each purpose. From a stream, `between` draws a real number,
+// `within` an integer, and `exponential` a positive number with mean 1.
+
+import { choose, type Milliseconds, type NodeId, type RandomState } from '../../core/index.ts'
+import type { SimulatedNode } from '../simulated-node.ts'
+import type { Subject } from '../subject.ts'
+import type { AddedNode } from './admin-operations.ts'
+import { drawLinks, drawPartition, linksBetween } from './draw-links.ts'
+import { between, chance, exponential, pick, shuffled, within, type Draws } from './draws.ts'
+import { destructiveFaults, type Fault, type FaultType } from './faults.ts'
+
+/** Each fault type's typical frequency per minute at pace 1000, in runs that have this type. */
+const faultFrequencies: Readonly<Record<FaultType, number>> = {
+  partition: 12,
+  loss: 4,
+  duplication: 4,
+  corruption: 4,
+  reordering: 4,
+  latency: 6,
+  drift: 3,
+  jump: 5,
+  slow: 4,
+  stall: 8,
+  crash: 10,
+  powerCut: 10,
+  blackout: 3,
+  wipe: 0.7,
+  bitFlip: 3,
+  misdirectedWrite: 3,
+  failingSync: 3,
+  fullDisk: 4,
+  stalledDisk: 6,
+  slowDisk: 6,
+  // Types are drawn in this order. Add new ones at the end, so that existing seeds keep their other faults.
+  unreadable: 3,
+  noDescriptors: 4,
+  flapping: 8,
+  truncation: 2,
+  revert: 2,
+}
+
+export const faultTypes = Object.keys(faultFrequencies) as FaultType[]
+
+/**
+ * The faults that lose unsynced data. They hit only nodes whose synced data is never damaged. If one disk suffered both
+ * kinds of loss, recovery could not tell them apart (docs/concepts/guarantees.md).
+ */
+const powerFaults: ReadonlySet<FaultType> = new Set(['powerCut'])
+/** The faults that are left out for a protocol without a disk. */
+const diskFaults: ReadonlySet<FaultType> = new Set([
+  ...destructiveFaults,
+  'powerCut',
+  'blackout',
+  'failingSync',
+  'fullDisk',
+  'noDescriptors',
+  'stalledDisk',
+  'slowDisk',
+])
+
+/** What the faults of one run depend on. */
+interface FaultMix {
+  /** The stream that chooses the types and their frequency. */
+  readonly mix: RandomState
+  readonly nodes: readonly NodeId[]
+  /** The nodes that may lose durable data. */
+  readonly frail: readonly NodeId[]
+  readonly duration: Milliseconds
+  /** The probability that the run has any one type of fault. */
+  readonly typeProbability: number
+}
+
+/** Chooses the run's fault types, and generates the faults of each type as a Poisson process. */
+export function drawFaults<Simulated extends SimulatedNode, Node>(
+  subject: Subject<Simulated, Node>,
+  draws: Draws,
+  { mix, nodes, frail, duration, typeProbability }: FaultMix,
+): Fault[] {
+  const intensity = between(mix, 0.3, 2)
+  const reliable = nodes.filter((id) => !frail.includes(id))
+  const candidatesFor = (type: FaultType): readonly NodeId[] => {
+    if (destructiveFaults.has(type)) return frail
+    return powerFaults.has(type) ? reliable : nodes
+  }
+
+  const faults: Fault[] = []
+  for (const type of faultTypes) {
+    // Drawn even if the type could hit no node, so that the later types get the same random numbers.
+    const wanted = chance(mix, typeProbability)
+    const candidates = candidatesFor(type)
+    if (!wanted || candidates.length === 0 || (diskFaults.has(type) && !subject.durable)) continue
+
+    const stream = draws.for(`swarm: ${type}`)
+    // The frequencies are per 60 paces, which is a minute at a pace of 1000 ms.
+    const meanInterval = (60 * subject.pace) / (faultFrequencies[type] * intensity)
+    for (let at = exponential(stream) * meanInterval; at < duration; at += exponential(stream) * meanInterval) {
+      faults.push(...drawFault(stream, type, Math.round(at), { nodes, candidates, frail, pace: subject.pace }))
+    }
+  }
+  return faults
+}
+
+/**
+ * Generates faults for the nodes that an administrator adds during the run. They get the types that occur in `faults`,
+ * except those that destroy durable data.
+ */
+export function drawFaultsOfAddedNodes(
+  draws: Draws,
+  faults: readonly Fault[],
+  nodes: readonly NodeId[],
+  addedNodes: readonly AddedNode[],
+  { pace, duration }: { readonly pace: Milliseconds; readonly duration: Milliseconds },
+): Fault[] {
+  if (addedNodes.length === 0) return []
+
+  const drawn: Fault[] = []
+  for (const type of new Set(faults.map((fault) => fault.type))) {
+    // A blackout hits all nodes anyway.
+    if (destructiveFaults.has(type) || type === 'blackout') continue
+
+    const stream = draws.for(`swarm: ${type} with newcomers`)
+    const meanInterval = (60 * pace) / (faultFrequencies[type] * between(stream, 0.3, 2))
+    for (let at = exponential(stream) * meanInterval; at < duration; at += exponential(stream) * meanInterval) {
+      const started = addedNodes.filter(({ startsAt }) => startsAt < at).map(({ id }) => id)
+      if (started.length === 0) continue
+      const context = { nodes: [...nodes, ...started], candidates: started, frail: [], pace }
+      drawn.push(...drawFault(stream, type, Math.round(at), context))
+    }
+  }
+  return drawn
+}
+
+/**
+ * In one plan in ten, all disks are slow for a while. Elections and reads then spend a long time waiting for syncs, so
+ * the other faults are likely to hit them.
+ */
+export function drawSharedSlowDisks(
+  draws: Draws,
+  nodes: readonly NodeId[],
+  duration: Milliseconds,
+  pace: Milliseconds,
+): Fault[] {
+  const stream = draws.for('swarm: shared slow disks')
+  if (!chance(stream, 0.1)) return []
+
+  const at = Math.floor(duration * between(stream, 0.1, 0.6))
+  const lasts = Math.ceil(duration * between(stream, 0.1, 0.4))
+  const syncTime = roundUpToTenth(pace * between(stream, 0.15, 3))
+  return nodes.map((node) => ({ type: 'slowDisk', node, at, for: lasts, syncTime }))
+}
+
+/** One plan in three splits the nodes into two groups for a fifth to two thirds of the run. */
+export function drawLongPartition(draws: Draws, nodes: readonly NodeId[], duration: Milliseconds): Fault[] {
+  const stream = draws.for('swarm: long partition')
+  if (nodes.length < 2 || !chance(stream, 1 / 3)) return []
+
+  const order = shuffled(stream, nodes)
+  const size = within(stream, 1, nodes.length - 1)
+  const links = linksBetween([order.slice(0, size), order.slice(size)])
+
+  const length = Math.round(duration * between(stream, 0.2, 0.67))
+  const at = Math.round(between(stream, 0, duration - length))
+  return [{ type: 'partition', at, for: length, shape: 'halves', links }]
+}
+
+/** What a single fault depends on. */
+interface FaultContext {
+  /** All nodes, between which a fault may hit links. */
+  readonly nodes: readonly NodeId[]
+  /** The nodes that a fault of this type may hit. */
+  readonly candidates: readonly NodeId[]
+  /** The nodes that may lose durable data. A blackout spares their power. */
+  readonly frail: readonly NodeId[]
+  readonly pace: Milliseconds
+}
+
+/** Generates one fault of this type, as a list. The list is empty if there is no link that the fault could hit. */
+function drawFault(
+  stream: RandomState,
+  type: FaultType,
+  at: Milliseconds,
+  { nodes, candidates, frail, pace }: FaultContext,
+): Fault[] {
+  // A fault begins `at` a time, and lasts `for` about three paces on average.
+  const period = { at, for: Math.round(pace * (0.1 + 3 * exponential(stream))) }
+  const node = pick(stream, candidates)
+  const onNode = { ...period, node }
+  const onSomeLinks = (fault: (links: readonly string[]) => Fault): Fault[] => {
+    const links = drawLinks(stream, nodes)
+    return links.length === 0 ? [] : [fault(links)]
+  }
+
+  switch (type) {
+    case 'partition': {
+      if (nodes.length < 2) return []
+      const [shape, links] = drawPartition(stream, nodes)
+      return links.length === 0 ? [] : [{ type, ...period, shape, links }]
+    }
+    case 'loss':
+    case 'duplication':
+    case 'corruption':
+      return onSomeLinks((links) => ({ type, ...period, share: Math.round(between(stream, 1, 40)) / 100, links }))
+    case 'reordering':
+      return onSomeLinks((links) => ({ type, ...period, links }))
+    case 'latency':
+      return onSomeLinks((links) => ({
+        type,
+        ...period,
+        latency: { kind: 'exponential', min: 0.1, mean: roundUpToTenth(pace * between(stream, 0.02, 0.5)) },
+        links,
+      }))
+    case 'flapping':
+      return onSomeLinks((links) => ({
+        type,
+        ...period,
+        every: roundUpToTenth(pace * between(stream, 0.06, 1)),
+        links,
+      }))
+    case 'drift':
+      return [{ type, ...onNode, rate: Math.round(1000 * between(stream, 0.8, 1.25)) / 1000 }]
+    case 'jump':
+      return [{ type, at, node, by: Math.round(pace * between(stream, 0.1, 5)) }]
+    case 'slow':
+      return [{ type, ...onNode, turn: roundUpToTenth(pace * between(stream, 0.001, 0.01)) }]
+    case 'powerCut':
+      return [{ type, ...onNode, operations: chance(stream, 0.7) ? within(stream, 1, 12) : 0 }]
+    case 'bitFlip':
+      return [{ type, ...onNode, flips: within(stream, 1, 8) }]
+    case 'unreadable':
+      return [{ type, ...onNode, blocks: within(stream, 1, 3) }]
+    case 'fullDisk':
+      return [{ type, ...onNode, spare: choose(stream, 20_000) }]
+    case 'slowDisk':
+      return [{ type, ...onNode, syncTime: roundUpToTenth(pace * between(stream, 0.02, 2)) }]
+    case 'blackout':
+      return [{ type, ...period, except: frail }]
+    case 'revert':
+      return [{ type, ...onNode, age: Math.round(pace * 8 * exponential(stream)) }]
+    case 'truncation':
+    case 'stall':
+    case 'crash':
+    case 'wipe':
+    case 'misdirectedWrite':
+    case 'failingSync':
+    case 'noDescriptors':
+    case 'stalledDisk':
+      return [{ type, ...onNode }]
+  }
+}
+
+/** Rounds up to a tenth of a millisecond. */
+export function roundUpToTenth(time: Milliseconds): Milliseconds {
+  return Math.ceil(time * 10) / 10
+}
