@@ -1,12 +1,13 @@
 /**
- * What `synod simulate`, `synod explore` and the playground run.
+ * The simulations and models that `synod simulate`, `synod explore` and the playground run.
  *
- * Each protocol has a folder with its simulation, its model and its attacks. The folder's `index.ts` holds its entry in
- * `registry.ts`, and sibling packages import it as `synod/internal/lab/<protocol>`. The other folders are:
+ * Each protocol has a folder with its simulation, its model and its attacks. That folder's `index.ts` exports a
+ * `ProtocolEntry`, and `registry.ts` lists all of these entries. Other packages in this repository import such a folder
+ * as `synod/internal/lab/<protocol>`. The remaining folders are:
  *
  * - `simulation` and `model-checking`: parts that any protocol may use
  * - `log-engine`, `lock-step` and `chains`: parts that one family of protocols shares
- * - `flp`: the FLP impossibility result, demonstrated on Paxos
+ * - `flp`: the Fischer-Lynch-Paterson result that asynchronous consensus may never end, demonstrated on Paxos
  *
  * @module
  */

@@ -3,15 +3,18 @@ import type { SimulatedNode, Subject } from '../simulator/index.ts'
 
 /** Everything that the commands and the playground know about a protocol. */
 export interface ProtocolEntry {
-  /** What `synod simulate` runs: one subject for each variant of the protocol. */
+  /**
+   * What `synod simulate` runs, with one element for each variant of the protocol. A _subject_ is a system under test:
+   * it tells the simulator how to build the nodes, and what to check.
+   */
   readonly subjects: readonly RegisteredSubject[]
-  /** What `synod explore` checks. Empty if the state space is too large. */
+  /** What the model checker, `synod explore`, runs. It is empty if the protocol has too many states to explore. */
   readonly models: readonly Explorable[]
 }
 
 /** What a tool needs besides the subject to validate settings and to print operations. */
 export interface SubjectDetails {
-  /** All settings that a plan may fix, each with a sample value. Without it, settings are not validated. */
+  /** A sample value for each setting of a run. A user's settings are validated against it, if it is present. */
   readonly settings?: unknown
   /** Describes a client's operation. Without it, the operation is printed as name=value pairs. */
   readonly describe?: (operation: unknown) => string

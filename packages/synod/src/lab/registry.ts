@@ -14,7 +14,9 @@ import { proofOfWorkEntry } from './proof-of-work/index.ts'
 import type { ProtocolEntry, RegisteredSubject, SubjectDetails } from './protocol-entry.ts'
 import { raftEntry } from './raft/index.ts'
 
-/** All protocols, in the order in which the commands list them. Every other list of protocols is derived from this one. */
+/**
+ * All protocols, in the order in which the commands list them. Every other list of protocols is derived from this one.
+ */
 const registry: readonly ProtocolEntry[] = [
   raftEntry,
   multiPaxosEntry,
@@ -30,13 +32,15 @@ const registry: readonly ProtocolEntry[] = [
   delegatedProofOfStakeEntry,
 ]
 
-/** All protocols of this library that can be simulated. */
+/**
+ * The subjects (systems under test) that `synod simulate` offers by itself, as opposed to those that a user supplies.
+ */
 export const ownSubjects: readonly RegisteredSubject[] = registry.flatMap(({ subjects }) => subjects)
 
-/** All protocols of this library that can be explored. */
+/** Likewise, the models that `synod explore` offers by itself. */
 export const ownModels: readonly Explorable[] = registry.flatMap(({ models }) => models)
 
-/** Calls `use` with each protocol of this library that can be simulated, and returns the results. */
+/** Calls `use` with each of `ownSubjects`, and returns the results. `use` must work with any type of node. */
 export function mapOwnSubjects<Result>(
   use: <Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>, details: SubjectDetails) => Result,
 ): readonly Result[] {

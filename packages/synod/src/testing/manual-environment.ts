@@ -27,9 +27,12 @@ import {
 } from '../core/index.ts'
 
 /**
- * The environment of a node in a `ManualWorld`. It has every capability that Synod's protocols use: `Clocked`, `Dated`,
- * `Signs`, `Digests` and `Mines`, and the notifications of log engines and blockchains. Of those, the world records only
- * `decide`. It has no state machine, so it takes no snapshots.
+ * The environment of a node in a `ManualWorld`: everything that a protocol can call. Besides sending, storing and
+ * timers, it has every optional capability that Synod's protocols use:
+ *
+ * - clocks (`Clocked`, `Dated`), signatures (`Signs`), hashing (`Digests`) and mining (`Mines`)
+ * - the notifications with which log engines and blockchains inform their host. The world records `decide`, and ignores
+ *   the others. It has no state machine, so it takes no snapshots.
  *
  * To replace a method, call `Object.assign(env, { send })`. A spread (`{ ...env }`) copies only the members of
  * `Environment` and `Decides`.
@@ -37,8 +40,10 @@ import {
 export type ManualEnvironment<Message, Durable> = Environment<Message, Durable> & Decides & ManualCapabilities
 
 /**
- * The optional capabilities of a `ManualEnvironment`. They are methods of a class, which a spread does not copy, so a
- * program that supplies its own with `{ now, ...env }` keeps them.
+ * The optional capabilities of a `ManualEnvironment`.
+ *
+ * They are the methods of a class because a spread does not copy such methods. A program may supply a capability of its
+ * own by writing `{ now, ...env }`. If `env` had `now` as a plain property, the spread would overwrite the program's.
  */
 export class ManualCapabilities
   implements
@@ -54,6 +59,7 @@ export class ManualCapabilities
     TakesSnapshots,
     Reorganizes
 {
+  /** The node's simulated clocks, keys and mining hardware, which the world provides. */
   readonly #machine: Clocked & Dated & Signs & Mines
 
   constructor(machine: Clocked & Dated & Signs & Mines) {

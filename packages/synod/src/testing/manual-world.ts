@@ -57,6 +57,31 @@ export interface ManualWorldOptions {
   readonly signatures?: VirtualSignatures
 }
 
+/** The range from which a timer's delay is drawn. */
+interface Wait {
+  readonly min: Milliseconds
+  readonly max: Milliseconds
+}
+
+interface DueTimer {
+  readonly id: NodeId
+  readonly timer: TimerName
+  readonly due: Milliseconds
+}
+
+/** Everything that the world keeps for one node, whether the node is up or down. */
+interface NodeSlot<P, Message, Durable> {
+  /** The running protocol instance, or undefined while the node is down. */
+  up: P | undefined
+  /** The records that are on the node's disk. */
+  readonly durable: Durable[]
+  /** The records that the node has persisted since the last sync. A crash loses them. */
+  unsynced: Durable[]
+  /** The messages that wait for `unsynced` to become durable. */
+  held: UnderWay<Message>[]
+  readonly timers: Map<TimerName, { readonly wait: Wait; readonly due: Milliseconds }>
+}
+
 const defaultStartDate = 1_700_000_000_000
 const defaultHashRate = 100
 
@@ -73,6 +98,7 @@ const eventsPerInstantMax = 100_000
 export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   /** The messages in flight, in the order in which they were sent. */
   readonly underWay: UnderWay<Message>[] = []
+  /** The decisions of all nodes, in the order in which they were reported. */
   readonly decided: Decided[] = []
   readonly ids: readonly NodeId[]
   /** Signs and verifies for all nodes. `signatures.port(id)` signs in the name of a node or an account. */
@@ -82,9 +108,11 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   private readonly make: (env: ManualEnvironment<Message, Durable>, ids: readonly NodeId[]) => P
   private readonly options: ManualWorldOptions
   private readonly slots = new Map<NodeId, NodeSlot<P, Message, Durable>>()
-  /** The source of delays. It is separate from `coin`, which sees only the protocol's own choices. */
+  /**
+   * The random numbers for timer delays and mining times. The protocol's own random choices come from `coin` instead.
+   */
   private readonly timingRandom: RandomState
-  /** The partition group of each node that `partition` has named. */
+  /** For each node that the current partition names: the number of its group. */
   private partitionGroups = new Map<NodeId, number>()
 
   /** `make` creates a node's protocol instance, at its first start and after each crash. */
@@ -111,7 +139,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     const protocol = this.make(this.createEnvironment(id, slot), this.ids)
     for (const record of slot.durable) protocol.restore(record)
     slot.up = protocol
-    this.act(id, () => protocol.start())
+    this.runHandler(id, () => protocol.start())
   }
 
   /** Cuts a node's power. It loses its unsynced records, its timers, and its messages to itself. */
@@ -122,8 +150,9 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     slot.held = []
     slot.timers.clear()
 
-    const rest = this.underWay.filter(({ from, to }) => from !== id || to !== id)
-    this.underWay.splice(0, this.underWay.length, ...rest)
+    const isToItself = ({ from, to }: UnderWay<Message>): boolean => from === id && to === id
+    const remaining = this.underWay.filter((sent) => !isToItself(sent))
+    this.underWay.splice(0, this.underWay.length, ...remaining)
   }
 
   /** Returns the node's durable records. */
@@ -140,9 +169,9 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     return present(this.slotOf(id).up, `node "${id}" is down: start it first`)
   }
 
-  /** Calls an input method on a node. */
+  /** Gives a node an input from outside, as in `world.ask('a', (node) => node.propose(value))`. */
   ask(id: NodeId, input: (node: P) => void): void {
-    this.act(id, () => input(this.node(id)))
+    this.runHandler(id, () => input(this.node(id)))
   }
 
   /** Returns the names of the node's timers that are set. */
@@ -160,7 +189,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     const { timers } = this.slotOf(id)
     const wasSet = timers.delete(timer)
     assert(wasSet, `node "${id}" has not set the timer "${timer}"`)
-    this.act(id, () => this.node(id).timeout(timer))
+    this.runHandler(id, () => this.node(id).timeout(timer))
   }
 
   /** Makes the node's records durable, and releases the messages that were waiting for them. */
@@ -172,16 +201,16 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Delivers a message from `underWay`. It is dropped if the recipient is down, or across a partition. */
   deliver(one: UnderWay<Message>): void {
-    this.take(one)
+    this.removeFromFlight(one)
     const { up } = this.slotOf(one.to)
     // Nodes that no partition names have the group undefined, and so are connected with each other.
     const isConnected = this.partitionGroups.get(one.from) === this.partitionGroups.get(one.to)
-    if (up !== undefined && isConnected) this.act(one.to, () => up.receive(one.message, one.from))
+    if (up !== undefined && isConnected) this.runHandler(one.to, () => up.receive(one.message, one.from))
   }
 
   /** Drops a message from `underWay`. */
   lose(one: UnderWay<Message>): void {
-    this.take(one)
+    this.removeFromFlight(one)
   }
 
   /** Delivers the messages that `which` selects, oldest first and including new ones, until none is left. */
@@ -196,6 +225,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   partition(...groups: readonly (readonly NodeId[])[]): void {
     const groupOf = new Map<NodeId, number>()
     for (const [group, ids] of groups.entries()) {
+      // Catch a caller without type checking that writes `partition('a', 'b')`.
       if (typeof ids === 'string') throw new TypeError(`partition takes arrays of nodes, as in partition(['a'], ['b'])`)
 
       for (const id of ids) {
@@ -242,6 +272,8 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
   /** Handles events until the next one is later than `end`. Messages take no time, so they come before timers. */
   private runThrough(end: Milliseconds): void {
+    // Nodes that answer each other forever would keep the clock from moving, and this method from returning. To detect
+    // that, count the events since the clock last moved.
     let eventsInInstant = 0
     const countEvent = (describeEvent: () => string): void => {
       eventsInInstant++
@@ -261,6 +293,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
 
       const next = this.nextDueTimer()
       if (next === undefined || next.due > end) return
+      // A timer may be overdue, if the caller has set `now` by hand. The clock must not go back for it.
       if (next.due > this.now) {
         this.now = next.due
         eventsInInstant = 0
@@ -275,6 +308,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     let first: DueTimer | undefined
     for (const [id, { timers }] of this.slots) {
       for (const [timer, { wait, due }] of timers) {
+        // The time is NaN if the delay was not a number, as happens when one of the protocol's options is missing.
         if (Number.isNaN(due)) {
           const delay = `a delay from ${wait.min} to ${wait.max}`
           throw new RangeError(`node "${id}" has set the timer "${timer}" with ${delay}: check the protocol's options`)
@@ -289,15 +323,14 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     return new AssertionFailed(`there is no node "${id}": the nodes are ${this.ids.join(', ')}`)
   }
 
-  /** Removes a message from `underWay`. */
-  private take(sent: UnderWay<Message>): void {
+  private removeFromFlight(sent: UnderWay<Message>): void {
     const at = this.underWay.indexOf(sent)
     assert(at >= 0, 'the message is not in flight: pass an element of underWay')
     this.underWay.splice(at, 1)
   }
 
   /** Runs one of a node's handlers, and then syncs its disk, unless the caller does that by hand. */
-  private act(id: NodeId, handler: () => void): void {
+  private runHandler(id: NodeId, handler: () => void): void {
     handler()
     if (this.options.disks !== 'by hand') this.sync(id)
   }
@@ -326,19 +359,23 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
       choose: (alternatives) => this.options.coin?.(id, alternatives) ?? 0,
       decide: (index, term, command) => void this.decided.push({ id, index, term, command }),
     }
-    return Object.assign(this.capabilitiesOf(basics), basics)
+    // The capabilities must remain methods of their class, so the basics are copied onto them, and not the reverse.
+    return Object.assign(this.createCapabilities(basics), basics)
   }
 
   /** The optional parts of a node's environment, which only some protocols use: clocks, signatures and mining. */
-  private capabilitiesOf(basics: Environment<Message, Durable>): ManualCapabilities {
+  private createCapabilities(basics: Environment<Message, Durable>): ManualCapabilities {
     const { self } = basics
     return new ManualCapabilities({
       now: () => this.now,
       date: () => (this.options.startDate ?? defaultStartDate) + this.now,
       sign: (statement) => this.signatures.port(self).sign(statement),
       verify: (...signed) => this.signatures.port(self).verify(...signed),
+      // No hashes are computed here. The node's timer fires after a random time that a real search could have taken,
+      // and the node then asks `minedNonce` for the result.
       mine: (timer, _header, target) => {
         const hashRate = this.options.hashRate?.(self) ?? defaultHashRate
+        // This form of the comparison also rejects NaN.
         if (!(hashRate >= 0)) throw new RangeError(`the hash rate of "${self}" must be 0 or more, not ${hashRate}`)
         if (hashRate === 0) {
           basics.clearTimer(timer)
@@ -352,27 +389,4 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
       minedNonce: findNonce,
     })
   }
-}
-
-/** The range from which a timer's delay is drawn. */
-interface Wait {
-  readonly min: Milliseconds
-  readonly max: Milliseconds
-}
-
-interface DueTimer {
-  readonly id: NodeId
-  readonly timer: TimerName
-  readonly due: Milliseconds
-}
-
-/** One node, whether it is up or down. */
-interface NodeSlot<P, Message, Durable> {
-  /** The running instance, or undefined while the node is down. */
-  up: P | undefined
-  readonly durable: Durable[]
-  unsynced: Durable[]
-  /** The messages that wait for `unsynced` to become durable. */
-  held: UnderWay<Message>[]
-  readonly timers: Map<TimerName, { readonly wait: Wait; readonly due: Milliseconds }>
 }

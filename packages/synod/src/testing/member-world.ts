@@ -14,6 +14,9 @@ export interface MemberWorldOptions<Message, Durable, Context> extends Omit<
   readonly options?: Partial<MemberOptions>
 }
 
+/** Members accept only peers with their own cluster ID. Any fixed ID will do. */
+const simulatedClusterId = '00000000000000c1'
+
 /** The consensus engine of a `MemberWorld`, with its codec. */
 export interface EngineParts<Message, Durable> {
   readonly codec: Codec<Message, Durable>
@@ -21,7 +24,10 @@ export interface EngineParts<Message, Durable> {
   readonly digests?: Digests
 }
 
-/** Small limits, so that a short run fills several files (segments) of the journal, takes snapshots and removes old ones. */
+/**
+ * Small limits, so that even a short run fills several files (segments) of the journal, takes snapshots, and removes
+ * old files. Times are in milliseconds. `MemberOptions` describes each setting.
+ */
 export const smallMemberOptions: Partial<MemberOptions> = {
   segmentBytes: 16 * 1024,
   electionTimeout: 150,
@@ -37,7 +43,7 @@ export const smallMemberOptions: Partial<MemberOptions> = {
   retry: 30,
 }
 
-/** Limits so small that forty puts create, replace and remove segments and snapshots. */
+/** Limits so small that forty writes are enough to create, replace and remove segments and snapshots. */
 export const tinyMemberOptions: Partial<MemberOptions> = {
   segmentBytes: 4096,
   snapshots: {
@@ -49,7 +55,10 @@ export const tinyMemberOptions: Partial<MemberOptions> = {
   },
 }
 
-/** A simulated cluster of production members, with any engine and any state machine. */
+/**
+ * A simulated cluster of production members, with any engine and any state machine. The base class simulates the
+ * machines, links and disks. This class tells it how to build the member that runs on each machine.
+ */
 export class MemberWorld<
   Message,
   Durable,
@@ -63,13 +72,16 @@ export class MemberWorld<
     create = (given: MemberParts<Message, Durable, Context>): Running => new Member(given) as Running,
   ) {
     const { nodes } = options
-    // A node that is added later begins without a membership, and joins through the initial members. Their addresses are
-    // empty, because the simulated network needs none.
+
+    // The initial nodes know the membership from the start.
     const asInitial = { membership: simpleMembership(nodes) }
+    // A node that is added later knows no membership, and joins by contacting its `introducers`, the initial nodes.
+    // Their addresses are empty, because the simulated network needs none.
     const asAdded = { membership: simpleMembership([]), introducers: Object.fromEntries(nodes.map((id) => [id, ''])) }
 
     super({
       ...options,
+      // Called at each start of a node. `ports` are the node's simulated disk, network and clock.
       member: (self, ports, diskId) => {
         const identity = { self, diskId, ...(nodes.includes(self) ? asInitial : asAdded) }
         const memberParts = memberPartsOf({
@@ -77,7 +89,7 @@ export class MemberWorld<
           digests: parts.digests,
           ports,
           machine: options.machine(self),
-          settings: { ...smallMemberOptions, cluster: '00000000000000c1', ...options.options, ...identity },
+          settings: { ...smallMemberOptions, cluster: simulatedClusterId, ...options.options, ...identity },
         })
         return create(memberParts)
       },

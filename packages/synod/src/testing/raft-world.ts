@@ -9,7 +9,7 @@ import {
 } from '../protocols/raft/index.ts'
 import type { EngineParts, MemberWorldOptions } from './member-world.ts'
 
-/** Options for `RaftWorld`. */
+/** The options of a simulated cluster whose members run Raft. */
 export interface RaftWorldOptions<Context> extends MemberWorldOptions<Message, Durable, Context> {
   /** Overrides the Raft options. The default election timeout here is 150 ms, with heartbeats every 15 ms. */
   readonly raft?: Partial<RaftOptions>
@@ -21,7 +21,7 @@ export type RaftMember<Context> = Member<Message, Durable, Context>
 export const fastRaftOptions: Partial<RaftOptions> = {
   electionTimeoutMin: 150,
   heartbeatInterval: 15,
-  // A record fits into one of the small segments.
+  // Simulated members keep their log in small files. This limit ensures that the entries of a message fit into one.
   maxMessageBytes: 4096,
 }
 

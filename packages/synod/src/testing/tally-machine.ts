@@ -7,7 +7,7 @@ import {
   type StateMachine,
 } from '../core/index.ts'
 
-/** The results that a client of the tally gets. */
+/** The callbacks of one client request. The member hands this object to the machine together with the request. */
 export interface TallyContext {
   /** The operation is applied. `position` is its place in the tally, counted from 1. */
   applied(position: number): void
@@ -16,23 +16,30 @@ export interface TallyContext {
   failed(error: Failure): void
 }
 
+/** A snapshot is produced in pieces, each with at most this many operations. */
 const operationsPerPiece = 64
 
 /**
- * A minimal state machine for testing members. It keeps each operation, a number of four bytes, in the order of
- * application, so a test sees any that is lost, repeated or reordered.
+ * A minimal state machine for testing members. Each operation is a number of four bytes, and the state, called the
+ * _tally_, is the list of all numbers in the order in which they were applied. So a test sees any operation that is
+ * lost, repeated or reordered.
  */
 export class TallyMachine implements StateMachine<TallyContext> {
   operations: number[] = []
 
-  /** `operations` is a batch, in which each operation follows its length of four bytes. */
+  /**
+   * Applies a batch, in which each operation is preceded by its length in four bytes. If the batch came from this
+   * member's own clients, `contexts` has one element for each operation.
+   */
   apply(_index: Index, operations: Uint8Array, contexts: readonly TallyContext[] | undefined): void {
-    const view = new DataView(operations.buffer, operations.byteOffset, operations.byteLength)
-    for (let at = 0, i = 0; at < operations.length; i++) {
-      const length = view.getUint32(at, true)
-      this.operations.push(view.getUint32(at + 4, true))
+    const batch = new DataView(operations.buffer, operations.byteOffset, operations.byteLength)
+
+    for (let offset = 0, i = 0; offset < operations.length; i++) {
+      const length = batch.getUint32(offset, true)
+      const value = batch.getUint32(offset + 4, true)
+      this.operations.push(value)
       contexts?.[i]?.applied(this.operations.length)
-      at += 4 + length
+      offset += 4 + length
     }
   }
 

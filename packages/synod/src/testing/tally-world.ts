@@ -17,16 +17,19 @@ export class TallyWorld<
   Running extends Member<Message, Durable, TallyContext> = Member<Message, Durable, TallyContext>,
 > extends MemberWorld<Message, Durable, TallyContext, Running> {
   readonly members: readonly NodeId[]
+  /** The state machine of each member's latest start. */
   readonly machines: Map<NodeId, TallyMachine>
   /** The members' log lines, each as `id level message`. */
   readonly logs: string[]
 
+  /** `parts` is the engine with its codec. Pass `create` to run a subclass of `Member`. */
   constructor(
     members: readonly NodeId[],
     parts: EngineParts<Message, Durable>,
     options: Partial<MemberWorldOptions<Message, Durable, TallyContext>> = {},
     create?: (parts: MemberParts<Message, Durable, TallyContext>) => Running,
   ) {
+    // The callbacks below fill these collections. They begin as locals because `this` is not available before `super`.
     const machines = new Map<NodeId, TallyMachine>()
     const logs: string[] = []
 
@@ -68,7 +71,10 @@ export class TallyWorld<
     return response
   }
 
-  /** Puts the numbers from `from` to `to`, by default at the leader. Throws if one is not acknowledged. */
+  /**
+   * Puts the numbers from `from` through `to`, one after another, and throws if one is not acknowledged. `at` chooses
+   * the member for each put. The default is the current leader, or the member `a` while there is none.
+   */
   puts(from: number, to: number, at = (): NodeId => this.leader() ?? 'a'): void {
     for (let value = from; value <= to; value++) {
       const response = this.put(at(), value)
@@ -107,7 +113,7 @@ export class TallyWorld<
     return this.members.filter((id) => id !== this.leader())
   }
 
-  /** Cuts all links to and from a member, until `heal`. */
+  /** Cuts all links to and from a member, until `heal`. The world's set `cut` names each link as `from>to`. */
   isolate(id: NodeId): void {
     for (const other of this.members) {
       this.cut.add(`${id}>${other}`)
@@ -115,7 +121,7 @@ export class TallyWorld<
     }
   }
 
-  /** Cuts the links from each side to all other members, until `heal`. */
+  /** For each side, cuts the links from its members to all others, until `heal`. With one side, the cut is one-way. */
   partition(...sides: readonly (readonly NodeId[])[]): void {
     for (const side of sides) {
       const outsiders = this.members.filter((id) => !side.includes(id))

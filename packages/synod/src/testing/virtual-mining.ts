@@ -9,12 +9,15 @@ export interface VirtualMachine {
   readonly date: () => Milliseconds
 }
 
+/** A random fraction is drawn as an integer below this number. */
 const randomRange = 2 ** 32
 
 /**
- * Simulates mining in virtual time. Each hash succeeds with the same small probability, so the time to find a block is
- * exponentially distributed. Real hashes are computed only when that time has passed, which takes microseconds with an
- * easy target, so an abandoned search costs nothing.
+ * Returns the mining capabilities for a simulated node's environment.
+ *
+ * A node calls `mine` to start the search for a block. That call computes no hashes. It only sets the node's timer for
+ * the time that a real search might take. When the timer fires, the node calls `minedNonce`, which does the real
+ * search. With an easy target that takes microseconds, and a search that the node abandons earlier costs nothing.
  */
 export function virtualMining(
   env: Pick<Environment<never, never>, 'setTimer' | 'choose'>,
@@ -24,15 +27,19 @@ export function virtualMining(
     date,
     mine: (timer, _header, target) => {
       const hashes = hashesUntilFound(target, (alternatives) => env.choose(alternatives))
-      env.setTimer(timer, hashes / power, hashes / power)
+      const duration = hashes / power
+      env.setTimer(timer, duration, duration)
     },
     minedNonce: findNonce,
-    // No notification is needed, because observers read the chain from the node's state.
+    // A node calls `adopt` to report a change of its chain. Observers read the chain from the node's state instead.
     adopt: () => undefined,
   }
 }
 
-/** Draws the number of hashes that a search takes. `workOf(target)` is their mean. */
+/**
+ * Draws the number of hashes that a search takes. Each hash succeeds with the same small probability, so the number is
+ * exponentially distributed. Its mean is `workOf(target)`. `choose(n)` must return a random integer below n.
+ */
 export function hashesUntilFound(target: bigint, choose: (alternatives: number) => number): number {
   // The logarithm turns a uniform number in (0, 1] into an exponentially distributed one with mean 1.
   const uniform = (choose(randomRange) + 1) / randomRange

@@ -1,3 +1,8 @@
+// A model of Ben-Or's randomized consensus with crash faults, for the model checker (`synod explore`).
+//
+// The participants agree on one bit, in rounds. A participant that sees no clear result in a round tosses a coin to get
+// its value for the next. The model runs the production class, and tries both outcomes of every toss.
+
 import { decodeUtf8 } from '../../core/index.ts'
 import {
   ActorSpace,
@@ -23,37 +28,39 @@ import { nodeNames } from '../simulation/node-names.ts'
 /** The bounds for exploring Ben-Or's algorithm. */
 export interface BenOrBounds {
   readonly participants: number
-  /** How many participants may be faulty. */
+  /** How many crashed participants the protocol is configured to tolerate. */
   readonly faults: number
   /** How many participants begin with 1; the others begin with 0. */
   readonly ones: number
   /** The highest round. */
   readonly rounds: number
+  /** How many crashes may actually happen in one run. */
   readonly crashes: number
   /** If true, a sync is a separate event. Otherwise records are durable immediately. */
   readonly lateDisk: boolean
 }
 
-/** The one invariant that compares the states before and after an event. The others look at a single state. */
-const stepInvariant = 'votes are kept'
+/** The name of the only invariant that compares the states before and after an event. The others look at one state. */
+const stepInvariantName = 'votes are kept'
 
-/** Proposes at startup, because the time of the proposal makes no difference. */
+/**
+ * A participant that proposes its input as soon as it starts. Proposing later would add states, but no new behavior.
+ */
 class ProposesAtStart extends BenOr {
-  /** The node's input. */
-  private readonly first: Bit
+  private readonly input: Bit
 
-  constructor(first: Bit, ...parts: ConstructorParameters<typeof BenOr>) {
+  constructor(input: Bit, ...parts: ConstructorParameters<typeof BenOr>) {
     super(...parts)
-    this.first = first
+    this.input = input
   }
 
   override start(): void {
     super.start()
-    this.propose(this.first)
+    this.propose(this.input)
   }
 }
 
-/** A model of the production class, in which every coin toss has both outcomes. */
+/** Builds the model. An `always` property must hold in every state, and a `sometimes` property in at least one. */
 export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment, DecidedValues> {
   const { participants, faults, ones, rounds, crashes, lateDisk } = bounds
   const nodes = nodeNames(participants)
@@ -61,13 +68,16 @@ export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment,
 
   return {
     nodes,
-    make: (env, self) =>
-      new ProposesAtStart(nodes.indexOf(self) < ones ? 1 : 0, env, nodes, { ...defaultBenOrOptions, f: faults }),
-    // The methods of the environment whose calls are recorded in the history.
+    make: (env, self) => {
+      const input = nodes.indexOf(self) < ones ? 1 : 0
+      return new ProposesAtStart(input, env, nodes, { ...defaultBenOrOptions, f: faults })
+    },
+    // The nodes' calls of `env.decide` are recorded in the history.
     abilities: ['decide'],
     // The messages in flight have no order.
     network: 'set',
     sync: lateDisk ? 'event' : 'at once',
+    // The history is the list of the distinct values that have been decided, as the texts '0' and '1'.
     history: decidedValues(({ bytes }) => decodeUtf8(bytes)),
     properties: [
       { kind: 'always', name: 'agreement', brokenHistory: ({ decided }) => findDisagreement(decided) },
@@ -77,21 +87,21 @@ export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment,
         broken: (situation) => (isUnanimous ? findLateDecision(situation) : undefined),
       },
       ...benOrInvariants
-        .filter(({ name }) => name !== stepInvariant)
+        .filter(({ name }) => name !== stepInvariantName)
         .map((invariant) => inOneSituation<BenOrState, DecidedValues>(invariant)),
       { kind: 'sometimes', name: '0 is decided', seen: ({ history }) => history.decided.includes('0') },
       { kind: 'sometimes', name: '1 is decided', seen: ({ history }) => history.decided.includes('1') },
       { kind: 'sometimes', name: 'a second round', seen: ({ nodes: all }) => all.some(({ state }) => state.round > 1) },
     ],
-    steps: benOrInvariants.filter(({ name }) => name === stepInvariant).map(betweenTwo<BenOrState>),
+    steps: benOrInvariants.filter(({ name }) => name === stepInvariantName).map(betweenTwo<BenOrState>),
     bounds: {
       crashes,
-      // The `repeat` timer never fires.
+      // The timer that makes a node send its votes again never fires.
       timeouts: { repeat: 0 },
       within: ({ round }) => round <= rounds,
       withinText: `round ${rounds}`,
     },
-    // Dead messages can no longer have an effect, so dropping them saves states.
+    // A message that can no longer affect its receiver is dropped, which reduces the number of states.
     dead: (message, from, state) => isIrrelevant(message, from, state),
   }
 }

@@ -17,28 +17,37 @@ import type { Referee } from '../simulation/referee.ts'
 const bits: readonly Bit[] = [0, 1]
 
 /**
- * Checks each vote and decision of an honest node against the votes that it has received. The thresholds are written
- * as the paper's inequalities, so that they do not depend on `thresholdsOf`.
+ * Watches one honest node of Ben-Or's randomized consensus in a simulation, and checks that each of its votes and
+ * decisions follows from the votes that it has received. The simulator tells it of each of the node's inputs and
+ * outputs.
  *
- * The simulator calls it for each of the node's inputs and outputs. A round consists of exchanges of votes: reports,
- * proposals and, with a confirmed common coin, confirmations. There are n nodes, of which f may be faulty. Each
- * `check…` method that returns a string describes the violation, and returns undefined if there is none.
+ * There are n nodes, of which f may be faulty. A round consists of _exchanges_, in each of which a node sends its vote
+ * to all and waits for n − f votes:
+ *
+ * 1. `report`: each node votes for its current bit.
+ * 2. `proposal`: each node votes for the bit that had a majority of the reports, or for '?' if neither had.
+ * 3. `confirmation`, only with a confirmed common coin: the same again, for the proposals.
+ *
+ * After the last exchange, a node decides a bit, adopts a bit, or tosses a coin, and begins the next round.
+ *
+ * The thresholds are written here as the paper's inequalities, so that they share no code with the protocol.
  */
 export class BenOrReferee implements Referee<Message, Durable> {
   private readonly id: NodeId
   private readonly n: number
   private readonly options: BenOrOptions
   private readonly check: Check
-  /** Each sender's first vote, by exchange and round. */
-  private readonly votes = new Map<string, Map<NodeId, Choice>>()
-  /** The first decision that each sender has reported. */
-  private readonly decisions = new Map<NodeId, Decided>()
+  /** The first vote that the node has received from each sender, by exchange and round. */
+  private readonly receivedVotes = new Map<string, Map<NodeId, Choice>>()
+  /** The first decision that each sender has announced. */
+  private readonly announcedDecisions = new Map<NodeId, Decided>()
   /** The node's stored votes, by exchange and round. */
   private readonly ownVotes = new Map<string, Choice>()
-  /** The round and exchange of the node's last vote, whose other votes it is waiting for. Round 0 means no vote yet. */
+  /** The round of the node's last vote, or 0 before its first. */
   private round = 0
+  /** The exchange of the node's last vote. The node is waiting for the others' votes in that exchange. */
   private waitsFor: Exchange = 'report'
-  private decision: Decided | undefined
+  private ownDecision: Decided | undefined
   /** The local coin, if the node has tossed it since its last vote. */
   private toss: number | undefined
 
@@ -49,6 +58,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
     this.check = check
   }
 
+  /** Called for each record that the node reads from its disk at a restart. */
   restored(record: Durable): void {
     this.remember(record)
   }
@@ -59,31 +69,35 @@ export class BenOrReferee implements Referee<Message, Durable> {
     // A `missing` message only asks for votes to be repeated.
     if (message.type === 'missing') return
     if (message.type === 'decided') {
-      if (!this.decisions.has(from)) this.decisions.set(from, message)
+      if (!this.announcedDecisions.has(from)) this.announcedDecisions.set(from, message)
       return
     }
-    // The node keeps no votes from rounds that are too far ahead.
+    // The node discards votes from rounds that are too far ahead, so they must not count here either.
     if (message.round > this.round + roundsKeptAhead) return
 
     const key = keyOf(message.type, message.round)
-    const votes = this.votes.get(key) ?? new Map<NodeId, Choice>()
-    this.votes.set(key, votes)
+    const votes = this.receivedVotes.get(key) ?? new Map<NodeId, Choice>()
+    this.receivedVotes.set(key, votes)
     if (!votes.has(from)) votes.set(from, message.value)
   }
 
+  /** Called when the node draws a random number, which it does only to toss its coin. */
   chose(result: number): void {
     this.toss = result
   }
 
   persisted(record: Durable): void {
+    // Record that this run has put the check to the test.
     this.check.markInForce()
-    const broken = record.type === 'decided' ? this.checkDecision(record) : this.checkVote(record)
-    if (broken !== undefined)
-      this.check.fail(`${this.id} stores "${record.type} ${record.value}" in round ${record.round}, but ${broken}`)
+
+    const violation = record.type === 'decided' ? this.checkDecision(record) : this.checkVote(record)
+    if (violation !== undefined)
+      this.check.fail(`${this.id} stores "${record.type} ${record.value}" in round ${record.round}, but ${violation}`)
 
     this.remember(record)
   }
 
+  /** A node may send only a vote that it has stored. */
   sent(message: Message): void {
     if (message.type === 'missing' || message.type === 'decided') return
 
@@ -95,7 +109,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
   private remember(record: Durable): void {
     this.toss = undefined
     if (record.type === 'decided') {
-      this.decision = record
+      this.ownDecision = record
       return
     }
 
@@ -104,7 +118,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
     this.waitsFor = record.type
   }
 
-  /** Between two events, a node that must still vote cannot be holding enough votes for its next step. */
+  /** Fails if the node already had enough votes for its next step after its previous event, but has not taken it. */
   private checkNotIdle(): void {
     const { id, round, waitsFor } = this
     if (round === 0 || this.mayStop()) return
@@ -116,47 +130,62 @@ export class BenOrReferee implements Referee<Message, Durable> {
 
   /** Whether the node has decided, and the others no longer need its votes. */
   private mayStop(): boolean {
-    const { decision } = this
+    const decision = this.ownDecision
     if (decision === undefined) return false
+
+    // In later rounds, the node's decision counts as its vote. So its work is done once it has cast its proposal in the
+    // round of the decision.
     if (this.ownVotes.has(keyOf('proposal', decision.round))) return true
 
-    const others = [...this.decisions].filter(([id, { value }]) => id !== this.id && value === decision.value)
-    return others.length >= 2 * this.liars
+    // It may also stop if enough others announce the same decision. Even if half of them lie, the honest ones and this
+    // node outnumber the liars, and so can convince everyone.
+    const agreeing = [...this.announcedDecisions].filter(
+      ([id, { value }]) => id !== this.id && value === decision.value,
+    )
+    return agreeing.length >= 2 * this.liarsMax
   }
 
+  /** Returns what is wrong with a vote that the node has stored, or undefined if it is right. */
   private checkVote({ type, round, value }: Vote): string | undefined {
-    const isInput = type === 'report' && round === 1
-    if (isInput) return undefined
+    // The first report is the node's input, which may be any bit.
+    if (type === 'report' && round === 1) return undefined
 
     const votes = this.votesIn(this.exchangeBefore(type), type === 'report' ? round - 1 : round)
     if (votes.length < this.n - this.options.f) return `it has received only ${votes.length} votes`
 
-    const expected = type === 'report' ? this.nextValue(votes, round - 1) : this.majorityOf(votes)
+    const expected = type === 'report' ? this.expectedReport(votes, round - 1) : this.majorityOf(votes)
     return value === expected ? undefined : `the votes ${votes.join(' ')} call for ${expected}`
   }
 
+  /** Returns what is wrong with a decision that the node has stored, or undefined if it is justified. */
   private checkDecision({ round, value }: Decided): string | undefined {
-    // A node may adopt a decision that more nodes report than can be Byzantine. Otherwise it needs enough votes.
-    const reports = [...this.decisions.values()].filter((report) => report.value === value)
-    if (reports.length > this.liars) {
-      const latest = Math.max(...reports.map((report) => report.round))
+    // If more nodes announce this decision than can be lying, the node may adopt it, with the latest of their rounds.
+    const announcements = [...this.announcedDecisions.values()].filter((decision) => decision.value === value)
+    if (announcements.length > this.liarsMax) {
+      const latest = Math.max(...announcements.map((decision) => decision.round))
       return round === latest ? undefined : `the latest decision that it knows of is from round ${latest}`
     }
 
-    const votes = this.votesIn(this.exchangeBefore('report'), round)
-    const isJustified = votes.length >= this.n - this.options.f && this.decides(countOf(value, votes))
-    return isJustified ? undefined : `it has only the votes ${votes.join(' ')}, and ${reports.length} such decisions`
+    // Otherwise it needs enough votes in the round's last exchange.
+    const votes = this.votesIn(this.lastExchange, round)
+    const isJustified = votes.length >= this.n - this.options.f && this.isEnoughToDecide(countOf(value, votes))
+    return isJustified
+      ? undefined
+      : `it has only the votes ${votes.join(' ')}, and ${announcements.length} such decisions`
   }
 
   /**
-   * Returns the bit that a node must report after a round's last exchange. If it must first decide or toss a coin, and
-   * has not, the result is a text that says so, which equals no vote.
+   * Returns the bit that the node must report next, given the votes of the last exchange of `round`.
+   *
+   * The node may have skipped a step that must come first. The result then names that step: 'a decision' or 'a coin
+   * toss'. Such a text equals no vote, so the caller fails with a message like "the votes 1 1 1 call for a decision".
    */
-  private nextValue(votes: readonly Choice[], round: number): number | string {
-    const canDecide = bits.some((bit) => this.decides(countOf(bit, votes)))
-    if (canDecide && this.decision === undefined) return 'a decision'
+  private expectedReport(votes: readonly Choice[], round: number): number | string {
+    const canDecide = bits.some((bit) => this.isEnoughToDecide(countOf(bit, votes)))
+    if (canDecide && this.ownDecision === undefined) return 'a decision'
 
-    const adopted = bits.find((bit) => countOf(bit, votes) > this.liars)
+    // If a bit has more votes than there are liars, one of them is honest, and the node must adopt that bit.
+    const adopted = bits.find((bit) => countOf(bit, votes) > this.liarsMax)
     if (adopted !== undefined) return adopted
 
     const { coin } = this.options
@@ -165,17 +194,17 @@ export class BenOrReferee implements Referee<Message, Durable> {
 
   /** The bit that has a majority even without the Byzantine votes, or '?' if neither has. */
   private majorityOf(votes: readonly Choice[]): Choice {
-    return bits.find((bit) => 2 * countOf(bit, votes) > this.n + this.liars) ?? '?'
+    return bits.find((bit) => 2 * countOf(bit, votes) > this.n + this.liarsMax) ?? '?'
   }
 
   /** Whether this many votes for one bit, in a round's last exchange, are enough to decide it. */
-  private decides(count: number): boolean {
+  private isEnoughToDecide(count: number): boolean {
     const { faults, f } = this.options
     return faults === 'crash' ? count > f : 2 * count > this.n + f
   }
 
-  /** How many of the votes may be false. */
-  private get liars(): number {
+  /** How many nodes may be lying. */
+  private get liarsMax(): number {
     return this.options.faults === 'crash' ? 0 : this.options.f
   }
 
@@ -183,15 +212,20 @@ export class BenOrReferee implements Referee<Message, Durable> {
   private exchangeBefore(exchange: Exchange): Exchange {
     if (exchange === 'proposal') return 'report'
     if (exchange === 'confirmation') return 'proposal'
+    return this.lastExchange
+  }
 
+  private get lastExchange(): Exchange {
     const { coin } = this.options
     return coin.type === 'common' && coin.confirmed ? 'confirmation' : 'proposal'
   }
 
-  /** A decision from an earlier round counts as its sender's vote. */
+  /**
+   * Returns the votes that the node has for an exchange. A decision from an earlier round counts as its sender's vote.
+   */
   private votesIn(exchange: Exchange, round: number): Choice[] {
-    const votes = new Map(this.votes.get(keyOf(exchange, round)))
-    for (const [from, decision] of this.decisions) {
+    const votes = new Map(this.receivedVotes.get(keyOf(exchange, round)))
+    for (const [from, decision] of this.announcedDecisions) {
       if (decision.round < round && !votes.has(from)) votes.set(from, decision.value)
     }
     return [...votes.values()]

@@ -1,5 +1,9 @@
 // Describes Ben-Or's randomized consensus to the simulator: how to build a node, which settings to draw, what to check,
-// and which situations (coverage goals) the runs should reach. `state.said` holds a node's own votes, by round.
+// and which situations the runs should reach.
+//
+// There are n nodes, of which f may be faulty. In each round, a node first _reports_ its current bit. Then it
+// _proposes_ the bit that had a majority of the reports, or '?' if neither had. In a node's state, `said` holds its own
+// votes for each round, and `heard` holds those that it has received.
 
 import { choose, type NodeId, type RandomState } from '../../core/index.ts'
 import {
@@ -33,6 +37,7 @@ import { whenever } from '../simulation/situations.ts'
 import { BenOrReferee } from './ben-or-referee.ts'
 import { attacks, byzantineEnvironment, type Attack } from './liars.ts'
 
+/** The random settings of one run. */
 export interface BenOrSettings {
   readonly benOr: Partial<BenOrOptions>
   /** The Byzantine participants. More than f of them can violate agreement. */
@@ -45,23 +50,27 @@ const description: ProtocolDescription<BenOr, Message, Durable> = {
   name: 'ben-or',
   make: makeNode,
   codec: benOrCodec,
+  // A run has one of these numbers of nodes. The repeated numbers are more likely.
   sizes: [1, 2, 3, 3, 4, 5, 5, 6, 7, 7, 11, 11, 12],
+  // The time scale of faults and delays, in milliseconds.
   pace: 300,
   decidesOnce: true,
+  // The simulator calls each node's `propose` method with a random bit.
   inputs: { propose: (stream) => (choose(stream, 2) === 0 ? 0 : 1) },
   settings: drawSettings,
   invariants: [...consensusInvariants, ...benOrInvariants],
   quorum: (nodes, settings) => nodes - optionsOf(settings, nodes).f,
   liars: (settings) => settingsOf(settings).liars,
+  // Each condition gets the node that has just handled an event, and the list of all nodes.
   situations: [
     whenever('a third round', ({ state }) => state.round > 2),
-    whenever('a value is taken over', ({ state }) => isAdopted(state)),
+    whenever('a value is taken over', ({ state }) => hasChangedValueAfterNoMajority(state)),
     whenever('a proposal of nothing', ({ state }) => state.said.some(({ proposal }) => proposal === '?')),
     whenever('a vote of a later round', ({ state }) => state.heard.some(({ round }) => round > state.round)),
     whenever('going on after a restart', ({ state, incarnation }) => incarnation > 1 && state.round > 1),
-    whenever('two rounds at once', (_, nodes) => new Set(nodes.map(({ state }) => state.round)).size > 2),
+    whenever('two rounds at once', (_, nodes) => areInMoreThanTwoRounds(nodes)),
     whenever('two Byzantine nodes claim a decision', hasTwoFalseDecisions),
-    whenever('a node decides before it has cast its votes', ({ state }) => isDecidedEarly(state)),
+    whenever('a node decides before it has cast its votes', ({ state }) => hasDecidedBeforeProposing(state)),
   ],
 }
 
@@ -76,10 +85,12 @@ function makeNode(env: BenOrEnvironment, nodes: readonly NodeId[], settings: Jso
   const options = optionsOf(settings, nodes.length)
   if (!liars.includes(env.self)) return new BenOr(env, nodes, options)
 
+  // A Byzantine node runs the same code, in an environment that falsifies its outgoing messages.
   const honest = nodes.filter((id) => !liars.includes(id))
   return new BenOr(byzantineEnvironment(env, { attack, honest, f: options.f }), nodes, options)
 }
 
+/** Returns the referees for each node of a run. A referee sees an honest node's inputs and outputs, and checks them. */
 function prepareReferees({ nodes, settings }: Plan, context: CheckContext): RefereesOf<Message, Durable> {
   const { liars } = settingsOf(settings as Json)
   const options = optionsOf(settings as Json, nodes.length)
@@ -102,26 +113,46 @@ function optionsOf(settings: Json, nodes: number): BenOrOptions {
   return { ...defaultBenOrOptions, f, ...benOr }
 }
 
+/** Draws a run's settings, with either Byzantine faults or crashes. */
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
-  // Groups of eleven or more are drawn for the sake of two liars. With crash faults, they would need too many rounds.
   const liarsMax = Math.floor((nodes.length - 1) / 5)
-  if (liarsMax > 1 || (liarsMax === 1 && chance(stream, 0.5))) {
-    const count = chance(stream, 0.9) ? liarsMax : liarsMax - 1
-    const liars = shuffled(stream, nodes).slice(0, count).toSorted()
-    return { benOr: { faults: 'byzantine' }, liars, attack: pick(stream, [...attacks, 'desert']) }
-  }
 
-  // With the highest f, n − f, f + 1 and a majority are almost the same number. A lower one tells them apart.
+  // Half of the groups that can tolerate one liar are Byzantine. The groups that can tolerate two, which have eleven or
+  // more nodes, always are: they exist for that purpose, and with crash faults they would need too many rounds.
+  const isByzantine = liarsMax > 1 || (liarsMax === 1 && chance(stream, 0.5))
+  return isByzantine ? drawByzantineSettings(stream, nodes, liarsMax) : drawCrashSettings(stream, nodes)
+}
+
+function drawByzantineSettings(stream: RandomState, nodes: readonly NodeId[], liarsMax: number): Json {
+  const liarCount = chance(stream, 0.9) ? liarsMax : liarsMax - 1
+  const liars = shuffled(stream, nodes).slice(0, liarCount).toSorted()
+
+  // `attacks` already includes `desert`. Listing it again makes it twice as likely as each of the others.
+  const attack = pick(stream, [...attacks, 'desert'])
+  return { benOr: { faults: 'byzantine' }, liars, attack }
+}
+
+function drawCrashSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
+  // With the highest f, the thresholds n − f, f + 1 and "a majority" are almost the same number, so code that confuses
+  // them would pass. Some runs therefore use a lower f.
   const lowerF = Math.floor((nodes.length - 1) / 4)
-  const coin = { type: 'common', seed: choose(stream, 1_000_000), confirmed: chance(stream, 0.5) }
+  // By default each node tosses its own coin. A common coin shows all nodes the same result.
+  const commonCoin = { type: 'common', seed: choose(stream, 1_000_000), confirmed: chance(stream, 0.5) }
 
   const benOr: Record<string, Json> = {}
   if (chance(stream, 0.3)) benOr['f'] = lowerF
-  if (chance(stream, 0.5)) benOr['coin'] = coin
+  if (chance(stream, 0.5)) benOr['coin'] = commonCoin
   return { benOr }
 }
 
-/** Whether a node holds two reports of decisions that their senders have not made. */
+/**
+ * Whether the nodes are spread over three or more rounds, so that the first is at least two rounds ahead of the last.
+ */
+function areInMoreThanTwoRounds(nodes: readonly ParticipantNode<BenOrState>[]): boolean {
+  return new Set(nodes.map(({ state }) => state.round)).size > 2
+}
+
+/** Whether two nodes have told this node of a decision (which puts them in `deciders`), but have not made one. */
 function hasTwoFalseDecisions(
   { state }: ParticipantNode<BenOrState>,
   nodes: readonly ParticipantNode<BenOrState>[],
@@ -129,12 +160,12 @@ function hasTwoFalseDecisions(
   return nodes.filter(({ id, decided }) => id in state.deciders && decided.length === 0).length > 1
 }
 
-function isDecidedEarly({ decided, said }: BenOrState): boolean {
+function hasDecidedBeforeProposing({ decided, said }: BenOrState): boolean {
   return decided !== undefined && said[decided.round - 1]?.proposal === undefined
 }
 
 /** Whether the node has proposed nothing in some round, and has reported a different value in the next. */
-function isAdopted({ said }: BenOrState): boolean {
+function hasChangedValueAfterNoMajority({ said }: BenOrState): boolean {
   return said.some(({ report, proposal }, i) => {
     const next = said[i + 1]?.report
     return proposal === '?' && next !== undefined && report !== undefined && next !== report

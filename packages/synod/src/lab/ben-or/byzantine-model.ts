@@ -1,14 +1,16 @@
-// A model of Ben-Or's Byzantine algorithm for `synod explore`, in its smallest case: six participants, one of which may
-// send anything to anyone at any time.
+// A model of Ben-Or's Byzantine algorithm for the model checker (`synod explore`). It covers the smallest case: six
+// participants, one of which is a _liar_ that may send anything to anyone at any time.
 //
-// A round has two exchanges of votes. In the first, each participant reports its value. In the second, it proposes the
-// value that had a majority of the reports, or '?'. Then it decides, adopts a proposed value, or tosses a coin.
+// A round has two _exchanges_ of votes. In the first, each participant reports its value. In the second, it proposes
+// the value that had a majority of the reports, or '?'. Then it decides, adopts a proposed value, or tosses a coin. A
+// participant that has decided announces this, and the announcement counts as its vote in all later rounds.
 //
 // Delivering single messages would give far too many states. But a participant does nothing until it has enough votes,
 // and nobody can tell whether some of them arrived earlier. So here it receives a whole exchange at once, in every
 // possible composition. The senders do not matter either, so only the number of votes for each value is chosen.
 //
-// Each step thus picks an honest participant and one of its possible inputs, and runs the production class on it.
+// Each step thus picks an honest participant and one of its possible inputs, and runs the production class on it. The
+// model checker calls the participants' states `processes`. Liars have no state.
 
 import { present, type NodeId } from '../../core/index.ts'
 import {
@@ -39,7 +41,7 @@ const ids = ['a', 'b', 'c', 'd', 'e', 'f']
 const f = 1
 const options = { ...defaultBenOrOptions, faults: 'byzantine', f } as const
 /** The number of votes that completes an exchange. */
-const { enough } = thresholdsOf(options, ids.length)
+const votesNeeded = thresholdsOf(options, ids.length).enough
 
 export interface ByzantineBounds {
   /** How many of the honest participants begin with 1; the others begin with 0. */
@@ -51,9 +53,10 @@ export interface ByzantineBounds {
 }
 
 /**
- * The honest participants between two steps. Each forgets the votes that it received, and may receive them again. This
- * only adds behaviors: a Byzantine participant may change its vote, and restarts, which forget the same votes, are
- * covered.
+ * The model's state, which consists only of the honest participants' states.
+ *
+ * After each step, a participant forgets the votes that it has received, and may receive them again. That loses no real
+ * behavior, and covers two more: a liar that changes its vote, and a restart, which forgets the same votes.
  */
 type State = ModelState<BenOrState, null, never>
 
@@ -62,18 +65,30 @@ type Input =
   | { readonly type: 'votes'; readonly votes: readonly Choice[]; readonly decisions: readonly Decided[] }
   | { readonly type: 'decisions'; readonly decisions: readonly Decided[] }
 
-/** The honest participants' state, as far as it determines what one of them may receive. */
+/** What the honest participants have sent so far, as far as it matters for one receiver. */
 interface Peers {
-  /** How many have voted for 0, 1 and (in proposals) '?' in the exchange that the receiver waits for. */
+  /**
+   * How many have voted for each value in the exchange that the receiver waits for, in the order of `votableValues`.
+   */
   readonly voteCounts: readonly number[]
+  /** The decisions that they have announced. */
   readonly decided: readonly Decided[]
+}
+
+/** What the honest participants can contribute to an exchange for one value. */
+interface Supply {
+  readonly value: Choice
+  /** The decisions for this value that count as votes. */
+  readonly decisions: readonly Decided[]
+  /** The number of those decisions, plus the number of ordinary votes. */
+  readonly honestCount: number
 }
 
 /** A step's description, and the resulting state. */
 type Step = readonly [text: string, next: BenOrState]
 
 /** The result of running one of the production class's handlers. */
-interface Outcome {
+interface HandlerResult {
   readonly state: BenOrState
   /** Whether the handler tossed its coin. */
   readonly tossed: boolean
@@ -86,24 +101,13 @@ export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null,
   const processes = honest.map((_, i) => stateAfterProposing(i < ones ? 1 : 0))
   const isUnanimous = ones <= 0 || ones >= honest.length
 
-  // Cache the steps, because the same state recurs often and has a few hundred of them.
-  const cache = new WeakMap<BenOrState, Map<string, readonly Step[]>>()
-  const stepsOf = (id: NodeId, process: BenOrState, peers: Peers): readonly Step[] => {
-    const stepsByPeers = cache.get(process) ?? new Map<string, readonly Step[]>()
-    const key = id + JSON.stringify(peers)
-    const cached = stepsByPeers.get(key)
-    if (cached !== undefined) return cached
-
-    const steps = allSteps(process, peers, bounds).map(([text, next]): Step => [`${id} ${text}`, next])
-    stepsByPeers.set(key, steps)
-    cache.set(process, stepsByPeers)
-    return steps
-  }
+  const stepsOf = cachedSteps(bounds)
 
   return {
     initial: [{ processes, shared: null, messages: [] }],
     names: honest,
     liars: ids.slice(honest.length),
+    // The model checker calls `actions` for each state, and learns each possible step from a call of `take`.
     actions(state, take) {
       for (const [i, process] of state.processes.entries()) {
         if (process.decided !== undefined) continue
@@ -112,6 +116,7 @@ export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null,
         for (const [text, next] of steps) take(text, { process: [i, next] })
       }
     },
+    // An `always` property must hold in every state, and a `sometimes` property in at least one.
     properties: [
       { kind: 'always', name: 'agreement', broken: findDisagreement },
       {
@@ -119,12 +124,7 @@ export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null,
         name: 'validity: where all begin with a value it is decided, in round 1',
         broken: (state) => (isUnanimous ? findLateDecision(state, ones > 0 ? 1 : 0) : undefined),
       },
-      ...benOrInvariants
-        .filter(({ name }) => sharedInvariants.has(name))
-        .map((invariant) => {
-          const { kind, name, broken } = inOneSituation<BenOrState, null>(invariant)
-          return { kind, name, broken: (state: State) => broken({ nodes: nodesOf(state), history: null }) }
-        }),
+      ...groupInvariants(),
       { kind: 'sometimes', name: '0 is decided', seen: (state) => decidedValues(state).has(0) },
       { kind: 'sometimes', name: '1 is decided', seen: (state) => decidedValues(state).has(1) },
       { kind: 'sometimes', name: 'a second round', seen: (state) => state.processes.some(({ round }) => round > 1) },
@@ -137,85 +137,112 @@ function idAt(position: number): NodeId {
   return present(ids[position], 'the model has six participants')
 }
 
+/** Returns `allSteps` with a cache, because the same state recurs often and has a few hundred steps. */
+function cachedSteps(bounds: ByzantineBounds): (id: NodeId, participant: BenOrState, peers: Peers) => readonly Step[] {
+  const cache = new WeakMap<BenOrState, Map<string, readonly Step[]>>()
+
+  return (id, participant, peers) => {
+    const stepsByPeers = cache.get(participant) ?? new Map<string, readonly Step[]>()
+    const key = id + JSON.stringify(peers)
+    const cached = stepsByPeers.get(key)
+    if (cached !== undefined) return cached
+
+    const steps = allSteps(participant, peers, bounds).map(([text, next]): Step => [`${id} ${text}`, next])
+    stepsByPeers.set(key, steps)
+    cache.set(participant, stepsByPeers)
+    return steps
+  }
+}
+
 /** Lists the steps that one participant can take within the bound on rounds. */
-function allSteps(process: BenOrState, peers: Peers, bounds: ByzantineBounds): Step[] {
-  const inputs = [...possibleExchanges(process, peers, bounds), ...possibleDecisions(peers, bounds)]
+function allSteps(participant: BenOrState, peers: Peers, bounds: ByzantineBounds): Step[] {
+  const inputs = [...possibleExchanges(participant, peers, bounds), ...possibleDecisions(peers, bounds)]
 
   return inputs.flatMap((input) => {
-    const withinBounds = nextStates(process, input).filter(({ round }) => round <= bounds.rounds)
-    return withinBounds.map((next): Step => [describeStep(process, input, next), Object.freeze(next)])
+    const withinBounds = nextStates(participant, input).filter(({ round }) => round <= bounds.rounds)
+    return withinBounds.map((next): Step => [describeStep(participant, input, next), Object.freeze(next)])
   })
 }
 
 // Possible inputs
 
-/** The values that a vote can have in the exchange that the participant waits for. */
+/** The values that a vote can have in the exchange that the participant waits for. Only a proposal can be '?'. */
 function votableValues({ waitsFor }: BenOrState): readonly Choice[] {
   return waitsFor === 'report' ? [0, 1] : [0, 1, '?']
 }
 
-function peersOf(process: BenOrState, { processes }: State): Peers {
+function peersOf(participant: BenOrState, { processes }: State): Peers {
   // `said` holds the votes that a participant has cast, by round and exchange.
-  const votes = processes.map((peer) => peer.said[process.round - 1]?.[process.waitsFor])
-  const voteCounts = votableValues(process).map((value) => votes.filter((vote) => vote === value).length)
+  const votes = processes.map((peer) => peer.said[participant.round - 1]?.[participant.waitsFor])
+  const voteCounts = votableValues(participant).map((value) => votes.filter((vote) => vote === value).length)
 
   const decisions = processes.map((peer) => peer.decided).filter((decision) => decision !== undefined)
   return { voteCounts, decided: decisions.toSorted((a, b) => a.value - b.value || a.round - b.round) }
 }
 
 /**
- * Enumerates the sets of votes that complete the participant's current exchange. A set may exceed the threshold,
- * because votes can arrive early. Up to f decisions per value from earlier rounds count as votes; f + 1 would decide
- * it.
+ * Lists the sets of votes that complete the participant's current exchange. A set may be larger than necessary, because
+ * votes can arrive before the participant has reached the exchange.
  */
-function possibleExchanges(process: BenOrState, peers: Peers, { liars }: ByzantineBounds): Input[] {
-  // What the honest participants can contribute for each value.
-  const supplies = votableValues(process).map((value, i) => {
-    const earlier = peers.decided.filter((decision) => decision.value === value && decision.round < process.round)
-    const decisions = earlier.slice(0, f)
-    const voteCount = present(peers.voteCounts[i], 'each value has a count')
-    return { value, decisions, honestCount: voteCount + decisions.length }
-  })
+function possibleExchanges(participant: BenOrState, peers: Peers, { liars }: ByzantineBounds): Input[] {
+  const supplies = suppliesFor(participant, peers)
+  // A value can get all of its honest votes, and one from each liar.
+  const countLimits = supplies.map(({ honestCount }) => honestCount + liars)
 
   const inputs: Input[] = []
-  for (const counts of allCountsUpTo(supplies.map(({ honestCount }) => honestCount + liars))) {
+  for (const counts of allCountsUpTo(countLimits)) {
     const votes: Choice[] = []
     const decisions: Decided[] = []
-    let forged = 0
+    let votesOfLiars = 0
+
+    // Make up each value's count from decisions first, then from honest votes, and the rest from liars.
     for (const [i, supply] of supplies.entries()) {
       const count = present(counts[i], 'each value has a count')
-      const counted = supply.decisions.slice(0, count)
-      decisions.push(...counted)
-      votes.push(...repeated(supply.value, count - counted.length))
-      forged += Math.max(0, count - supply.honestCount)
+      const usedDecisions = supply.decisions.slice(0, count)
+      decisions.push(...usedDecisions)
+      votes.push(...repeated(supply.value, count - usedDecisions.length))
+      votesOfLiars += Math.max(0, count - supply.honestCount)
     }
 
     const total = votes.length + decisions.length
-    const isPossible = total >= enough && total <= ids.length && forged <= liars
+    const isPossible = total >= votesNeeded && total <= ids.length && votesOfLiars <= liars
     if (isPossible) inputs.push({ type: 'votes', votes, decisions })
   }
   return inputs
 }
 
+function suppliesFor(participant: BenOrState, peers: Peers): Supply[] {
+  return votableValues(participant).map((value, i) => {
+    // Decisions from earlier rounds count as votes, but only up to f of them. With f + 1, the participant would simply
+    // adopt the decision, and `possibleDecisions` covers that case.
+    const earlier = peers.decided.filter((decision) => decision.value === value && decision.round < participant.round)
+    const decisions = earlier.slice(0, f)
+
+    const voteCount = present(peers.voteCounts[i], 'each value has a count')
+    return { value, decisions, honestCount: voteCount + decisions.length }
+  })
+}
+
 /**
- * Enumerates the pairs (f + 1 is two) of announcements that a value is decided. A Byzantine announcement may name any
- * round.
+ * Lists the inputs that make a participant adopt the decision of others. That takes f + 1 announcements of the same
+ * value, which here is two. Each announcement names the round of its decision, and a liar may name any round.
  */
 function possibleDecisions({ decided }: Peers, { liars, rounds }: ByzantineBounds): Input[] {
   const allRounds = Array.from({ length: rounds + 1 }, (_, i) => i + 1)
   const forgedRounds = liars > 0 ? allRounds : []
 
   return ([0, 1] as const).flatMap((value) => {
+    // Pair the round of each honest announcement with that of another honest one, or of a forged one.
     const honestRounds = decided.filter((decision) => decision.value === value).map(({ round }) => round)
-    const pairs = honestRounds.flatMap((round, i) => {
+    const roundPairs = honestRounds.flatMap((round, i) => {
       const partners = [...honestRounds.slice(i + 1), ...forgedRounds]
       return partners.map((other) => [round, other])
     })
-    // Two Byzantine participants need no honest partner.
-    if (liars > f) pairs.push(...allRounds.map((round) => [round, round]))
+    // Two liars need no honest partner.
+    if (liars > f) roundPairs.push(...allRounds.map((round) => [round, round]))
 
-    // Only the higher round of a pair counts, so keep one pair for each.
-    const byHigherRound = new Map(pairs.map((pair) => [Math.max(...pair), pair]))
+    // The receiver uses only the higher round of a pair, so one pair for each higher round is enough.
+    const byHigherRound = new Map(roundPairs.map((pair) => [Math.max(...pair), pair]))
     return [...byHigherRound.values()].map((pair): Input => ({
       type: 'decisions',
       decisions: pair.map((round) => ({ type: 'decided', round, value })),
@@ -243,20 +270,24 @@ function repeated<T>(value: T, times: number): T[] {
 // Running the production class
 
 function stateAfterProposing(value: Bit): BenOrState {
-  return runHandler(initialState(), 0, (benOr) => benOr.propose(value)).state
+  // Proposing tosses no coin, so any result will do.
+  const unusedCoin = 0
+  return runHandler(initialState(), unusedCoin, (benOr) => benOr.propose(value)).state
 }
 
 /** Returns the next state, or two if the participant tosses a coin. */
-function nextStates(process: BenOrState, input: Input): BenOrState[] {
-  const withZero = deliver(process, input, 0)
-  const withOne = deliver(process, input, 1)
+function nextStates(participant: BenOrState, input: Input): BenOrState[] {
+  const withZero = deliver(participant, input, 0)
+  const withOne = deliver(participant, input, 1)
   return withZero.tossed ? [withZero.state, withOne.state] : [withZero.state]
 }
 
-/** Delivers the input. Senders are assigned in alphabetical order, first to the decisions and then to the votes. */
-function deliver(process: BenOrState, input: Input, coin: Bit): Outcome {
+/**
+ * Delivers the input. Who sent what does not matter, so the decisions and then the votes get the senders a, b, c, ….
+ */
+function deliver(participant: BenOrState, input: Input, coin: Bit): HandlerResult {
   if (input.type === 'decisions') {
-    return runHandler(process, coin, (benOr) => {
+    return runHandler(participant, coin, (benOr) => {
       for (const [i, decision] of input.decisions.entries()) benOr.receive(decision, idAt(i))
     })
   }
@@ -265,17 +296,18 @@ function deliver(process: BenOrState, input: Input, coin: Bit): Outcome {
   for (const [i, decision] of input.decisions.entries()) deciders[idAt(i)] = decision
   const votes = input.votes.map((value, i): [NodeId, Choice] => [idAt(input.decisions.length + i), value])
 
-  // Put all votes but one into the state, as if they had arrived early. Receiving that one completes the exchange.
-  const { round, waitsFor } = process
+  // Put the decisions and all votes but one directly into the state (`deciders` and `heard`), as if they had arrived
+  // early. Receiving the remaining vote then completes the exchange.
+  const { round, waitsFor } = participant
   const [from, value] = present(votes[0], 'decisions alone do not complete an exchange')
   const earlyVotes = Object.fromEntries(votes.slice(1))
   const heard = [{ round, report: {}, proposal: {}, confirmation: {}, [waitsFor]: earlyVotes }]
   const lastVote: Vote = { type: waitsFor, round, value }
-  return runHandler({ ...process, heard, deciders }, coin, (benOr) => benOr.receive(lastVote, from))
+  return runHandler({ ...participant, heard, deciders }, coin, (benOr) => benOr.receive(lastVote, from))
 }
 
 /** Calls `act` on an instance in the state `before`, whose outputs are discarded and whose coin shows `coin`. */
-function runHandler(before: BenOrState, coin: Bit, act: (benOr: BenOr) => void): Outcome {
+function runHandler(before: BenOrState, coin: Bit, act: (benOr: BenOr) => void): HandlerResult {
   let tossed = false
   const nothing = (): void => undefined
   const benOr = new BenOr(
@@ -300,6 +332,7 @@ function runHandler(before: BenOrState, coin: Bit, act: (benOr: BenOr) => void):
   benOr.state = { ...before, said: [...before.said], deciders: { ...before.deciders } }
   act(benOr)
 
+  // Forget the received votes and decisions, as described at `State`.
   return { state: { ...benOr.state, heard: [], deciders: {} }, tossed }
 }
 
@@ -318,8 +351,22 @@ function describeStep({ round, waitsFor }: BenOrState, input: Input, next: BenOr
 // The properties
 
 /** The protocol's invariants that compare several participants in one state. */
-const sharedInvariants: ReadonlySet<string> = new Set(['one value is proposed a round', 'a decision locks its value'])
+const groupInvariantNames: ReadonlySet<string> = new Set([
+  'one value is proposed a round',
+  'a decision locks its value',
+])
 
+/** Returns those invariants as properties of this model. */
+function groupInvariants(): { kind: 'always'; name: string; broken: (state: State) => string | undefined }[] {
+  return benOrInvariants
+    .filter(({ name }) => groupInvariantNames.has(name))
+    .map((invariant) => {
+      const { kind, name, broken } = inOneSituation<BenOrState, null>(invariant)
+      return { kind, name, broken: (state: State) => broken({ nodes: nodesOf(state), history: null }) }
+    })
+}
+
+/** Presents the participants as the invariants expect them: as running nodes whose whole state is durable. */
 function nodesOf({ processes }: State): { id: string; up: boolean; state: BenOrState; durable: BenOrState }[] {
   return processes.map((state, i) => ({ id: idAt(i), up: true, state, durable: state }))
 }
@@ -341,9 +388,11 @@ function findLateDecision({ processes }: State, value: Bit): string | undefined 
 }
 
 /**
- * No participant's state refers to another participant, so states are sorted to merge those that differ only in order.
+ * The model's state space, reduced by symmetry. No participant's state refers to another participant, so two states
+ * that differ only in the order of the participants behave alike, and only one of them needs to be explored.
  */
 class ByzantineSpace extends ModelSpace<BenOrState, null, never> {
+  /** Maps all such states to the same one, in which the participants are sorted. The result's array is reused. */
   override readonly representative: (state: Int32Array) => Int32Array
   private readonly bounds: ByzantineBounds
 
@@ -351,17 +400,18 @@ class ByzantineSpace extends ModelSpace<BenOrState, null, never> {
     super(byzantineModel(bounds))
     this.bounds = bounds
 
-    // An encoded state begins with one number for each honest participant.
-    const honest = ids.length - bounds.liars
+    // An encoded state has `width` numbers, and begins with one for each honest participant. Only that part is sorted.
+    const honestCount = ids.length - bounds.liars
     const sorted = new Int32Array(this.width)
-    const processes = sorted.subarray(0, honest)
+    const participantsPart = sorted.subarray(0, honestCount)
     this.representative = (state) => {
       sorted.set(state)
-      processes.sort()
+      participantsPart.sort()
       return sorted
     }
   }
 
+  /** Tells the user what the exploration has not covered. */
   override leftOut(): readonly string[] {
     return [`what follows when somebody is beyond round ${this.bounds.rounds}`, 'syncs that are late']
   }

@@ -6,10 +6,12 @@ import { explorableByzantineBenOr } from './byzantine-model.ts'
 
 export { benOrSubject, type BenOrSettings } from './ben-or-subject.ts'
 
-/** A sample with every option, from which a plan's settings are validated. */
-const benOr = { ...defaultBenOrOptions, f: 0, coin: { type: 'common', seed: 1, confirmed: true } }
+const sampleOptions = { ...defaultBenOrOptions, f: 0, coin: { type: 'common', seed: 1, confirmed: true } }
+/** A sample value for every setting. The settings that a user gives for a run are validated against these. */
+const sampleSettings = { benOr: sampleOptions, liars: ['a'], attack: 'random' }
 
+/** The simulation and the models of Ben-Or's randomized consensus. */
 export const benOrEntry: ProtocolEntry = {
-  subjects: [registerSubject(benOrSubject, { settings: { benOr, liars: ['a'], attack: 'random' } })],
+  subjects: [registerSubject(benOrSubject, { settings: sampleSettings })],
   models: [explorableBenOr, explorableByzantineBenOr],
 }

@@ -1,13 +1,18 @@
+// The Byzantine nodes in simulations of Ben-Or's randomized consensus. In each round of that protocol, a node sends two
+// votes to all nodes: first a `report` of its bit, and then a `proposal`, which is a bit or '?' for neither. A node
+// that has decided announces that with a `decided` message. At most f nodes are faulty.
+
 import { overlay, type NodeId } from '../../core/index.ts'
 import type { BenOrEnvironment, Bit, Message, Vote } from '../../protocols/ben-or/index.ts'
 
 /**
  * What the Byzantine nodes of a run do:
  *
- * - `random` replaces each vote, for each receiver, by another one or by nothing.
+ * - `random` replaces each vote, separately for each receiver, by a random one or by nothing.
  * - `split` tells half of the honest nodes 0, and the others 1. It also claims to have decided that value.
- * - `desert` helps one honest node to decide 1 early, and gets f − 1 others to follow it by claiming the same decision.
- *   The rest receive no proposals, so they depend on the votes of those f nodes.
+ * - `desert` makes f honest nodes decide 1 early, and abandons the rest. The first of those nodes gets votes for 1. The
+ *   other f − 1 get claims that 1 is decided, so that they follow the first. All remaining nodes get no proposals from
+ *   the liars, and so can go on only if the f nodes keep voting after their decision.
  */
 export const attacks = ['random', 'split', 'desert'] as const
 export type Attack = (typeof attacks)[number]
@@ -24,14 +29,17 @@ export interface Conspiracy {
 const distantRound = 1000
 
 /**
- * The environment of a Byzantine node. Its records and its messages to itself stay honest, so that it keeps following
- * the rounds.
+ * Returns the environment of a Byzantine node. The node runs the honest code, and this environment falsifies what it
+ * sends. Its records and its messages to itself stay honest, so that it keeps following the rounds.
  */
 export function byzantineEnvironment(env: BenOrEnvironment, conspiracy: Conspiracy): BenOrEnvironment {
+  /** Returns the messages that are sent in place of an honest one. */
   const tamper = (message: Message, to: NodeId): readonly Message[] => {
+    // A `missing` message only asks for votes to be repeated, so there is nothing to lie about.
     if (to === env.self || message.type === 'missing') return [message]
     if (conspiracy.attack === 'random') return randomLie(message, env)
 
+    // The other two attacks lie only to honest nodes. They invent their own decisions, and suppress the real one.
     if (!conspiracy.honest.includes(to)) return [message]
     if (message.type === 'decided') return []
     return conspiracy.attack === 'split' ? split(message, to, conspiracy) : desert(message, to, conspiracy)
@@ -44,13 +52,16 @@ export function byzantineEnvironment(env: BenOrEnvironment, conspiracy: Conspira
   } satisfies Partial<typeof env>)
 }
 
+/** The `random` attack: returns what is sent in place of a vote or a decision. */
 function randomLie(message: Exclude<Message, { type: 'missing' }>, env: BenOrEnvironment): readonly Message[] {
-  // '?' is a vote for neither bit. A report cannot have that value, so reports draw only from the first three.
+  // A report cannot be '?', so for a report only the first three of these are drawn.
   const lies = [0, 1, 'nothing', '?'] as const
   const lie = lies[env.choose(message.type === 'report' ? 3 : 4)] ?? 'nothing'
   if (lie === 'nothing') return []
 
   if (message.type !== 'decided') return [{ ...message, value: lie }]
+
+  // A decision must be a bit, so '?' becomes 1. Its round is false too.
   return [{ ...message, value: lie === 0 ? 0 : 1, round: 1 + env.choose(distantRound) }]
 }
 

@@ -1,7 +1,13 @@
-// Adversarial message schedulers for Ben-Or's algorithm, which measure how many rounds it needs with each kind of coin.
-// They run the production class in a `ManualWorld`, where a message arrives only when the scheduler delivers it.
-// `state.said` holds a node's own votes, by round, and `world.underWay` holds the messages in flight. A round consists
-// of exchanges of votes: reports, and then proposals. The proposal '?' is one for neither bit.
+// Adversarial message schedulers for Ben-Or's randomized consensus. They measure how many rounds the algorithm needs
+// with each kind of coin, when the order of messages is as bad as it can be.
+//
+// There are n participants, of which f may be faulty. In each round, a participant _reports_ its bit, and then
+// _proposes_ the bit that had a majority of the reports, or '?' if neither had. Each of these steps is an _exchange_ of
+// votes. Depending on the proposals that it sees, the participant then decides, adopts a proposed bit, or tosses a
+// coin. A _private_ coin is each participant's own, and a _common_ coin shows all of them the same result.
+//
+// The schedulers run the production class in a `ManualWorld`. There a message stays in `world.underWay` until the
+// scheduler delivers it.
 
 import { assert, choose, present, seeded, type NodeId } from '../../core/index.ts'
 import {
@@ -20,6 +26,11 @@ import { ManualWorld, type UnderWay } from '../../testing/manual-world.ts'
 
 export type BenOrWorld = ManualWorld<BenOr, Message, Durable>
 
+interface CastVote {
+  readonly from: NodeId
+  readonly value: Choice
+}
+
 /** Creates participants p1 to pn, whose private coins are derived from the seed. */
 export function benOrWorld(n: number, options: Partial<BenOrOptions> & Pick<BenOrOptions, 'f'>, seed = 1): BenOrWorld {
   const ids = Array.from({ length: n }, (_, i) => `p${i + 1}`)
@@ -31,19 +42,23 @@ export function benOrWorld(n: number, options: Partial<BenOrOptions> & Pick<BenO
   )
 }
 
+// Private coins
+
 /**
  * Runs Ben-Or with private coins against the worst-case scheduler, from a tie until a participant decides. Returns the
  * number of rounds that ended in coin tosses, whose mean is `expectedRounds`.
  *
- * The scheduler sees all states, and delivers as few votes for the leading value as it can, so a round decides only if
- * too many coins agree to hide. Nobody crashes. In the Byzantine variant, the scheduler controls the last f
- * participants, which vote for the other value.
+ * The scheduler sees all states, and shows each participant as few votes as it can for the _leading_ value, the one
+ * with more votes. So a round ends in a decision only if so many coins have come up alike that the majority cannot be
+ * hidden. Nobody crashes. In the Byzantine variant, the scheduler also controls the last f participants, which vote
+ * against the leading value.
  */
 export function roundsAgainstTheWorst(n: number, options: Pick<BenOrOptions, 'f' | 'faults'>, seed: number): number {
   const world = benOrWorld(n, options, seed)
-  const liars = options.faults === 'byzantine' ? options.f : 0
-  const honest = world.ids.slice(0, n - liars)
-  const { enough } = thresholdsOf({ ...defaultBenOrOptions, ...options }, n)
+  const liarCount = options.faults === 'byzantine' ? options.f : 0
+  const honest = world.ids.slice(0, n - liarCount)
+  const liars = world.ids.slice(n - liarCount)
+  const votesNeeded = thresholdsOf({ ...defaultBenOrOptions, ...options }, n).enough
 
   for (const [i, id] of honest.entries()) world.ask(id, (benOr) => benOr.propose(i % 2 === 0 ? 0 : 1))
 
@@ -51,27 +66,35 @@ export function roundsAgainstTheWorst(n: number, options: Pick<BenOrOptions, 'f'
     for (const exchange of ['report', 'proposal'] as const) {
       const votes = honest.map((from) => ({ from, value: voteOf(world, from, exchange, round) }))
       const lie = exchange === 'report' ? opposite(leadingValue(votes)) : '?'
-      for (const from of world.ids.slice(n - liars)) votes.push({ from, value: lie })
-      // Each participant gets just `enough` votes to go on.
-      const shown = leadingValueLast(votes).slice(0, enough)
+      for (const from of liars) votes.push({ from, value: lie })
 
-      for (const to of honest) deliverVotes(world, to, exchange, round, shown)
+      // Show each participant only as many votes as it needs to go on, and leave out votes for the leading value.
+      const shown = leadingValueLast(votes).slice(0, votesNeeded)
+      for (const to of honest) handOverVotes(world, to, exchange, round, shown)
     }
 
     // The votes were handed over directly, so drop this round's messages.
     const laterMessages = world.underWay.filter(({ message }) => message.round > round)
     world.underWay.splice(0, world.underWay.length, ...laterMessages)
+
+    // The deciding round itself has tossed no coins.
     if (world.decided.length > 0) return round - 1
   }
 }
 
-/** Returns the exact expected value of `roundsAgainstTheWorst` for `n` participants. */
+/**
+ * Returns the exact expected value of `roundsAgainstTheWorst` for `n` participants. If a round's tosses lead to a
+ * decision with probability p, the expected number of rounds is 1 / p.
+ */
 export function expectedRounds(n: number, { f, faults }: Pick<BenOrOptions, 'f' | 'faults'>): number {
+  // With liars, all n − f honest coins must agree. That is true for 2 of their 2^(n − f) outcomes.
   if (faults === 'byzantine') return 2 ** (n - f - 1)
 
-  let decidingTosses = 0
-  for (let heads = Math.floor(n / 2 + f) + 1; heads <= n; heads++) decidingTosses += binomial(n, heads)
-  return 2 ** n / (2 * decidingTosses)
+  // With crash faults, one side of the coin must still have a majority after the scheduler has hidden f of its votes.
+  // Count the outcomes in which that side is heads. There are as many again for tails.
+  let outcomesForHeads = 0
+  for (let heads = Math.floor(n / 2 + f) + 1; heads <= n; heads++) outcomesForHeads += binomial(n, heads)
+  return 2 ** n / (2 * outcomesForHeads)
 }
 
 function binomial(n: number, k: number): number {
@@ -80,11 +103,7 @@ function binomial(n: number, k: number): number {
   return ways
 }
 
-interface Ballot {
-  readonly from: NodeId
-  readonly value: Choice
-}
-
+/** Returns the vote that a participant has cast. Its state keeps them in `said`, with round 1 at index 0. */
 function voteOf(world: BenOrWorld, id: NodeId, exchange: Exchange, round: number): Choice {
   return present(
     world.node(id).state.said[round - 1]?.[exchange],
@@ -92,7 +111,7 @@ function voteOf(world: BenOrWorld, id: NodeId, exchange: Exchange, round: number
   )
 }
 
-function leadingValue(votes: readonly Ballot[]): Bit {
+function leadingValue(votes: readonly CastVote[]): Bit {
   const ones = votes.filter(({ value }) => value === 1).length
   const zeros = votes.filter(({ value }) => value === 0).length
   return ones > zeros ? 1 : 0
@@ -103,15 +122,17 @@ function opposite(value: Bit): Bit {
 }
 
 /** Sorts the votes for the leading value last. */
-function leadingValueLast(votes: readonly Ballot[]): Ballot[] {
+function leadingValueLast(votes: readonly CastVote[]): CastVote[] {
   const leading = leadingValue(votes)
   return votes.toSorted((a, b) => Number(a.value === leading) - Number(b.value === leading))
 }
 
-/** Delivers exactly these votes to one participant. The others stay in flight. */
-function deliverVotes(world: BenOrWorld, to: NodeId, type: Exchange, round: number, votes: readonly Ballot[]): void {
+/** Passes these votes straight to a participant's handler, whether or not the world has such messages in flight. */
+function handOverVotes(world: BenOrWorld, to: NodeId, type: Exchange, round: number, votes: readonly CastVote[]): void {
   for (const { from, value } of votes) world.ask(to, (benOr) => benOr.receive({ type, round, value }, from))
 }
+
+// A common coin without confirmation
 
 /** The names that `benOrWorld` gives to three participants. */
 const p1 = 'p1'
@@ -128,12 +149,15 @@ export interface KeptApart {
 }
 
 /**
- * Runs a strong adversary that keeps Ben-Or from deciding with an unconfirmed common coin (Aguilera and Toueg 2012),
- * for n = 3 and f = 1. Returns the state after each round.
+ * Keeps Ben-Or from ever deciding with a common coin, for n = 3 and f = 1 (Aguilera and Toueg 2012). Returns the state
+ * after each round. The attack works because the adversary learns the coin as soon as one participant has tossed it,
+ * while it can still influence the others. Each round goes as follows:
  *
- * p1 and p2 disagree and propose nothing, and p1 tosses the coin. Only then does the lagging p3 enter the round, with
- * the value that the adversary needs. p2 adopts the opposite of the coin, so p1 and p2 disagree again. Delayed messages
- * are delivered one round later, so every message arrives.
+ * 1. p1 and p2 have different values, so both propose '?'. p1 sees only those proposals, and takes the coin's value.
+ * 2. p3 has been kept waiting in the previous round. It now enters this round with the opposite of the coin.
+ * 3. p3 proposes that value, and p2 adopts it. So p1 and p2 have different values again.
+ *
+ * The messages that are held back are delivered one round later, so every message arrives.
  */
 export function keepApart(seed: number, rounds: number): readonly KeptApart[] {
   const world = benOrWorld(3, { f: 1, coin: { type: 'common', seed, confirmed: false } })
@@ -143,26 +167,26 @@ export function keepApart(seed: number, rounds: number): readonly KeptApart[] {
   world.ask(p2, (benOr) => benOr.propose(1))
 
   for (let round = 1; round <= rounds; round++) {
-    const deliverVote = (type: Exchange, from: NodeId, to: NodeId): void => deliver(world, type, round, from, to)
+    const deliverVote = (type: Exchange, from: NodeId, to: NodeId): void =>
+      deliverInFlight(world, type, round, from, to)
 
-    // p1 and p2 see each other's conflicting reports, and so propose nothing.
+    // Step 1.
     for (const to of [p1, p2]) for (const from of [p1, p2]) deliverVote('report', from, to)
     for (const from of [p1, p2]) deliverVote('proposal', from, p1)
 
-    // p1 has tossed: from now on the adversary knows the coin of this round.
+    // Step 2. p1 has tossed, so the adversary knows the coin of this round.
     const coin = commonCoin(seed, round)
     const oppositeOfCoin = opposite(coin)
     enterRound(world, round, oppositeOfCoin)
 
-    // p3 sees a majority for `oppositeOfCoin` and proposes it, which makes p2 adopt it.
+    // Step 3. One of p1 and p2 has reported the same value as p3. Those two reports give p3 a majority.
     const ally = voteOf(world, p1, 'report', round) === oppositeOfCoin ? p1 : p2
     deliverVote('report', p3, p3)
     deliverVote('report', ally, p3)
     deliverVote('proposal', p3, p2)
     deliverVote('proposal', p2, p2)
 
-    // p3 needs one more vote, which makes it either adopt `oppositeOfCoin` or toss. The adversary chooses once it knows
-    // the next coin.
+    // p3 has seen no proposals yet. The next round's `enterRound` chooses which ones it gets.
     const next = Object.fromEntries(world.ids.map((id) => [id, nextValueOf(world, id, round)]))
     results.push({ round, coin, next })
     assert(world.decided.length === 0, 'no process may have decided')
@@ -170,49 +194,51 @@ export function keepApart(seed: number, rounds: number): readonly KeptApart[] {
   return results
 }
 
-/**
- * p3 enters a round with the value that the adversary needs. In round 1 it is asked to propose that; later it receives
- * the votes that lead to it.
- */
+/** Makes p3 enter a round with this value. In round 1, the value is simply its input. */
 function enterRound(world: BenOrWorld, round: number, value: Bit): void {
   if (round === 1) {
     world.ask(p3, (benOr) => benOr.propose(value))
     return
   }
 
-  // p1 reports the previous round's coin. To get the same value, p3 must toss too, so it sees only empty proposals.
+  // p3 needs two proposals of the previous round. Those of p1 and p2 are both '?', and make it take that round's coin,
+  // which is the value that p1 now reports. Its own proposal in place of p2's makes it adopt the opposite.
   const previousRound = round - 1
-  const matchesCoin = voteOf(world, p1, 'report', round) === value
-  deliver(world, 'proposal', previousRound, p1, p3)
-  deliver(world, 'proposal', previousRound, matchesCoin ? p2 : p3, p3)
+  const needsCoin = voteOf(world, p1, 'report', round) === value
+  deliverInFlight(world, 'proposal', previousRound, p1, p3)
+  deliverInFlight(world, 'proposal', previousRound, needsCoin ? p2 : p3, p3)
 
   // The late messages arrive now.
   world.deliverAll(({ message }) => message.round < round)
 }
 
+/** Returns what a participant reports in the round after `round`, or undefined if it has not got that far. */
 function nextValueOf(world: BenOrWorld, id: NodeId, round: number): Bit | undefined {
   const report = world.node(id).state.said[round]?.report
   return report === '?' ? undefined : report
 }
 
-function deliver(world: BenOrWorld, type: Exchange, round: number, from: NodeId, to: NodeId): void {
+/** Delivers one particular vote, which must be in flight. */
+function deliverInFlight(world: BenOrWorld, type: Exchange, round: number, from: NodeId, to: NodeId): void {
   const matches = (sent: UnderWay<Message>): boolean =>
     sent.from === from && sent.to === to && sent.message.type === type && sent.message.round === round
   const found = world.underWay.find(matches)
   world.deliver(present(found, `a ${type} from ${from} to ${to} in round ${round} must be in flight`))
 }
 
+// A common coin with confirmation
+
 /**
- * Runs a strong adversary against a confirmed common coin, and returns the round in which a participant decides. Its
- * mean is 3 for any `n`.
+ * Runs the same kind of adversary against the variant that has a third exchange, the confirmation, before the common
+ * coin is tossed. Returns the round in which a participant decides, whose mean is 3 for any `n`.
  *
- * The adversary shows a majority to as few participants as it can, so that some adopt the value and the others toss.
- * But the value is fixed before the coin is tossed, and the coin matches it with probability ½.
+ * The adversary shows a majority to as few participants as it can, so that some adopt the leading value and the others
+ * toss. But now that value is fixed before the coin is tossed, so the coin matches it with probability ½.
  */
 export function roundsWithConfirmation(n: number, f: number, seed: number): number {
   const world = benOrWorld(n, { f, coin: { type: 'common', seed, confirmed: true } })
   const majority = Math.floor(n / 2) + 1
-  // For each exchange: how many participants are shown the votes that favor the leading value.
+  // For each exchange: how many participants get to see as many votes for the leading value as possible.
   const schedule = [
     ['report', majority],
     ['proposal', 1],
@@ -226,11 +252,13 @@ export function roundsWithConfirmation(n: number, f: number, seed: number): numb
       const votes = world.ids.map((from) => ({ from, value: voteOf(world, from, exchange, round) }))
       const sorted = leadingValueLast(votes)
       for (const [i, to] of world.ids.entries()) {
+        // Each participant sees n − f votes: the last ones, which favor the leading value, or else the first ones.
         const shown = i < favoredCount ? sorted.slice(f) : sorted.slice(0, n - f)
-        deliverVotes(world, to, exchange, round, shown)
+        handOverVotes(world, to, exchange, round, shown)
       }
     }
 
+    // The votes were handed over directly, so the messages in flight are not needed.
     world.underWay.length = 0
     if (world.decided.length > 0) return round
   }

@@ -1,7 +1,9 @@
-// Models of the two algorithms in "The Byzantine Generals Problem" (Lamport, Shostak and Pease), for `synod explore`:
-// OM(m) with oral messages, and SM(m) with signed ones. Loyal generals run the production classes, and traitors try
-// every message that they could send. An oral message's path lists the generals that relayed it, starting with the
-// commander.
+// Models of the two algorithms in "The Byzantine Generals Problem" (Lamport, Shostak and Pease), for the model checker
+// (`synod explore`). A commander sends an order to its lieutenants, which relay it to each other in rounds. OM(m) uses
+// oral messages and SM(m) signed ones, where m is the number of traitors that the algorithm tolerates.
+//
+// Loyal generals run the production classes, and traitors try every message that they could send. An oral message has a
+// _path_, which lists the generals that have relayed it, starting with the commander.
 
 import { assert, present, type NodeId } from '../../core/index.ts'
 import { describeModel, integer, toggle, type Explorable } from '../../explorer/index.ts'
@@ -47,15 +49,21 @@ function optionsOf({ faults }: GeneralsBounds): GeneralsOptions {
  */
 export type Rule = (fromCommander: Order, fromOther: Order) => Order
 
-/** Returns one of the 16 possible rules. The bits of `number` are its truth table. */
-export function ruleNumber(number: number): Rule {
+/**
+ * Returns one of the 16 possible rules. A rule has four cases, and `table` has one bit for each, which is 1 if the
+ * lieutenant attacks. Bit 0 is for two orders to retreat, and bit 3 is for two orders to attack.
+ */
+export function ruleFromTruthTable(table: number): Rule {
   return (fromCommander, fromOther) => {
-    const row = (fromCommander === attack ? 2 : 0) + (fromOther === attack ? 1 : 0)
-    return ((number >>> row) & 1) === 1 ? attack : retreat
+    const bit = (fromCommander === attack ? 2 : 0) + (fromOther === attack ? 1 : 0)
+    return ((table >>> bit) & 1) === 1 ? attack : retreat
   }
 }
 
-/** OM(m), but allowed with n ≤ 3m, to show that it fails. A lieutenant may have its own rule. */
+/**
+ * OM(m), changed so that the model can show why it needs more than 3m generals. It accepts fewer, and a lieutenant may
+ * decide by another rule than the majority, to show that no other rule helps either.
+ */
 class UncheckedOralMessages extends OralMessages {
   private readonly rule: Rule | undefined
 
@@ -64,18 +72,22 @@ class UncheckedOralMessages extends OralMessages {
     this.rule = rule
   }
 
+  /** The base class refuses too few generals here. */
   protected override assertEnough(): void {
     return undefined
   }
 
   override decision(state: OralState): Order {
-    const { order, heard } = state
-    if (order !== undefined || this.rule === undefined) return super.decision(state)
+    // Only the commander has an order of its own.
+    const isCommander = state.order !== undefined
+    if (isCommander || this.rule === undefined) return super.decision(state)
 
-    // The commander's own order has a path of length 1, and the one that the other lieutenant relays has length 2.
-    const orderAt = (length: number): Order =>
-      Object.entries(heard).find(([path]) => path.split(' ').length === length)?.[1] ?? retreat
-    return this.rule(orderAt(1), orderAt(2))
+    // `heard` maps each path, with spaces between the names, to its order. A missing order counts as a retreat.
+    const orderWithPathLength = (length: number): Order =>
+      Object.entries(state.heard).find(([path]) => path.split(' ').length === length)?.[1] ?? retreat
+    const fromCommander = orderWithPathLength(1)
+    const fromOtherLieutenant = orderWithPathLength(2)
+    return this.rule(fromCommander, fromOtherLieutenant)
   }
 }
 
@@ -87,24 +99,33 @@ export function oralModel(
   const nodes = nodeNames(bounds.generals)
   const { traitors, late } = bounds
   const options = optionsOf(bounds)
-  const make = (env: { readonly self: NodeId }): OralMessages =>
-    new UncheckedOralMessages(rules[nodes.indexOf(env.self) - 1], env, nodes, options)
+  const make = (env: { readonly self: NodeId }): OralMessages => {
+    // The commander is the first node, and has no rule.
+    const lieutenantIndex = nodes.indexOf(env.self) - 1
+    return new UncheckedOralMessages(rules[lieutenantIndex], env, nodes, options)
+  }
 
   return {
     nodes,
     sender: commander,
     make,
+    // The model tries every set of generals of this size as the traitors.
     traitors: subsets(nodes).filter(({ length }) => length === traitors),
     values: orders,
     late,
     deliveries: oralDeliveries(nodes),
+    // Traitors can invent any oral message, so they need no memory of what they have seen.
     remember: () => null,
+    // All loyal lieutenants obey the same order, which is the commander's if the commander is loyal.
     properties: interactiveConsistency(commander),
     describeMessage: ({ path, order }) => `${order} (${path.join(' → ')})`,
   }
 }
 
-/** Each path that ends with a traitor delivers any order, or none. */
+/**
+ * Returns a function that lists everything that the general `to` may receive in one round. It always gets the loyal
+ * messages that are on time (`timely`). In addition, each path that ends with a traitor brings any order, or none.
+ */
 function oralDeliveries(
   nodes: readonly NodeId[],
 ): (view: TraitorView<OralMessage, null>) => Iterable<readonly Incoming<OralMessage>[]> {
@@ -122,25 +143,27 @@ function oralDeliveries(
   }
 }
 
-/** All paths of this length from the commander to `from` that do not touch `to`. */
+/** Returns all paths with `length` generals that a message from `from` to `to` can have. A path never includes `to`. */
 function pathsTo(nodes: readonly NodeId[], from: NodeId, to: NodeId, length: number): NodeId[][] {
+  // The commander sends only in the first round, nobody else sends then, and nobody sends to the commander.
   if (length === 1) return from === commander && to !== commander ? [[from]] : []
   if (from === commander || to === commander) return []
 
-  const between = nodes.filter((id) => id !== commander && id !== from && id !== to)
+  const relays = nodes.filter((id) => id !== commander && id !== from && id !== to)
   const extend = (path: NodeId[]): NodeId[][] => {
     if (path.length === length - 1) return [[...path, from]]
-    const unvisited = between.filter((id) => !path.includes(id))
+    const unvisited = relays.filter((id) => !path.includes(id))
     return unvisited.flatMap((id) => extend([...path, id]))
   }
   return extend([commander])
 }
 
-/** SM(m). Traitors may sign with each other's keys, as §4 allows. */
+/** The model of SM(m). Traitors may sign with each other's keys, as §4 of the paper allows. */
 export function signedModel(bounds: GeneralsBounds): LockStepModel<SignedState, SignedMessage, ReadSignatures> {
   const nodes = nodeNames(bounds.generals)
   const { traitors, late, generals } = bounds
   const options = { ...optionsOf(bounds), instance: 'explored' }
+  // Every signature also covers this scope, so that it is valid only in this run of this algorithm.
   const scope = { protocol: 'signed-messages', instance: options.instance, sender: commander }
 
   return {
@@ -150,10 +173,12 @@ export function signedModel(bounds: GeneralsBounds): LockStepModel<SignedState, 
     traitors: subsets(nodes).filter(({ length }) => length === traitors && length < generals),
     values: orders,
     late,
+    // Traitors send any order that they can sign. They try only those sets of signatures that make a difference.
     ...signedValues({ scope, values: orders, subsets: false }),
     properties: [
       ...interactiveConsistency(commander),
       sameOrders,
+      // `state.orders` lists the validly signed orders that a general has seen. A loyal commander has only its own.
       senderDecidesItsValue(commander, (state: SignedState) => state.orders[0]),
     ],
   }
@@ -180,9 +205,10 @@ export const explorableGenerals: Explorable = describeModel({
     if (signed) return new LockStepSpace(signedModel(bounds))
     if (rules === 0) return new LockStepSpace(oralModel(bounds))
 
-    // `rules - 1` holds b's rule in its upper four bits, and c's rule in its lower four.
-    const ruleOfB = ruleNumber((rules - 1) >>> 4)
-    const ruleOfC = ruleNumber((rules - 1) & 15)
+    // The values 1 to 256 stand for the 16 × 16 pairs of rules. After subtracting 1, the upper four bits are the truth
+    // table of lieutenant b, and the lower four that of c.
+    const ruleOfB = ruleFromTruthTable((rules - 1) >>> 4)
+    const ruleOfC = ruleFromTruthTable((rules - 1) & 15)
     return new LockStepSpace(oralModel(bounds, [ruleOfB, ruleOfC]))
   },
 })

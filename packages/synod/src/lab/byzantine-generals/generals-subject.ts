@@ -1,6 +1,9 @@
-// Describes the two Byzantine generals algorithms to the simulator: OM(m) with oral messages, and SM(m) with signed
-// ones, where m is the number of traitors tolerated. Each node runs in a wrapper that turns time into rounds, and
-// `state.place` is the algorithm's own state inside it. Situations are the coverage goals that the runs should reach.
+// Describes the two Byzantine generals algorithms to the simulator. A commander sends an order to its lieutenants,
+// which relay it to each other in rounds. OM(m) uses oral messages and SM(m) signed ones, where m is the number of
+// traitors that the algorithm tolerates.
+//
+// Each node runs in a wrapper that turns time into rounds. `state.place` is the algorithm's own state inside the
+// wrapper's. The `situations` are coverage goals: things that should happen in at least some of the runs.
 
 import {
   OralMessages,
@@ -24,25 +27,29 @@ import { signedRules } from '../lock-step/signed-rules.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
 import { oralAttacks } from './oral-attacks.ts'
 
+/** Signatures cover the name of the algorithm's instance, so that they cannot be reused in another. */
 const instance = 'simulated'
 /**
- * Only traitors give the third order. It makes a vote without a majority possible, and a median that is not the first.
+ * `orders` are to retreat and to attack. Only traitors give the third order. With three orders, a vote can end without
+ * a majority, and the median of the orders that a general has seen need not be the first of them.
  */
 const allOrders = [...orders, 'wait']
-const faults = ['crash', 'powerCut', 'stall'] as const
+const faultTypes = ['crash', 'powerCut', 'stall'] as const
 
 /** The system under test for OM(m). Fewer than a third of the generals are traitors. */
 export const oralMessagesSubject: LockStepSubject<OralState, OralMessage> = lockStepSubject({
   name: 'byzantine-generals',
   codec: oralMessagesCodec,
   sizes: [4, 4, 5, 6, 7, 7, 7, 8],
+  // The highest m for this number of generals.
   faultsOf: (generals) => Math.floor((generals - 1) / 3),
   values: orders,
   make: (env, nodes, settings) =>
     new OralMessages(env, nodes, { commander: settings.sender, traitors: settings.faults, orders: allOrders }),
+  // Simple traitors only replace the order in a message. The `attacks` are coordinated strategies.
   lie: (_env, message, order) => ({ ...message, order }),
   attacks: oralAttacks(allOrders),
-  faults,
+  faults: faultTypes,
   properties: [],
   situations: [
     whenever(
@@ -66,11 +73,12 @@ export const signedMessagesSubject: LockStepSubject<SignedState, SignedMessage> 
       orders: allOrders,
       instance,
     }),
-  // The message has only the traitor's signature, so it is valid only if the traitor is the commander.
+  // A simple traitor signs another order as if it were the commander. That is valid only if it really is.
   lie: (env, _, value) =>
     countersigned(env, { protocol: 'signed-messages', instance, sender: env.self }, { value, signatures: [] }),
   attacks: signedAttacks({ protocol: 'signed-messages', instance, values: allOrders, hasOnlyTheseValues: true }),
-  faults,
+  faults: faultTypes,
+  // `state.orders` lists the validly signed orders that a general has seen. It may hold all of them.
   rules: signedRules((state: SignedState) => state.orders, allOrders.length),
   properties: [sameOrders],
   situations: [
@@ -82,9 +90,10 @@ export const signedMessagesSubject: LockStepSubject<SignedState, SignedMessage> 
 
 /** Whether a lieutenant has received an order from the commander, and decided another. */
 function isOverruled({ heard }: OralState, decision: Order): boolean {
-  // The commander's path is the only one with a single general.
-  const direct = Object.entries(heard).find(([path]) => !path.includes(' '))
-  return direct !== undefined && direct[1] !== decision
+  // `heard` maps the path of each message, a list of generals with spaces between them, to its order. Only the path of
+  // the commander's own message has a single general.
+  const [, directOrder] = Object.entries(heard).find(([path]) => !path.includes(' ')) ?? []
+  return directOrder !== undefined && directOrder !== decision
 }
 
 /** The coverage goal that a general learns a new order in the round in which it decides, with m ≥ `traitorsMin`. */
@@ -92,7 +101,10 @@ function orderInLastRound(name: string, traitorsMin: number): Situation<Simulate
   return onChange(
     name,
     ({ state }) => state.place?.orders.length ?? 0,
-    // After the last round, which is m + 1, the node is in round m + 2.
-    (before, after, { state, decided }) => after > before && decided.length > 0 && state.round >= traitorsMin + 2,
+    (countBefore, countAfter, { state, decided }) => {
+      // The algorithm has m + 1 rounds, so a node that has just decided is in round m + 2.
+      const toleratesEnough = state.round >= traitorsMin + 2
+      return countAfter > countBefore && decided.length > 0 && toleratesEnough
+    },
   )
 }

@@ -5,6 +5,7 @@ import { oralMessagesSubject, signedMessagesSubject } from './generals-subject.t
 
 export { oralMessagesSubject, signedMessagesSubject } from './generals-subject.ts'
 
+/** The simulations and the model of the Byzantine generals algorithms, with oral and with signed messages. */
 export const byzantineGeneralsEntry: ProtocolEntry = {
   subjects: [
     registerSubject(oralMessagesSubject, lockStepDetails),

@@ -11,8 +11,10 @@ export interface Give {
 }
 
 /**
- * Signs the account's next payment, whose sequence number follows those that are pending in this node's pool. Simulated
- * nodes call it for their `give` input. `payer` defaults to the node's own account.
+ * Turns a simulated client's request into a signed payment. `payer` defaults to the node's own account.
+ *
+ * The payments of an account are numbered. This one gets the next number after those that are in the node's chain or
+ * still pending in its pool.
  */
 export function paymentOf<Block extends ChainBlock, Derived>(
   { env, chain, nodes }: ChainNode<Block, Derived>,
@@ -21,7 +23,8 @@ export function paymentOf<Block extends ChainBlock, Derived>(
   payer: NodeId = env.self,
 ): Payment {
   const receiver: NodeId = nodes[to % nodes.length] ?? env.self
-  const order = {
+  const unsigned = {
+    // The chain's ID, which makes the payment invalid on any other chain.
     chain: chain.ledger.chain,
     from: payer,
     to: receiver,
@@ -29,5 +32,5 @@ export function paymentOf<Block extends ChainBlock, Derived>(
     sequence: chain.pool.account(payer).sequence + 1,
     expiry: chain.ledger.height + blocksToWait,
   }
-  return signPayment(order, signer)
+  return signPayment(unsigned, signer)
 }

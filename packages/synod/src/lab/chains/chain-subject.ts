@@ -1,8 +1,15 @@
-// What the simulations of all blockchains share. `chainSubject` turns a protocol's description into a subject (a system
-// under test), and adds wall clocks, signatures, random payments, and the checks of accounts and progress.
+// What the simulations of all blockchains share. `chainSubject` turns the description of one blockchain protocol into a
+// subject, and adds wall clocks, signatures, random payments, and checks of the accounts and of progress.
 //
-// A plan holds one run's nodes, settings and faults. The core is the set of nodes that must make progress once the
-// faults have ended. Situations are coverage goals.
+// The simulator's terms:
+//
+// - A _subject_ is a system under test. It can draw random plans, and `play` one of them.
+// - A _plan_ holds the nodes, settings and faults of one run. The _stage_ gives access to that run while it is played.
+// - The _core_ is the set of nodes that must make progress once the faults have ended. When they have, the run is
+//   _settled_.
+// - A _situation_ is a coverage goal: something that should happen in at least some runs.
+//
+// In a node's state, `applied` lists the blocks of its current chain, and `decided` those that it regards as final.
 
 import type { ChainBlock, ChainNodeState, Payment, ResponseLimits } from '../../chain/index.ts'
 import {
@@ -38,15 +45,20 @@ type AnyState = ChainNodeState<ChainBlock, unknown>
 
 /** A protocol with an account named after each node. */
 type ChainParticipant<State, Message, Durable> = Protocol<State, Message, Durable> & {
-  /** Signs a payment from the node's own account, and submits it. Both methods return whether it was accepted. */
+  /** Signs a payment from the node's own account, and submits it. Returns whether it was accepted. */
   give(order: Give): boolean
+  /** Submits a payment that is already signed. Returns whether it was accepted. */
   pay(payment: Payment): boolean
 }
 
+/** The options that every blockchain protocol has. */
 interface ChainOptions extends AccountRules {
+  /** The first block. Its `time` is in seconds since the Unix epoch. */
   readonly genesis: AccountRules['genesis'] & { readonly time: number }
   readonly blockInterval: Milliseconds
+  /** How many payments fit into a block. */
   readonly paymentsMax: number
+  /** How many pending payments a node keeps. */
   readonly poolMax: number
 }
 
@@ -67,10 +79,11 @@ export interface ChainDescription<
     signatures: VirtualSignatures,
   ) => P
   readonly codec: Codec<Message, Durable>
+  /** The numbers of nodes from which a run draws one. */
   readonly sizes: readonly number[]
   /** Returns a run's options: the simulation defaults, overridden by the plan's settings. */
   readonly options: (settings: Json, nodes: readonly NodeId[]) => Options
-  /** Generates an object of settings. It may replace `clocks` and `responseLimits`, which all chains get. */
+  /** Draws a run's settings. They may override the `SharedSettings`, which are drawn for every chain. */
   readonly settings: (stream: RandomState, nodes: readonly NodeId[]) => Json
   readonly invariants: (options: Options, liars: readonly NodeId[]) => readonly Invariant<ParticipantNode<State>>[]
   readonly situations: readonly Situation<ParticipantNode<State>>[]
@@ -80,9 +93,9 @@ export interface ChainDescription<
   readonly settledHeight?: (state: State) => number
   /** A further condition that the core must meet after the faults end. */
   readonly settled?: (core: readonly ParticipantNode<State>[], options: Options) => boolean
-  /** The time scale in blocks. Default: 3, so that faults last for a few blocks. */
+  /** How many block intervals make up the `pace`, the time scale of faults. Default: 3. */
   readonly blocksAtPace?: number
-  /** How much the synchronized clocks of two neighbors differ, as a fraction of the block interval. Default: 0.01. */
+  /** How far each node's clock is ahead of the previous node's, as a fraction of the block interval. Default: 0.01. */
   readonly clockDifference?: number
   /** The number of nodes whose clocks may be wrong by hours for a short time. Default: half, rounded down. */
   readonly farOffMax?: (nodes: number, settings: Json) => number
@@ -101,26 +114,32 @@ export function liarsOf(settings: Json): readonly NodeId[] {
   return ((settings ?? {}) as LiarSettings).liars ?? []
 }
 
-/** The plan settings that all chains have. A plan without them has right clocks and the default limits. */
+/**
+ * The settings that all chains have. In a plan without them, the clocks are right and the limits have their defaults.
+ */
 export interface SharedSettings {
   readonly clocks?: ClockSettings
+  /** How many blocks and payments a node sends in one response to a peer. */
   readonly responseLimits?: ResponseLimits
 }
 
-/** A sample of each of them, from which a plan's settings are validated. */
+/** A sample value for each shared setting. The settings that a user gives for a run are validated against these. */
 export const sharedSettingSamples: Required<SharedSettings> = {
   clocks: { stepFactors: [1], farOff: ['a'], correctedAfter: 1 },
   responseLimits: { responseBlocksMax: 1, responsePaymentsMax: 1 },
 }
 
 /** The parts of a run that its nodes use. */
-interface Run {
+interface RunParts {
   readonly plan: Pick<Plan, 'faults' | 'duration'>
   readonly stage: Checks & { readonly now: () => Milliseconds }
 }
 
-/** Stands in for a run while the subject only generates plans. */
-const noRun: Run = { plan: { faults: [], duration: 0 }, stage: { now: () => 0, violation: () => undefined } }
+/** Stands in for a run while a subject is used only to draw plans. */
+const placeholderRun: RunParts = {
+  plan: { faults: [], duration: 0 },
+  stage: { now: () => 0, violation: () => undefined },
+}
 
 /** Creates a subject for a blockchain protocol. */
 export function chainSubject<
@@ -132,9 +151,12 @@ export function chainSubject<
 >(
   description: ChainDescription<P, State, Message, Durable, Options>,
 ): Subject<Participant<P, Message, Durable>, ParticipantNode<State>> {
+  // A protocol's options and invariants depend on the plan, but a subject is needed to draw the plan in the first
+  // place. So one subject with the default options draws the plans, and `play` creates another one for each run.
+  const defaultOptions = description.options(null, [])
+
   return {
-    // The first description serves only to draw plans. `play` creates another for each run, with that plan's options.
-    ...describeRun(description, description.options(null, []), noRun),
+    ...subjectFor(description, defaultOptions, placeholderRun),
     longPartitions: true,
     play(plan, stage) {
       const settings = plan.settings as Json
@@ -142,17 +164,19 @@ export function chainSubject<
       const options = { ...description.options(settings, plan.nodes), ...responseLimits }
       const invariants = description.invariants(options, description.liars?.(settings) ?? [])
 
-      // Declare the checks of `watchedNode`, as not yet put to the test.
+      // Register the checks that `watchedNode` makes. False means that the run has not exercised a check yet.
       for (const check of watchedChecks) stage.checks?.set(check, false)
-      const play = describeRun(description, options, { plan, stage }, invariants).play(plan, stage)
-      play.waitsFor = (id) => statusOf(stage.world.node(id).member?.protocol.state)
-      return play
+
+      const run = subjectFor(description, options, { plan, stage }, invariants).play(plan, stage)
+      // If the run makes no progress, its report says this about each node.
+      run.waitsFor = (id) => statusOf(stage.world.node(id).member?.protocol.state)
+      return run
     },
   }
 }
 
-/** Describes one run. All its nodes share one signature table. */
-function describeRun<
+/** Returns the subject for one set of options and one run. All its nodes share one table of signatures. */
+function subjectFor<
   P extends ChainParticipant<State, Message, Durable>,
   State extends AnyState,
   Message extends TypedMessage,
@@ -161,24 +185,26 @@ function describeRun<
 >(
   description: ChainDescription<P, State, Message, Durable, Options>,
   options: Options,
-  { plan, stage }: Run,
+  { plan, stage }: RunParts,
   invariants: readonly Invariant<ParticipantNode<State>>[] = [],
 ): Subject<Participant<P, Message, Durable>, ParticipantNode<State>> {
   const { blocksAtPace = 3, clockDifference = 0.01, farOffMax = (nodes) => Math.floor(nodes / 2) } = description
   const pace = blocksAtPace * options.blockInterval
   const signatures = new VirtualSignatures()
-  const hasProgressed = progressCheck(description.settledHeight ?? (({ decided }) => decided.length))
+  const hasProgressed = createProgressCheck(description.settledHeight ?? (({ decided }) => decided.length))
 
   return describeProtocol<P, Message, Durable>({
     name: description.name,
     make: (env: ParticipantEnvironment<Message, Durable>, nodes: readonly NodeId[], settings: Json) => {
-      // A node's wall clock is the genesis time (in seconds) plus the simulated time, a small offset for each node,
-      // and the error that the plan's faults cause.
+      // A node's time of day is the genesis time plus the simulated time, a small fixed offset, and the error that the
+      // plan's clock faults cause.
       const { clocks } = sharedSettingsOf(settings)
       const errorAt = clocks === undefined ? () => 0 : clockErrorOf(env.self, plan, clocks)
       const clockOffset = clockDifference * options.blockInterval * nodes.indexOf(env.self)
       const date = (): Milliseconds => options.genesis.time * 1000 + stage.now() + clockOffset + errorAt(stage.now())
 
+      // Add what a blockchain needs to the environment. The node calls `adopt` to report a change of its chain.
+      // `watchedNode` checks those reports, and nothing else needs them.
       const abilities = { ...signatures.port(env.self), date, adopt: () => undefined }
       const make = (watchedEnv: ChainEnvironment<Message, Durable>): P =>
         description.make(watchedEnv, nodes, options, settings, signatures)
@@ -187,6 +213,7 @@ function describeRun<
     codec: description.codec,
     sizes: description.sizes,
     pace,
+    // The cast is needed because the compiler cannot check the names of input methods on a generic protocol.
     inputs: { give: drawGive, ...description.inputs } as never,
     settings: (stream, nodes) => {
       const protocolSettings = description.settings(stream, nodes)
@@ -203,7 +230,7 @@ function describeRun<
     ...(description.liars !== undefined && { liars: description.liars }),
     settled: (core) =>
       hasProgressed(core) &&
-      core.every(({ state }) => hasServedPayments(state, options)) &&
+      core.every(({ state }) => hasNoStuckPayments(state, options)) &&
       (description.settled?.(core, options) ?? true),
   })
 }
@@ -212,7 +239,7 @@ function sharedSettingsOf(settings: Json): SharedSettings {
   return (settings ?? {}) as SharedSettings
 }
 
-/** Draws a payment. Half of them never expire within a run, because expiry would hide that one is stuck. */
+/** Draws a payment. Half of them never expire within a run, because an expiry would hide that a payment is stuck. */
 function drawGive(stream: RandomState): Json {
   const blocksToWait = pick(stream, [2, 20, 100_000, 100_000])
   return { to: choose(stream, 5), amount: 1 + choose(stream, 100), blocksToWait }
@@ -222,14 +249,17 @@ function drawResponseLimits(stream: RandomState): Json {
   return { responseBlocksMax: pick(stream, [1, 2, 5, 100]), responsePaymentsMax: pick(stream, [1, 10, 2000]) }
 }
 
-/** Returns a check that the core has one head, and has settled a block that was added after the faults ended. */
-function progressCheck<State extends AnyState>(
+/**
+ * Returns a check that the core has made progress. All of its nodes must have the same newest block, and each must have
+ * settled a block above the longest chain that existed when the faults ended.
+ */
+function createProgressCheck<State extends AnyState>(
   settledHeight: (state: State) => number,
 ): (core: readonly ParticipantNode<State>[]) => boolean {
   let heightAfterFaults: number | undefined
 
   return (core) => {
-    // The simulator first calls this when the faults end.
+    // The simulator first calls this check at the moment when the faults end.
     heightAfterFaults ??= Math.max(...core.map(({ state }) => state.applied.length))
     const settled = Math.min(...core.map(({ state }) => settledHeight(state)))
     const heads = new Set(core.map(({ state }) => state.applied.at(-1)?.id))
@@ -237,8 +267,8 @@ function progressCheck<State extends AnyState>(
   }
 }
 
-/** Whether no payment is pending. A backlog is allowed only while the blocks are full. */
-function hasServedPayments({ pool, tree, applied }: AnyState, { paymentsMax }: ChainOptions): boolean {
+/** Whether the node has no pending payments, or has them only because its newest block is full. */
+function hasNoStuckPayments({ pool, tree, applied }: AnyState, { paymentsMax }: ChainOptions): boolean {
   const head = tree.entries[applied.at(-1)?.id ?? '']
   return pool.payments.length === 0 || head?.block.payments.length === paymentsMax
 }

@@ -6,8 +6,10 @@ import { ManualWorld } from '../../testing/manual-world.ts'
 export type ChainEnvironment<Message, Durable> = Environment<Message, Durable> & Decides & Reorganizes & Dated & Signs
 
 /**
- * Blockchain nodes for tests that deliver messages and fire timers by hand. It adds to `ManualWorld` the steps that all
- * nodes take together.
+ * A network of blockchain nodes for tests. Its base class, `ManualWorld`, delivers a message or fires a timer only when
+ * the test says so. This class adds steps that all nodes take together.
+ *
+ * `Derived` is the data that the protocol computes for each block from the blocks before it.
  */
 export class ChainWorld<
   P extends Protocol<unknown, Message, Durable> & Exchanges<Block, Derived>,

@@ -3,11 +3,18 @@ import type { ChainBlock, ChainState, Payment } from '../../chain/index.ts'
 /** The name of the check. */
 export const paymentsAreKept = 'an accepted payment is kept'
 
+/**
+ * A node's state. `applied` lists the IDs of its chain, `tree` holds the blocks, `ledger` has the accounts after the
+ * newest block, and `pool` has the payments that wait for a block.
+ */
 type State = ChainState<ChainBlock, unknown>
 
 /**
- * Checks that each payment that a node has accepted from a client stays in its chain or in its pool, until there is a
- * reason to drop it. The pool is not stored, so a watch covers one incarnation of the node.
+ * Checks that a simulated blockchain node does not lose a payment that it has accepted from a client. The payment must
+ * stay in the node's chain or in its pool, until there is a reason to drop it. The pool is not stored on disk, so each
+ * start of a node gets a new watch.
+ *
+ * Each payer numbers its payments, and its account holds the `sequence` number of its last payment in the chain.
  */
 export class PaymentWatch {
   private readonly poolMax: number
@@ -42,7 +49,10 @@ export class PaymentWatch {
     return undefined
   }
 
-  /** Forgets each payment whose sequence number the chain has used for another one. */
+  /**
+   * A payer may sign two payments with the same number, and a chain can include only one. This stops watching a payment
+   * if one of the new blocks has a different payment with its number.
+   */
   private forgetSuperseded({ applied, tree }: State, kept: number): void {
     for (const { id } of applied.slice(kept)) {
       for (const included of tree.entries[id]?.block.payments ?? []) {
@@ -54,18 +64,18 @@ export class PaymentWatch {
     }
   }
 
-  /** Whether the pool has space, and the payment is the payer's next, unexpired, and covered without pending income. */
+  /** Whether the node would accept the payment if it arrived now. */
   private isAcceptable({ from, sequence, amount, expiry }: Payment, { ledger, pool }: State): boolean {
     const account = ledger.accounts[from] ?? { balance: 0, sequence: 0 }
     const pending = pool.payments.filter((payment) => payment.from === from)
-    const spent = pending.reduce((sum, payment) => sum + payment.amount, 0)
+    const pendingAmount = pending.reduce((sum, payment) => sum + payment.amount, 0)
 
-    return (
-      pool.payments.length < this.poolMax &&
-      sequence === account.sequence + pending.length + 1 &&
-      expiry > ledger.height &&
-      spent + amount <= account.balance
-    )
+    const poolHasSpace = pool.payments.length < this.poolMax
+    const isPayersNext = sequence === account.sequence + pending.length + 1
+    const isUnexpired = expiry > ledger.height
+    // Pending payments to the payer do not count toward its balance.
+    const isCovered = pendingAmount + amount <= account.balance
+    return poolHasSpace && isPayersNext && isUnexpired && isCovered
   }
 }
 

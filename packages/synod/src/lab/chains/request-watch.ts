@@ -8,8 +8,10 @@ export const noRequestLoop = 'no request loop'
 const repeatsMax = 4
 
 /**
- * Checks a simulated blockchain node's requests for blocks. It may repeat a request when the peer announces its head
- * again, but not after each response, which would be an endless loop.
+ * Checks that a simulated blockchain node does not request the same blocks in an endless loop.
+ *
+ * A peer announces its head (its newest block) from time to time, and the node then asks for the blocks that it lacks.
+ * The node may repeat a request after each new announcement. It must not repeat the request after each response.
  */
 export class RequestWatch {
   /** How often each request was sent to each peer since that peer's last announcement. */

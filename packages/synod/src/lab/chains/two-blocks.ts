@@ -26,17 +26,17 @@ import type { ChainWorld } from './chain-world.ts'
 const nodes: readonly NodeId[] = ['a', 'b', 'c', 'd']
 const attacker = 'd'
 const merchant = 'c'
-/** The nodes that produce the next blocks. */
-const others = ['a', 'b'] as const
-/** Rewards can be spent immediately, so that the attacker never runs out of money. */
+/** The remaining nodes. They produce the blocks that follow the attacker's, and so choose which of its two survives. */
+const bystanders = ['a', 'b'] as const
+/** With a `maturity` of 0, a block's reward can be spent at once, so that the attacker never runs out of money. */
 const rules = { maturity: 0 }
-/** Any reorganization happens within this many slots. */
+/** After the attack, this many slots pass. That is enough for all nodes to settle on one branch. */
 const slotsAfterwards = 8
 
 export interface TwoBlocksOptions {
   /** How many slots the attack lasts. */
   readonly slots: number
-  /** Whether blocks may include evidence of the double signing. */
+  /** Whether blocks may include evidence of the double signing, for which the protocol punishes the attacker. */
   readonly punishment: boolean
 }
 
@@ -56,8 +56,10 @@ interface AttackSupport<Block> {
 }
 
 /**
- * The attacker pays the merchant in a block. For the same slot it signs another block, in which it pays itself with the
- * same money. The merchant sees the first one, and the others see the second.
+ * Runs the attack. In each of its slots, the attacker pays the merchant in one block. It also signs a second block for
+ * the same slot, in which it pays the same money to itself. The merchant sees the first, and the bystanders the second.
+ *
+ * `world.pass(n)` lets n slots go by, in which the nodes produce their blocks and exchange messages.
  */
 function spendInTwoBlocks<
   Node extends Protocol<unknown, Message, Durable> & Exchanges<Block, Branch> & SignedChainNode<Block, Branch>,
@@ -73,7 +75,10 @@ function spendInTwoBlocks<
   const { chain: merchantChain, state: merchantState } = world.node(merchant)
   const blocksWithPayment: BlockId[] = []
 
-  /** Two calls in the same slot use the same sequence number, so a chain can include only one of the payments. */
+  /**
+   * Signs the attacker's next payment. Two calls in the same slot use the same sequence number, so a chain can include
+   * only one of the two payments.
+   */
   function signNextPayment(to: NodeId): Payment {
     const { ledger } = merchantChain
     const sequence = ledger.account(attacker).sequence + 1
@@ -86,17 +91,19 @@ function spendInTwoBlocks<
     const toSelf = signNextPayment(attacker)
 
     // The attacker produces a block that pays the merchant, while only the merchant can hear it.
-    world.partition([merchant, attacker], others)
+    world.partition([merchant, attacker], bystanders)
     world.ask(attacker, (node) => void onPayment(node, toMerchant))
     world.deliverAll()
     world.pass(1)
 
-    // If the merchant has accepted that block, the others get a conflicting one for the same slot.
-    const first = present(merchantChain.tree.get(merchantChain.head), 'the head is in the tree').block
-    if (first.producer === attacker && first.payments.length > 0) {
-      blocksWithPayment.push(first.id)
-      const second = sign({ ...first, payments: [toSelf] })
-      world.ask(others[0], (node) => onBlocks(node, { type: 'blocks', blocks: [second], wanted: second.id }, attacker))
+    // If the merchant has accepted that block, hand a conflicting one to a bystander, as a message from the attacker.
+    const merchantsHead = present(merchantChain.tree.get(merchantChain.head), 'the head is in the tree').block
+    if (merchantsHead.producer === attacker && merchantsHead.payments.length > 0) {
+      blocksWithPayment.push(merchantsHead.id)
+      const rival = sign({ ...merchantsHead, payments: [toSelf] })
+      world.ask(bystanders[0], (node) =>
+        onBlocks(node, { type: 'blocks', blocks: [rival], wanted: rival.id }, attacker),
+      )
     }
 
     world.deliverAll()
@@ -118,6 +125,7 @@ function spendInTwoBlocks<
   }
   world.pass(slotsAfterwards)
 
+  // `applied` is the merchant's chain as it is now, at the end.
   const finalChain = new Set(merchantState.applied.map(({ id }) => id))
   const discarded = blocksWithPayment.filter((id) => !finalChain.has(id))
   return { paid: blocksWithPayment.length, takenBack: discarded.length }
@@ -145,6 +153,7 @@ export function spendAsProducer(options: TwoBlocksOptions): TwoBlocks {
   const { state, chain } = world.node(attacker)
   const signer = world.signatures.port(attacker)
   const isAttackersSlotNext = (): boolean => {
+    // The elected producers take turns in the order of the `schedule`.
     const { schedule } = present(chain.tree.get(chain.head), 'the head is in the tree')
     return schedule[(world.slot + 1) % schedule.length] === attacker
   }

@@ -1,26 +1,32 @@
 import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import { pick, type Plan } from '../../simulator/index.ts'
 
-/** How a plan's clock faults affect the time of day. The simulator itself applies them only to monotonic clocks. */
+// Wrong wall clocks for simulated blockchains, whose rules depend on the time of day.
+//
+// A run's plan has two kinds of clock fault. A `drift` makes a clock run at another `rate` for a while, and a `jump`
+// moves it ahead `by` some time. The simulator applies them only to monotonic clocks. This file derives errors in the
+// time of day from the same faults. There a jump becomes a _step_, which may also go backward.
+
+/** How a run's clock faults affect the time of day. */
 export type ClockSettings = {
-  /** A `jump` fault steps the time of day by its size times one of these factors. A negative one sets it back. */
+  /** A step is as large as its jump, times one of these factors. A negative factor sets the clock back. */
   readonly stepFactors: readonly number[]
-  /** The nodes on which every second step is a thousand times as large, which makes it minutes or hours. */
+  /** The nodes on which about half of the steps are a thousand times as large, which makes them minutes or hours. */
   readonly farOff: readonly NodeId[]
   /** How long a step lasts until time synchronization corrects it. */
   readonly correctedAfter: Milliseconds
 }
 
-const farFactor = 1000
+const farOffFactor = 1000
 
-/** `pace` is the subject's time scale. At most `farOffMax` nodes get very large steps. */
+/** Draws a run's settings. `pace` is the time scale of its faults. At most `farOffMax` nodes get very large steps. */
 export function drawClocks(
   stream: RandomState,
   nodes: readonly NodeId[],
   pace: Milliseconds,
   farOffMax: number,
 ): ClockSettings {
-  // A tenth of a jump is close to the tolerance for early blocks.
+  // The factor 0.1 gives errors close to the limit by which a block may be early and still be accepted.
   const stepFactors = pick(stream, [[1], [0.1, -0.1], [1, -1, 0.1], [1, 1, -1]])
   const farOffCount = pick(stream, [0, Math.min(1, farOffMax), farOffMax])
   const correctedAfter = pace * pick(stream, [0.5, 2, 10])
@@ -28,8 +34,8 @@ export function drawClocks(
 }
 
 /**
- * Returns a function that gives the error of a node's time of day at a simulated time. A drifting clock is corrected
- * when its fault ends. All clocks are right after the plan's duration, because progress depends on that.
+ * Returns a function that tells how wrong a node's time of day is at a given simulated time. A drift is corrected when
+ * its fault ends. After the plan's `duration`, all clocks are right, because the nodes must then make progress.
  */
 export function clockErrorOf(
   id: NodeId,
@@ -52,12 +58,15 @@ export function clockErrorOf(
   }
 }
 
-/** The factor depends only on the fault itself, so it stays the same when shrinking removes other faults. */
+/**
+ * Chooses the factor for a jump. The fault's own time and size serve in place of random numbers. So the choice stays
+ * the same when the simulator removes other faults to simplify a failing run.
+ */
 function factorOf(
   { at, by, node }: { readonly at: Milliseconds; readonly by: Milliseconds; readonly node: NodeId },
   { stepFactors, farOff }: ClockSettings,
 ): number {
   const factor = stepFactors[Math.round(at) % stepFactors.length] ?? 1
   const isFar = farOff.includes(node) && Math.round(by) % 2 === 0
-  return isFar ? factor * farFactor : factor
+  return isFar ? factor * farOffFactor : factor
 }

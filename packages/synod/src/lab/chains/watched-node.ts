@@ -11,6 +11,7 @@ export interface TypedMessage {
   readonly type: string
 }
 
+/** A blockchain node that accepts payments from clients. */
 type Payable<Message, Durable> = Protocol<ChainNodeState<ChainBlock, unknown>, Message, Durable> & {
   pay(payment: Payment): boolean
 }
@@ -22,9 +23,12 @@ export type Checks = Pick<RunContext<SimulatedNode>, 'violation' | 'checks'>
 export const watchedChecks: readonly string[] = [noRequestLoop, paymentsAreKept, changesAreReported]
 
 /**
- * Builds a simulated blockchain node with `make`, and intercepts its inputs and outputs for three checks that an
- * invariant, which sees only states, cannot make: it does not request blocks in a loop, it keeps accepted payments, and
- * it reports each change of its chain through `env.adopt`. `poolMax` is the capacity of its pool of pending payments.
+ * Builds a simulated blockchain node with `make`, and intercepts its inputs and outputs. That allows three checks which
+ * an invariant cannot make, because an invariant sees only states:
+ *
+ * - The node does not request the same blocks in a loop.
+ * - It keeps the payments that it has accepted. `poolMax` is the capacity of its pool of pending payments.
+ * - It reports each change of its chain, by calling `env.adopt`.
  */
 export function watchedNode<P extends Payable<Message, Durable>, Message extends TypedMessage, Durable>(
   env: ChainEnvironment<Message, Durable>,
@@ -35,11 +39,15 @@ export function watchedNode<P extends Payable<Message, Durable>, Message extends
   const requests = new RequestWatch()
   const payments = new PaymentWatch(poolMax)
   const adoptions = new AdoptionWatch()
+
   const report = (check: string, violation: string | undefined): void => {
+    // Record that the run has exercised this check.
     run.checks?.set(check, true)
     if (violation !== undefined) run.violation(check, `${env.self} ${violation}`)
   }
 
+  // Intercept the outputs. Requests for blocks leave through `sendAhead`, which sends without waiting for the disk.
+  // These functions can refer to `node` because they are called only once it exists.
   const outputs: Pick<typeof env, 'sendAhead' | 'adopt'> = {
     sendAhead: (to, message, isDeferrable) => {
       if (isAsk(message)) report(noRequestLoop, requests.requested(to, message))
@@ -53,13 +61,14 @@ export function watchedNode<P extends Payable<Message, Durable>, Message extends
   }
   const node = make(overlay(env, outputs))
 
+  // Intercept the inputs. A node's _head_ is the last block of its chain, `applied`. Peers announce theirs in messages.
   const receive = node.receive.bind(node)
   node.receive = (message: Message, from: NodeId) => {
     if (message.type === 'head') requests.announced(from)
 
-    const head = node.state.applied.at(-1)?.id
+    const headBefore = node.state.applied.at(-1)?.id
     receive(message, from)
-    if (node.state.applied.at(-1)?.id !== head) report(changesAreReported, adoptions.headChanged(node.state))
+    if (node.state.applied.at(-1)?.id !== headBefore) report(changesAreReported, adoptions.headChanged(node.state))
   }
 
   const pay = node.pay.bind(node)

@@ -1,4 +1,7 @@
-// A model of Chandra and Toueg's rotating-coordinator consensus for `synod explore`. It runs the production class, with
+// A model of Chandra and Toueg's rotating-coordinator consensus, for the model checker (`synod explore`).
+//
+// Each round has one coordinator, which tries to get a value decided. A node that suspects the coordinator of having
+// crashed answers with a `nack` (a refusal), and moves on to the next round. The model runs the production class, with
 // a failure detector whose suspicions the model checker chooses.
 
 import {
@@ -28,7 +31,7 @@ export interface ChandraTouegBounds {
   readonly servers: number
   /** The highest round. */
   readonly rounds: number
-  /** How many values are proposed, each once, at any process. */
+  /** How many different values are proposed. Each is proposed once, at any node. */
   readonly proposals: number
   readonly crashes: number
   /** The total number of times that a coordinator is suspected, rightly or wrongly. */
@@ -37,32 +40,38 @@ export interface ChandraTouegBounds {
   readonly lateDisk: boolean
 }
 
-/** The first value that any process decided, and any later disagreement. */
+/** What the model remembers of a run's decisions. */
 export interface ChandraTouegPast {
-  /** The value's sequence number. */
+  /** The number of the first value that any node has decided. */
   readonly decided?: number
+  /** A description of the first decision that differed from it. */
   readonly broken?: string
 }
 
 /** The name of the detector's timer. */
-const suspicion = 'suspicion'
+const suspicionTimer = 'suspicion'
+/** The same timer as the model checker sees it. A node adds a prefix to the timers of its detector. */
+const prefixedSuspicionTimer = `detector:${suspicionTimer}`
 
 /**
- * The invariants that are checked in each state. `locked value` is left out, because it needs earlier rounds.
- * Agreement, which it serves to prove, is checked directly.
+ * The protocol's invariants that are checked in each state. The invariant `locked value` is left out, because it needs
+ * a record of earlier rounds. It only serves to prove agreement, and agreement is checked directly.
  */
-const stateInvariants: ReadonlySet<string> = new Set(['counts what is durable'])
+const stateInvariantNames: ReadonlySet<string> = new Set(['counts what is durable'])
 /** The invariants that compare the states of one participant before and after an event. */
-const stepInvariants: ReadonlySet<string> = new Set(['monotonicity', 'one proposal a round'])
+const stepInvariantNames: ReadonlySet<string> = new Set(['monotonicity', 'one proposal a round'])
 
 /**
- * Suspects the current coordinator, rightly or wrongly, whenever the model checker fires its timer. A property that
- * holds with it holds with any detector.
+ * A detector that always has a timer set. Whenever the model checker chooses to fire that timer, the detector suspects
+ * the current coordinator, rightly or wrongly. So a property that holds with this detector holds with any.
  */
 class ArbitraryDetector extends Subprotocol<DetectorState> implements FailureDetector {
   private readonly env: SubprotocolEnvironment<DetectorMessage>
   private readonly coordinator: () => NodeId
 
+  /**
+   * `place` returns the part of the node's state in which the detector keeps its own, and which becomes `this.state`.
+   */
   constructor(env: SubprotocolEnvironment<DetectorMessage>, place: () => DetectorState, coordinator: () => NodeId) {
     super(place)
     this.env = env
@@ -78,9 +87,10 @@ class ArbitraryDetector extends Subprotocol<DetectorState> implements FailureDet
   }
 
   start(): void {
-    this.env.setTimer(suspicion, 0, 0)
+    this.env.setTimer(suspicionTimer, 0, 0)
   }
 
+  /** This detector uses no messages. */
   receive(): void {
     return undefined
   }
@@ -88,11 +98,14 @@ class ArbitraryDetector extends Subprotocol<DetectorState> implements FailureDet
   /** Each suspicion replaces the previous one. */
   timeout(_timer: TimerName): void {
     Object.assign(this.state, { suspected: [this.coordinator()] })
-    this.env.setTimer(suspicion, 0, 0)
+    this.env.setTimer(suspicionTimer, 0, 0)
   }
 }
 
-/** The production class, with a detector that may suspect any process. */
+/**
+ * Builds the model. Pass a subclass as `make` to check a variant of the protocol. An `always` property must hold in
+ * every state, and a `sometimes` property in at least one.
+ */
 export function chandraTouegModel(
   bounds: ChandraTouegBounds,
   make: new (
@@ -109,20 +122,20 @@ export function chandraTouegModel(
   return {
     nodes,
     make: (env) => {
-      const process: ChandraToueg = new make(env, nodes, {
-        // `place` returns the part of the node's state in which a detector keeps its own.
-        detector: (detectorEnv, _, place) =>
-          new ArbitraryDetector(
-            detectorEnv,
-            () => place().output,
-            () => coordinatorOf(process.state.round),
-          ),
+      const node: ChandraToueg = new make(env, nodes, {
+        detector: (detectorEnv, _, detectorStates) => {
+          // `output` is the state of the detector that the node consults.
+          const place = (): DetectorState => detectorStates().output
+          const currentCoordinator = (): NodeId => coordinatorOf(node.state.round)
+          return new ArbitraryDetector(detectorEnv, place, currentCoordinator)
+        },
+        // The delay before messages are sent again. It has no effect, because a model has no time.
         againMin: 1,
         againMax: 2,
       })
-      return process
+      return node
     },
-    // The methods of the environment whose calls are recorded in the history.
+    // The nodes' calls of `env.decide` are recorded in the history.
     abilities: ['decide'],
     // The messages in flight have no order.
     network: 'set',
@@ -131,7 +144,7 @@ export function chandraTouegModel(
     properties: [
       { kind: 'always', name: 'agreement', brokenHistory: ({ broken }) => broken },
       ...invariants
-        .filter(({ name }) => stateInvariants.has(name))
+        .filter(({ name }) => stateInvariantNames.has(name))
         .map((invariant) => inOneSituation<ChandraTouegState, ChandraTouegPast>(invariant)),
       { kind: 'sometimes', name: 'decided', seen: ({ history }) => history.decided !== undefined },
       {
@@ -147,27 +160,28 @@ export function chandraTouegModel(
       },
       { kind: 'sometimes', name: 'a nack', sent: ({ type }) => type === 'nack' },
     ],
-    steps: invariants.filter(({ name }) => stepInvariants.has(name)).map(betweenTwo<ChandraTouegState>),
+    steps: invariants.filter(({ name }) => stepInvariantNames.has(name)).map(betweenTwo<ChandraTouegState>),
     bounds: {
       crashes,
-      // The `again` timer, which repeats messages, never fires.
-      timeouts: { again: 0, [`detector:${suspicion}`]: suspicions },
-      fires: (timer, { round, decided }) => timer === `detector:${suspicion}` && round > 0 && decided === undefined,
+      // How often each timer may fire. The `again` timer, which repeats messages, never does.
+      timeouts: { again: 0, [prefixedSuspicionTimer]: suspicions },
+      // When a timer may fire. `firesText` tells the user which cases this leaves out.
+      fires: (timer, { round, decided }) => timer === prefixedSuspicionTimer && round > 0 && decided === undefined,
       firesText: 'a suspicion before the first round and after the decision: nothing comes of it',
       inputs: Array.from({ length: proposals }, (_, i) => ({
         name: `propose ${i + 1}`,
-        call: (process: ChandraToueg) => void process.propose(command(i + 1)),
+        call: (process: ChandraToueg) => void process.propose(valueNumbered(i + 1)),
       })),
       within: ({ round }) => round <= rounds,
       withinText: `round ${rounds}`,
     },
-    // Dead messages can no longer have an effect, so dropping them saves states.
+    // A message that can no longer affect its receiver is dropped, which reduces the number of states.
     dead: isIrrelevant,
   }
 }
 
-/** A value to propose, which is identified by its sequence number. */
-function command(sequence: number): Command {
+/** Returns a value to propose. It has no contents, and only its number tells it from the others. */
+function valueNumbered(sequence: number): Command {
   return { origin: '', sequence, checksum: sequence, bytes: new Uint8Array(0) }
 }
 
@@ -175,6 +189,7 @@ function command(sequence: number): Command {
 const decisionHistory: HistoryFold<ChandraTouegPast> = {
   initial: {},
   record: (history, { node, arguments: decideArguments }: Output) => {
+    // The arguments are those of `decide(index, term, command)`.
     const decidedCommand = decideArguments[2]
     const { sequence = 0 } = (decidedCommand ?? {}) as { sequence?: number }
 

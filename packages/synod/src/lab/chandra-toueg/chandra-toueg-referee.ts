@@ -3,40 +3,45 @@ import type { Durable, Message, Round } from '../../protocols/chandra-toueg/inde
 import type { Check } from '../../simulator/index.ts'
 import type { Referee } from '../simulation/referee.ts'
 
-/**
- * A node's durable position: its round, its estimate of the decision, and the round in which it adopted that estimate.
- */
+// Chandra and Toueg's rotating-coordinator consensus (figure 6 in their paper) works in rounds:
+//
+// 1. Each node sends its _estimate_ of the decision to the round's coordinator. An estimate's _timestamp_ is the round
+//    in which the node adopted it, or 0 if it is the node's own input.
+// 2. Once the coordinator has estimates from a majority, it proposes one with the highest timestamp.
+// 3. A node that receives the proposal adopts it as its estimate, and acknowledges it.
+// 4. Once a majority has acknowledged the proposal, the coordinator decides it, and tells the others.
+
+/** The record in which a node stores where it stands: its round, its estimate, and that estimate's timestamp. */
 type Stand = Extract<Durable, { type: 'stand' }>
 type Estimate = Extract<Message, { type: 'estimate' }>
 
-/** What a node has seen in one round. */
-interface Received {
+/** What the watched node has received and proposed in one round. */
+interface RoundRecord {
   readonly estimates: Map<NodeId, Estimate>
   readonly acks: Set<NodeId>
-  /** The coordinator's proposal, as received. */
-  proposal?: Command
-  /** On the coordinator: the value that it has sent. */
-  proposed?: Command
+  /** The proposal that the node has received from the coordinator. */
+  receivedProposal?: Command
+  /** The proposal that the node has sent, if it is the coordinator itself. */
+  ownProposal?: Command
 }
 
 /**
- * Checks each message and record of one simulated node against the messages that it has received (figure 6 in Chandra
- * and Toueg's paper).
- *
- * In each round, the nodes send their estimates to the coordinator. It proposes the newest among a majority of them,
- * and decides once a majority has acknowledged the proposal. An estimate's timestamp is the round in which it was
- * adopted, or 0. Each `check…` method returns a description of the violation, or undefined if there is none.
+ * Watches one simulated node, and checks that each message that it sends and each record that it stores follows from
+ * the messages that it has received. Each `check…` method returns what is wrong, or undefined if nothing is.
  */
 export class ChandraTouegReferee implements Referee<Message, Durable> {
   private readonly id: NodeId
   private readonly nodes: readonly NodeId[]
   private readonly check: Check
-  private readonly rounds = new Map<Round, Received>()
+  private readonly rounds = new Map<Round, RoundRecord>()
+  /** The last such record that the node has stored. */
   private stand: Stand = { type: 'stand', round: 0, estimate: undefined, timestamp: 0 }
-  /** The last round of the previous incarnation, in which it may have proposed a value. */
-  private forgottenRound: Round = 0
+  /**
+   * The round in which the node was when it last stopped. It does not remember whether it had proposed a value there.
+   */
+  private roundBeforeRestart: Round = 0
   /** The checksums of the values that this node knows to be decided. */
-  private readonly announced = new Set<number>()
+  private readonly knownDecisions = new Set<number>()
 
   constructor(id: NodeId, nodes: readonly NodeId[], check: Check) {
     this.id = id
@@ -44,20 +49,23 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
     this.check = check
   }
 
+  /** Called for each record that the node reads from its disk at a restart. */
   restored(record: Durable): void {
-    if (record.type === 'decided') this.announced.add(record.value.checksum)
+    if (record.type === 'decided') this.knownDecisions.add(record.value.checksum)
     if (record.type !== 'stand') return
 
     this.stand = record
-    this.forgottenRound = record.round
+    this.roundBeforeRestart = record.round
   }
 
   received(message: Message, from: NodeId): void {
-    if (message.type === 'estimate') this.receivedIn(message.round).estimates.set(from, message)
-    if (message.type === 'ack') this.receivedIn(message.round).acks.add(from)
-    if (message.type === 'proposal') this.receivedIn(message.round).proposal = message.value
-    if (message.type === 'decision') this.announced.add(message.value.checksum)
-    if (message.type === 'broadcast') this.announced.add(message.message.value.checksum)
+    if (message.type === 'estimate') this.recordOf(message.round).estimates.set(from, message)
+    if (message.type === 'ack') this.recordOf(message.round).acks.add(from)
+    if (message.type === 'proposal') this.recordOf(message.round).receivedProposal = message.value
+
+    // A decision arrives either directly, or inside a broadcast that other nodes relay.
+    if (message.type === 'decision') this.knownDecisions.add(message.value.checksum)
+    if (message.type === 'broadcast') this.knownDecisions.add(message.message.value.checksum)
   }
 
   persisted(record: Durable): void {
@@ -75,63 +83,67 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
       this.report(`acknowledges round ${message.round}`, 'it has not stored that proposal')
   }
 
-  /** Counts the check as put to the test, and fails it if a rule was broken. */
-  private report(action: string, broken: string | undefined): void {
+  /** Records that the run has exercised the check, and fails the run if there is a violation. */
+  private report(action: string, violation: string | undefined): void {
     this.check.markInForce()
-    if (broken !== undefined) this.check.fail(`${this.id} ${action}, but ${broken}`)
+    if (violation !== undefined) this.check.fail(`${this.id} ${action}, but ${violation}`)
   }
 
-  /** An adopted estimate changes only to the proposal of the node's current round. */
+  /** A node never goes back to an earlier round. It keeps its estimate, or adopts the proposal of its current round. */
   private checkStand({ round, estimate, timestamp }: Stand): string | undefined {
     const before = this.stand
     if (round < before.round) return `it has been in round ${before.round}`
 
-    const isKept = timestamp === before.timestamp && (timestamp === 0 || isSame(estimate, before.estimate))
-    const isAdopted = timestamp === round && isSame(estimate, this.receivedIn(round).proposal)
+    // The node's own input, with timestamp 0, may change, because no decision depends on it.
+    const isKept = timestamp === before.timestamp && (timestamp === 0 || isSameValue(estimate, before.estimate))
+    const isAdopted = timestamp === round && isSameValue(estimate, this.recordOf(round).receivedProposal)
     return isKept || isAdopted ? undefined : "it is neither its previous estimate nor this round's proposal"
   }
 
+  /** A node may send only the estimate that it has stored. */
   private checkEstimate({ round, estimate, timestamp }: Estimate): string | undefined {
     const { stand } = this
-    const isStored = round === stand.round && timestamp === stand.timestamp
-    // An estimate with timestamp 0 is the node's own input. It need not be durable, because no decision depends on it.
-    return isStored && (timestamp === 0 || isSame(estimate, stand.estimate)) ? undefined : 'it has stored another one'
+    const hasStoredRounds = round === stand.round && timestamp === stand.timestamp
+    // The node's own input need not be durable.
+    const hasStoredValue = timestamp === 0 || isSameValue(estimate, stand.estimate)
+    return hasStoredRounds && hasStoredValue ? undefined : 'it has stored another one'
   }
 
+  /** Checks step 2. It also remembers the round's first proposal, which the coordinator may repeat but not change. */
   private checkProposal({ round, value }: Extract<Message, { type: 'proposal' }>): string | undefined {
     const { id, nodes } = this
     if (nodes[round % nodes.length] !== id) return 'it is not the coordinator'
-    if (round <= this.forgottenRound) return 'it may have proposed another value before its restart'
+    if (round <= this.roundBeforeRestart) return 'it may have proposed another value before its restart'
 
-    const received = this.receivedIn(round)
-    if (received.proposed !== undefined)
-      return isSame(value, received.proposed) ? undefined : 'it has proposed another value'
-    received.proposed = value
+    const record = this.recordOf(round)
+    if (record.ownProposal !== undefined)
+      return isSameValue(value, record.ownProposal) ? undefined : 'it has proposed another value'
+    record.ownProposal = value
 
-    const estimates = [...received.estimates.values()]
+    const estimates = [...record.estimates.values()]
     if (2 * estimates.length <= nodes.length) return `it has only ${estimates.length} estimates`
 
     const newest = Math.max(...estimates.map(({ timestamp }) => timestamp))
-    const isNewest = estimates.some(({ estimate, timestamp }) => timestamp === newest && isSame(estimate, value))
+    const isNewest = estimates.some(({ estimate, timestamp }) => timestamp === newest && isSameValue(estimate, value))
     return isNewest ? undefined : `an estimate from round ${newest} has another value`
   }
 
   /** A node may decide a value that it was told is decided, or its own proposal once a majority has acknowledged it. */
   private checkDecision(value: Command): string | undefined {
-    if (this.announced.has(value.checksum)) return undefined
+    if (this.knownDecisions.has(value.checksum)) return undefined
 
-    const { proposed, acks } = this.receivedIn(this.stand.round)
-    if (!isSame(value, proposed)) return 'it has not proposed that value in its round'
+    const { ownProposal, acks } = this.recordOf(this.stand.round)
+    if (!isSameValue(value, ownProposal)) return 'it has not proposed that value in its round'
     return 2 * acks.size > this.nodes.length ? undefined : `it has only ${acks.size} acks`
   }
 
-  private receivedIn(round: Round): Received {
-    const received = this.rounds.get(round) ?? { estimates: new Map(), acks: new Set() }
-    this.rounds.set(round, received)
-    return received
+  private recordOf(round: Round): RoundRecord {
+    const record = this.rounds.get(round) ?? { estimates: new Map(), acks: new Set() }
+    this.rounds.set(round, record)
+    return record
   }
 }
 
-function isSame(a: Command | undefined, b: Command | undefined): boolean {
+function isSameValue(a: Command | undefined, b: Command | undefined): boolean {
   return a?.checksum === b?.checksum
 }

@@ -1,5 +1,11 @@
-// Describes Chandra and Toueg's rotating-coordinator consensus to the simulator. Its failure detectors are of class ◊S:
-// they eventually suspect every crashed node, and eventually stop suspecting some correct one.
+// Describes Chandra and Toueg's rotating-coordinator consensus to the simulator.
+//
+// In each round, the nodes send their _estimates_ of the decision to that round's coordinator. The coordinator proposes
+// one of them, and each node adopts the proposal or, if it suspects the coordinator, refuses it with a _nack_. An
+// estimate's `timestamp` is the round in which it was adopted, or 0 if it is a node's own input.
+//
+// The suspicions come from a failure detector of class ◊S ("eventually strong"). Such a detector eventually suspects
+// every crashed node, and eventually stops suspecting some correct one.
 
 import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import {
@@ -43,37 +49,44 @@ import { ChandraTouegReferee } from './chandra-toueg-referee.ts'
 
 /** The time scale of a run, from which all timeouts are derived. */
 export const pace: Milliseconds = 400
-export const interval: HeartbeatInterval = { intervalMin: pace / 8, intervalMax: pace / 4 }
+export const heartbeatInterval: HeartbeatInterval = { intervalMin: pace / 8, intervalMax: pace / 4 }
 /** How long a node waits before it sends its messages again. */
-export const again: Omit<ChandraTouegOptions, 'detector'> = { againMin: pace / 4, againMax: pace / 2 }
+export const resendDelay: Omit<ChandraTouegOptions, 'detector'> = { againMin: pace / 4, againMax: pace / 2 }
 
-/** The randomly generated detector settings. */
+/** The random settings of one run. */
 export interface ChandraTouegSettings {
   readonly detector: 'heartbeat' | 'gossip'
   /** The initial timeout. A short one causes many false suspicions until the detector adapts. */
   readonly timeout: Milliseconds
-  /** Up to this round, most messages that tell of a coordinator's proposal are lost. Default: 0. */
+  /**
+   * Up to this round, most messages that carry a coordinator's proposal are lost. That leaves different values with
+   * different minorities, among which a later round must choose. Default: 0.
+   */
   readonly lossyRounds?: number
 }
 
 /**
- * Returns a function that creates the chosen detector. `place` returns the part of the node's state in which detectors
- * keep theirs: `output` for the one that the node asks, and `inner` for one that it wraps.
+ * Returns a function that creates a node's detector. That function gets `place`, which returns the part of the node's
+ * state that is reserved for detectors. `output` is for the detector that the node consults, and `inner` for a second
+ * one on which the first is built.
  */
 function detectorOf({ detector, timeout }: ChandraTouegSettings): DetectorMaker {
-  const timing = { ...interval, timeout, growth: pace / 50, grace: pace / 400 }
-  const gossip = { gossipMin: interval.intervalMin, gossipMax: interval.intervalMax }
+  // The timeout rises by `growth` after each false suspicion. `grace` is a short last wait before a suspicion.
+  const timing = { ...heartbeatInterval, timeout, growth: pace / 50, grace: pace / 400 }
+  const gossip = { gossipMin: heartbeatInterval.intervalMin, gossipMax: heartbeatInterval.intervalMax }
 
   if (detector === 'heartbeat')
     return (env, nodes, place) => new HeartbeatDetector(env, nodes, timing, () => place().output as HeartbeatState)
 
+  // With a ring detector, a crashed node is suspected only by its nearest predecessor on a ring. Gossip then spreads
+  // that suspicion to all nodes.
   return (env, nodes, place) => {
     const ring = new RingDetector(env, nodes, timing, () => place().inner as RingState)
     return new GossipDetector(env, nodes, ring, gossip, () => place().output)
   }
 }
 
-/** Adds an input that proposes a JSON value. */
+/** The production class, with a method by which the simulator can ask a node to propose a value. */
 export class AskedChandraToueg extends ChandraToueg {
   ask(value: string): boolean {
     return this.propose(jsonCommand(value))
@@ -81,13 +94,13 @@ export class AskedChandraToueg extends ChandraToueg {
 }
 
 /** Draws a value to propose. */
-export function color(stream: RandomState): string {
+export function drawColor(stream: RandomState): string {
   return pick(stream, ['red', 'green', 'blue'])
 }
 
 type Node = ParticipantNode<ChandraTouegState>
 
-/** Exported so that tests can simulate variants. */
+/** How the simulator builds and drives the nodes. It is exported so that tests can simulate variants. */
 export const chandraTouegDescription: ProtocolDescription<AskedChandraToueg, Message, Durable> = {
   name: 'chandra-toueg',
   make: makeNode,
@@ -95,7 +108,7 @@ export const chandraTouegDescription: ProtocolDescription<AskedChandraToueg, Mes
   sizes: [1, 2, 3, 3, 3, 4, 4, 5, 5, 7],
   pace,
   decidesOnce: true,
-  inputs: { ask: color },
+  inputs: { ask: drawColor },
   settings: (stream: RandomState): Json => ({
     detector: pick(stream, ['heartbeat', 'gossip']),
     timeout: pick(stream, [1, 4, 20, pace / 2]),
@@ -107,7 +120,9 @@ export const chandraTouegDescription: ProtocolDescription<AskedChandraToueg, Mes
 /** Consensus with a ◊S detector, which uses either heartbeats or a ring with gossip. */
 export const chandraTouegSubject: Subject<Participant<AskedChandraToueg, Message, Durable>, Node> = {
   ...describeProtocol(chandraTouegDescription),
+  // Lose many messages at first. Otherwise the first round would almost always succeed.
   aimFaults: (stream, plan) => withRoughStart(stream, plan, pace),
+  // Runs one plan. Each node gets referees, which see its inputs and outputs and check them.
   play(plan, stage) {
     const { nodes } = plan
     const invariants = [...chandraTouegInvariants(nodes.length), ...consensusInvariants]
@@ -126,7 +141,7 @@ function makeNode(env: ChandraTouegEnvironment, nodes: readonly NodeId[], json: 
   const settings = json as AsJson<ChandraTouegSettings>
   const { lossyRounds = 0 } = settings
   const lossy = mostlyLosing(env, (message: Message) => spreadsValue(message) && message.round <= lossyRounds)
-  return new AskedChandraToueg(lossy, nodes, { ...again, detector: detectorOf(settings) })
+  return new AskedChandraToueg(lossy, nodes, { ...resendDelay, detector: detectorOf(settings) })
 }
 
 /** Whether the message carries a value that a coordinator has proposed. */
@@ -134,19 +149,21 @@ function spreadsValue(message: Message): message is Extract<Message, { type: 'pr
   return message.type === 'proposal' || (message.type === 'estimate' && message.timestamp > 0)
 }
 
-/** Whether a coordinator has different estimates that were adopted in earlier rounds. An input has the timestamp 0. */
+/** Whether a coordinator has received estimates that were adopted in earlier rounds, and that differ. */
 function hasRivalEstimates({ estimates }: ChandraTouegState): boolean {
   const adopted = Object.values(estimates).filter(({ timestamp }) => timestamp > 0)
   return new Set(adopted.map(({ estimate }) => estimate?.checksum)).size > 1
 }
 
-/** The situations that the runs should reach. */
+/**
+ * The situations that at least some runs should reach. A condition gets the node of the latest event, and all nodes.
+ */
 function coverageGoals(): readonly Situation<Node>[] {
   return [
-    whenever(
-      'two estimates differ',
-      (_, nodes) => new Set(nodes.flatMap(({ state: { estimate } }) => estimate?.checksum ?? [])).size > 1,
-    ),
+    whenever('two estimates differ', (_, nodes) => {
+      const checksums = nodes.flatMap(({ state }) => state.estimate?.checksum ?? [])
+      return new Set(checksums).size > 1
+    }),
     whenever('decided after the first round', ({ state }) => state.decided !== undefined && state.round > 1),
     whenever(
       'a proposal is taken over from an earlier round',
@@ -154,15 +171,16 @@ function coverageGoals(): readonly Situation<Node>[] {
         state.proposal !== undefined && Object.values(state.estimates).some(({ timestamp }) => timestamp > 0),
     ),
     whenever('estimates from earlier rounds differ', ({ state }) => hasRivalEstimates(state)),
-    // A nack is a negative response to a coordinator.
+    // A coordinator's `answers` has true for each node that adopted the proposal, and false for each nack.
     whenever('a nack', ({ state }) => Object.values(state.answers).includes(false)),
+    // The node suspects another node that has in fact reached a decision.
     whenever('a coordinator is suspected by mistake', (node, nodes) =>
       nodes.some(
         ({ id, state }) =>
           id !== node.id && state.decided !== undefined && node.state.detection.output.suspected.includes(id),
       ),
     ),
-    // A "life" is an incarnation: the node reported its decision again after a restart.
+    // The node has reported its decision again after a restart.
     whenever('decided in two lives', ({ decided }) => new Set(decided.map(({ incarnation }) => incarnation)).size > 1),
     // The node has skipped a round.
     onChange(

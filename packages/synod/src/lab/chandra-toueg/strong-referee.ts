@@ -4,25 +4,31 @@ import type { Check } from '../../simulator/index.ts'
 import type { Referee } from '../simulation/referee.ts'
 
 /**
- * Checks each round of one simulated node against the messages that it has received (figure 5 in Chandra and Toueg's
- * paper).
+ * Watches one simulated node of Chandra and Toueg's consensus for strong failure detectors (figure 5 in their paper),
+ * and checks that what the node sends and decides follows from the messages that it has received.
  *
- * With n nodes, a node relays the values that it has newly learned for n − 1 rounds, and sends all that it knows in
- * round n. It ends a round once it has heard from every node that it does not suspect. Then it decides the first value
- * that all messages of round n contain. `Values` maps each proposer to its value.
+ * With n nodes, the algorithm has n rounds. Each message holds `Values`, a map from proposers to their values.
+ *
+ * - In round 1, a node sends its own value.
+ * - In rounds 2 to n − 1, it relays the values that it learned in the previous round.
+ * - In round n, it sends all values that it knows.
+ *
+ * A node ends a round once it has heard from every node that it does not suspect. After round n, it takes the proposers
+ * that appear in every message of that round, and decides the value of the first of them.
  */
 export class StrongReferee implements Referee<StrongMessage, never> {
   private readonly id: NodeId
   private readonly nodes: readonly NodeId[]
   private readonly mustWaitFor: (id: NodeId) => boolean
   private readonly check: Check
-  /** The values of each round by sender, including this node. */
+  /** The messages of each round, by sender. They include this node's own. */
   private readonly rounds = new Map<Round, Map<NodeId, Values>>()
   /** The proposers whose values the node has learned in the rounds that it has ended. */
   private readonly known = new Set<NodeId>()
+  /** The latest round in which the node has sent a message. */
   private round: Round = 0
 
-  /** `mustWaitFor` returns true for a node that the detector cannot be suspecting. */
+  /** `mustWaitFor` returns true for a node that this node's detector certainly does not suspect now. */
   constructor(id: NodeId, nodes: readonly NodeId[], mustWaitFor: (id: NodeId) => boolean, check: Check) {
     this.id = id
     this.nodes = nodes
@@ -43,6 +49,7 @@ export class StrongReferee implements Referee<StrongMessage, never> {
       return
     }
 
+    // The node is repeating an earlier message, which must not have changed.
     const firstSent = this.valuesIn(round).get(this.id) ?? {}
     if (proposersOf(values) !== proposersOf(firstSent)) this.fail(`sends different values in round ${round}`)
   }
@@ -55,33 +62,38 @@ export class StrongReferee implements Referee<StrongMessage, never> {
       this.fail(`decides in round ${round} instead of ${nodes.length}`)
       return
     }
-    this.checkWait()
+    this.checkHasWaited()
 
     const lastMessages = [...this.valuesIn(round).values()]
     const firstProposer = nodes.find((id) => lastMessages.every((values) => id in values))
+    // Every message has that proposer's value, so any one of them will do.
     const expected = firstProposer === undefined ? undefined : lastMessages[0]?.[firstProposer]
     if (command?.checksum !== expected?.checksum) this.fail('does not decide the first value that all nodes know')
   }
 
+  /** Checks the node's first message of a new round, in which it sends `values`. */
   private beginRound(round: Round, values: Values): void {
     if (round !== this.round + 1) this.fail(`goes from round ${this.round} to round ${round}`)
-    if (round > 1) this.checkWait()
+    if (round > 1) this.checkHasWaited()
 
-    const heard = round === 1 ? [values] : [...this.valuesIn(round - 1).values()]
-    const learned = heard.flatMap((message) => Object.keys(message)).filter((id) => !this.known.has(id))
+    // In round 1, the node has only its own value to learn from.
+    const sources = round === 1 ? [values] : [...this.valuesIn(round - 1).values()]
+    const learned = sources.flatMap((message) => Object.keys(message)).filter((id) => !this.known.has(id))
     for (const id of learned) this.known.add(id)
 
-    const due = round === this.nodes.length ? [...this.known] : learned
-    const withheld = due.find((id) => !(id in values))
+    const mustSend = round === this.nodes.length ? [...this.known] : learned
+    const withheld = mustSend.find((id) => !(id in values))
     if (withheld !== undefined) this.fail(`does not pass on ${withheld}'s value in round ${round}`)
 
     this.round = round
     this.valuesIn(round).set(this.id, values)
   }
 
-  /** Checks that the node has waited for every node that it does not suspect. */
-  private checkWait(): void {
+  /** Checks that, in the round that it is ending, the node has heard from every node that it does not suspect. */
+  private checkHasWaited(): void {
+    // Record that the run has exercised the check.
     this.check.markInForce()
+
     const heard = this.valuesIn(this.round)
     const skipped = this.nodes.find((id) => !heard.has(id) && this.mustWaitFor(id))
     if (skipped !== undefined) this.fail(`ends round ${this.round} without ${skipped}, which it does not suspect`)

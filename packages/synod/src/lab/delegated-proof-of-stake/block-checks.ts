@@ -4,36 +4,42 @@ import type {
   DelegatedProofOfStakeState,
   Entry,
 } from '../../protocols/delegated-proof-of-stake/index.ts'
-import { ancestry, entryIn, newBlocks, type Node } from './added-blocks.ts'
+import { ancestry, entryIn, trackNewBlocks, type Node } from './added-blocks.ts'
 
-// Checks each block in a simulated run of delegated proof of stake. Two irreversible branches need a long series of
-// faults, which random runs rarely reach. These checks find the first step instead. They state the rules a second time,
-// from the blocks themselves, and share no code with the protocol.
+// Checks each block in a simulated run of delegated proof of stake. The failure that matters, two conflicting branches
+// that are both irreversible, takes a long series of faults, which random runs rarely reach. So these checks find the
+// first wrong step instead. They state the rules a second time, and share no code with the protocol.
 //
-// - Stakeholders vote (`choices`) for a `schedule` of producers, which take turns. An elected schedule waits in `next`
-//   until its election is irreversible. Its `term` is the height of that election.
-// - A block confirms the heights from `confirmsFrom` up to its own. A height is `proposed` once more than two thirds of
-//   the producers have confirmed it, and `irreversible` once that many have shown that they know it to be proposed.
-// - A producer that signs two blocks for one slot is `barred` from later schedules.
+// An _entry_ is a block together with what a node has derived from the block and its ancestors. The rules are:
+//
+// - Time is divided into slots. The producers in the `schedule` take turns, one slot each.
+// - Stakeholders vote for producers, and each holder's latest vote is kept in `choices`. When a block's votes elect a
+//   different schedule, that schedule waits in `next` until the block is irreversible. Then it takes over, and the
+//   height of the electing block becomes the `term`.
+// - With each block, its producer confirms the heights from `confirmsFrom` up to the block's own.
+// - Finality has two stages. A height is `proposed` once a quorum (more than two thirds of the schedule) has confirmed
+//   it. It is `irreversible` once a quorum has shown that it knows the height to be proposed.
+// - A producer that signs two blocks for one slot is `barred` from later schedules. A block can carry evidence of that
+//   in `equivocations`.
 //
 // Each `check…` function completes the sentence "The node has a block that …", or returns undefined if all is well.
 
-/** No node accepts an invalid block, and each derives from a block what the rules say. */
+/** The invariant that no node accepts an invalid block, and that each derives from a block what the rules say. */
 export function blocksFollowTheRules(options: DelegatedProofOfStakeOptions): Invariant<Node> {
   return {
     name: 'turns, confirmations and elections follow the rules',
     watch: () => {
-      const added = newBlocks()
+      const newBlocksOf = trackNewBlocks()
 
       return (node) => {
-        for (const entry of added(node)) {
+        for (const entry of newBlocksOf(node)) {
           const parent = entryIn(node.state, entry.block.parent)
-          const fault =
+          const violation =
             checkValidity(node.state, entry, parent) ??
             checkVotes(entry, parent, options) ??
             checkFinality(node.state, entry, parent) ??
             checkElection(entry, options)
-          if (fault !== undefined) return `${node.id} has a block at height ${entry.height} that ${fault}`
+          if (violation !== undefined) return `${node.id} has a block at height ${entry.height} that ${violation}`
         }
         return undefined
       }
@@ -41,6 +47,7 @@ export function blocksFollowTheRules(options: DelegatedProofOfStakeOptions): Inv
   }
 }
 
+/** Checks the block's slot, its signatures, and its range of confirmations. */
 function checkValidity(state: DelegatedProofOfStakeState, entry: Entry, parent: Entry): string | undefined {
   const { slot, producer, confirmsFrom, payments, choices, equivocations } = entry.block
 
@@ -49,15 +56,17 @@ function checkValidity(state: DelegatedProofOfStakeState, entry: Entry, parent: 
   if (slot >= 1_000_000) return 'is from the future'
   if (parent.schedule[slot % parent.schedule.length] !== producer) return `${producer} has made out of turn`
 
-  const seals = [entry.block, ...payments, ...choices, ...equivocations.flatMap(({ blocks }) => blocks)]
-  if (seals.some(({ signature }) => signature.length === 0)) return 'has a forged signature'
+  // In a simulation, a forged signature is an empty one.
+  const signedItems = [entry.block, ...payments, ...choices, ...equivocations.flatMap(({ blocks }) => blocks)]
+  if (signedItems.some(({ signature }) => signature.length === 0)) return 'has a forged signature'
 
-  const confirmsAgain = blocksOfSchedule(state, parent, confirmsFrom - 1).some(
-    ({ block }) => block.producer === producer,
-  )
+  // The producer's earlier blocks have confirmed their own heights, so none of them may lie in the confirmed range.
+  const earlierBlocksInRange = blocksOfSchedule(state, parent, confirmsFrom - 1)
+  const confirmsAgain = earlierBlocksInRange.some(({ block }) => block.producer === producer)
   return confirmsAgain ? `confirms height ${confirmsFrom} again` : undefined
 }
 
+/** Checks the block's votes, and that the node has updated the latest votes and the barred producers accordingly. */
 function checkVotes(entry: Entry, parent: Entry, options: DelegatedProofOfStakeOptions): string | undefined {
   const latest = { ...parent.choices }
   for (const choice of entry.block.choices) {
@@ -75,34 +84,12 @@ function checkVotes(entry: Entry, parent: Entry, options: DelegatedProofOfStakeO
   return isSameSet(entry.barred, guilty) ? undefined : `bars [${entry.barred.join()}] instead of [${guilty.join()}]`
 }
 
-/**
- * Checks both stages, and that a schedule begins exactly when its election has passed them. Any two quorums of one
- * schedule share an honest producer, so only the blocks of the current schedule count toward a quorum.
- */
+/** Checks how far the block's branch is proposed and irreversible, and that a waiting schedule takes over on time. */
 function checkFinality(state: DelegatedProofOfStakeState, entry: Entry, parent: Entry): string | undefined {
   const { schedule, next } = parent
-  const isQuorum = (producers: ReadonlySet<NodeId>): boolean => 3 * producers.size > 2 * schedule.length
+  const { proposed, irreversible } = computeFinality(state, entry, parent)
 
-  // The blocks that act as votes. Those up to the irreversible height cannot confirm anything above it.
-  const votingBlocks = [entry, ...blocksOfSchedule(state, parent, parent.irreversible)]
-  const isConfirmed = ({ height }: Entry): boolean => {
-    const confirming = votingBlocks.filter(
-      (candidate) => candidate.block.confirmsFrom <= height && height <= candidate.height,
-    )
-    return isQuorum(new Set(confirming.map(({ block }) => block.producer)))
-  }
-
-  // The first stage. Only the heights that this block confirms can have gained a quorum, and only those above the
-  // parent's proposed height can raise it. They are listed newest first, so the first with a quorum is the greatest.
-  const newlyConfirmed = ancestry(state, entry, Math.max(parent.proposed, entry.block.confirmsFrom - 1))
-  const proposed = newlyConfirmed.find(isConfirmed)?.height ?? parent.proposed
-
-  // The second stage. This block's own proposed height is the one that was just computed.
-  const proposedAt = (candidate: Entry): number => (candidate === entry ? proposed : candidate.proposed)
-  let irreversible = proposed
-  while (irreversible > parent.irreversible && !isQuorum(lockedOn(irreversible, votingBlocks, proposedAt)))
-    irreversible--
-
+  // A waiting schedule takes over as soon as its election is irreversible. Both stages then restart from that height.
   const handsOver = next !== undefined && irreversible >= next.height
   const expected = handsOver
     ? { schedule: next.schedule, term: next.height, proposed: next.height, irreversible: next.height }
@@ -114,26 +101,66 @@ function checkFinality(state: DelegatedProofOfStakeState, entry: Entry, parent: 
     irreversible: entry.irreversible,
   }
 
+  // `electedAt` is the height of the block that elected the current schedule.
   if ((entry.electedAt ?? 0) > entry.irreversible) return 'begins a schedule whose election is not irreversible'
   if (!handsOver && next !== undefined && entry.next?.height !== next.height) return 'drops the waiting schedule'
   if (JSON.stringify(found) === JSON.stringify(expected)) return undefined
   return `shows ${JSON.stringify(found)} instead of ${JSON.stringify(expected)}`
 }
 
+/** Computes the greatest heights that are proposed and irreversible after this block, under the parent's schedule. */
+function computeFinality(
+  state: DelegatedProofOfStakeState,
+  entry: Entry,
+  parent: Entry,
+): { proposed: number; irreversible: number } {
+  const isQuorum = (producers: ReadonlySet<NodeId>): boolean => 3 * producers.size > 2 * parent.schedule.length
+
+  // The blocks that count toward a quorum, newest first. Two quorums are sure to share an honest producer only if they
+  // come from the same schedule, so blocks of earlier schedules are left out. So are the blocks up to the irreversible
+  // height, which cannot confirm anything above it.
+  const countedBlocks = [entry, ...blocksOfSchedule(state, parent, parent.irreversible)]
+  const isConfirmedByQuorum = ({ height }: Entry): boolean => {
+    const confirming = countedBlocks.filter(
+      (candidate) => candidate.block.confirmsFrom <= height && height <= candidate.height,
+    )
+    return isQuorum(new Set(confirming.map(({ block }) => block.producer)))
+  }
+
+  // The first stage. The proposed height can rise only to a height that this block confirms. The candidates are listed
+  // newest first, so the first one with a quorum is the greatest.
+  const candidates = ancestry(state, entry, Math.max(parent.proposed, entry.block.confirmsFrom - 1))
+  const proposed = candidates.find(isConfirmedByQuorum)?.height ?? parent.proposed
+
+  // The second stage. Search downward from the proposed height for one on which a quorum is locked. The node's own
+  // value of `entry.proposed` is under test, so the value that was just computed takes its place.
+  const proposedAt = (candidate: Entry): number => (candidate === entry ? proposed : candidate.proposed)
+  let irreversible = proposed
+  while (irreversible > parent.irreversible && !isQuorum(producersLockedOn(irreversible, countedBlocks, proposedAt)))
+    irreversible--
+
+  return { proposed, irreversible }
+}
+
 /**
- * The producers that know this height to be proposed, and have left no block from there on unconfirmed.
+ * Returns the producers that cannot help a rival of this branch's block at `height`. Two conditions must hold:
  *
- * An honest producer that has shown a proposed height builds on no branch with a lower one, so it will not help a rival
- * branch from then on. But it may have done so before. It never confirms a height twice, so that would have left a
- * _gap_ in its confirmations on this branch, at this height or above. A producer with such a gap therefore does not
- * count.
+ * - The producer has made a block at which `height` was already proposed. An honest producer then builds on no branch
+ *   with a lower proposed height, so it will not help a rival in the future.
+ * - It has not helped a rival in the past. An honest producer never confirms a height twice, so such help would have
+ *   left a _gap_ in its confirmations on this branch, at `height` or above.
  */
-function lockedOn(height: number, votingBlocks: readonly Entry[], proposedAt: (entry: Entry) => number): Set<NodeId> {
+function producersLockedOn(
+  height: number,
+  countedBlocks: readonly Entry[],
+  proposedAt: (entry: Entry) => number,
+): Set<NodeId> {
   const informed = new Set<NodeId>()
   const withGap = new Set<NodeId>()
   const confirmedUpTo = new Map<NodeId, number>()
 
-  for (const entry of votingBlocks.toReversed()) {
+  // Go through the blocks from the oldest to the newest.
+  for (const entry of countedBlocks.toReversed()) {
     const { producer, confirmsFrom } = entry.block
     const firstNeeded = Math.max(height, (confirmedUpTo.get(producer) ?? 0) + 1)
     if (confirmsFrom > firstNeeded) withGap.add(producer)
@@ -143,7 +170,7 @@ function lockedOn(height: number, votingBlocks: readonly Entry[], proposedAt: (e
   return new Set([...informed].filter((producer) => !withGap.has(producer)))
 }
 
-/** Checks the result of the election, unless an earlier result is still waiting. */
+/** Each block holds an election, unless the result of an earlier one is still waiting. This checks the winners. */
 function checkElection(entry: Entry, { genesis, producers }: DelegatedProofOfStakeOptions): string | undefined {
   const { schedule, next, choices, barred } = entry
   if (next !== undefined && next.height < entry.height) return undefined
@@ -156,7 +183,8 @@ function checkElection(entry: Entry, { genesis, producers }: DelegatedProofOfSta
   const totalStake = sum(holders.map(([, stake]) => stake))
   const hasThird = (id: NodeId): boolean => supportOf(id) > totalStake / 3
 
-  // A candidate needs over a third of the stake. The current producers stay eligible unless all candidates have that.
+  // Whoever has a vote from a holder with stake is a candidate, and is eligible with more than a third of all stake. If
+  // the candidates are disputed (there are none, or one falls short), the current producers are eligible too.
   const candidates = holders
     .flatMap(([holder, stake]) => (stake > 0 ? votedFor(holder) : []))
     .filter((id) => !barred.includes(id))
@@ -164,22 +192,26 @@ function checkElection(entry: Entry, { genesis, producers }: DelegatedProofOfSta
   const staying = isUndisputed ? [] : schedule.filter((id) => !barred.includes(id))
   const eligible = new Set([...staying, ...candidates.filter(hasThird)])
 
-  // Stakes are integers, so half a unit breaks ties in favor of the current producers.
+  // Rank by support. Stakes are integers, so half a unit breaks ties in favor of the current producers. The first sort
+  // breaks the remaining ties by name.
   const scoreOf = (id: NodeId): number => supportOf(id) + (schedule.includes(id) ? 0.5 : 0)
   const ranked = [...eligible].toSorted().toSorted((a, b) => scoreOf(b) - scoreOf(a))
-  // The genesis may have more producers than the option `producers` has seats. They keep their seats, because the first
-  // voter must not choose among them.
+
+  // The first schedule may be longer than the option `producers` allows. It then keeps its length, because otherwise
+  // the first holder to vote would choose which of its producers stay.
   const seats = Math.max(producers, schedule.length)
   const winners = ranked.slice(0, seats)
 
+  // Without any winner, the schedule stays.
   const expected = winners.length > 0 ? winners : schedule
   const found = next?.schedule ?? schedule
   return isSameSet(found, expected) ? undefined : `elects [${found.join()}] instead of [${expected.join()}]`
 }
 
-/** The blocks above `floor` that the producers of `tip`'s branch have made since they took over, newest first. */
+/** Returns `tip` and its ancestors above the height `floor`, newest first, if they were made under `tip`'s schedule. */
 function blocksOfSchedule(state: DelegatedProofOfStakeState, tip: Entry, floor: number): Entry[] {
   const term = tip.term ?? 0
+  // A block is made under its parent's schedule.
   return ancestry(state, tip, floor).filter(({ block }) => (entryIn(state, block.parent).term ?? 0) === term)
 }
 

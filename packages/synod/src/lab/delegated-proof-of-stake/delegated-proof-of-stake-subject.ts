@@ -1,5 +1,6 @@
-// Describes delegated proof of stake to the simulator. Stakeholders elect a schedule of producers, which take turns
-// making blocks. A seat is a place in that schedule, and `liars` are the Byzantine nodes.
+// Describes delegated proof of stake to the simulator. Stakeholders elect a _schedule_ of producers, which take turns
+// making blocks. A _seat_ is a place in that schedule, and the option `producers` is the number of seats. The `liars`
+// are the Byzantine nodes.
 
 import { choose, type NodeId, type RandomState } from '../../core/index.ts'
 import {
@@ -16,7 +17,7 @@ import { chainSubject, liarsOf, type LiarSettings } from '../chains/chain-subjec
 import { paymentInBlock, punishedBlocks, reorganization } from '../chains/situations.ts'
 import { blocksFollowTheRules } from './block-checks.ts'
 import { LyingProducer } from './lying-producer.ts'
-import { allTakePart, conductChecks } from './node-checks.ts'
+import { haveAllTakenPart, conductChecks } from './node-checks.ts'
 import { SimulatedProducer } from './simulated-producer.ts'
 import { electionSituations } from './situations.ts'
 
@@ -27,10 +28,11 @@ export interface DelegatedProofOfStakeSettings extends LiarSettings {
   readonly stakes?: readonly number[]
   /** The number of initial producers, which are the first nodes. Default: 4. */
   readonly seated?: number
-  /** Every vote names a producer for each seat, so that no election shrinks the schedule. */
+  /** If true, every vote names a producer for each seat, so that no election makes the schedule smaller. */
   readonly fullSlates?: boolean
 }
 
+/** A run has one of these numbers of nodes. */
 const sizes: readonly number[] = [1, 3, 4, 5, 5, 6, 6, 8]
 
 /** The system under test for `synod simulate delegated-proof-of-stake`. */
@@ -52,14 +54,17 @@ export const delegatedProofOfStakeSubject: Subject<
     blocksFollowTheRules(options),
     ...conductChecks(liars),
   ],
+  // What at least some runs should reach.
   situations: [reorganization, paymentInBlock, punishedBlocks, ...electionSituations],
+  // How many nodes must be running for the chain to make progress.
   quorum: (nodes, settings) => nodes - crashesTolerated(settings),
   // The number of nodes whose clocks may be wrong by hours: at most half of the smallest schedule. A quorum that shares
   // a wrong time would finalize blocks of the future, and the chain would then wait for that time.
-  farOffMax: (_, settings) => Math.floor(leastProducers(settings) / 2),
-  settled: allTakePart,
+  farOffMax: (_, settings) => Math.floor(smallestScheduleSize(settings) / 2),
+  // What the nodes must achieve once the faults have ended, in addition to the progress that all chains need.
+  settled: haveAllTakenPart,
   liars: liarsOf,
-  // The simulator calls `SimulatedProducer.favor` with the drawn positions, and that node then votes for those nodes.
+  // Besides payments, the simulator asks nodes to vote, by calling their method `favor` with a drawn argument.
   inputs: { favor: drawFavorites },
 })
 
@@ -90,6 +95,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   const amounts = pick(stream, [[1], [0, 1, 1], [1, 1, 10], [1, 2, 3, 30]])
   const stakes = nodes.map(() => pick(stream, amounts))
 
+  // The protocol's own options. Some runs have a spare seat, and some have limits so small that they are reached.
   const delegatedProofOfStake = {
     producers: producers + pick(stream, [0, 0, 0, 1]),
     maturity: pick(stream, [0, 3, 100]),
@@ -98,7 +104,8 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
     poolMax: pick(stream, [3, 10_000]),
   }
 
-  // Safety needs fewer than a third of every schedule to be Byzantine, so these runs must not shrink it.
+  // Safety needs fewer than a third of every schedule to be Byzantine. So a run with liars must have full slates, which
+  // keep the schedule from getting smaller.
   const liarCount = chance(stream, 0.6) ? faultsTolerated(producers) : 0
   const liars = nodes.slice(0, liarCount)
   const fullSlates = liars.length > 0 || chance(stream, 0.7)
@@ -106,7 +113,8 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
 }
 
 /**
- * Draws the positions of the nodes to vote for. Consecutive ones make votes overlap, so that they often elect someone.
+ * Draws the nodes to vote for, as positions in the list of nodes. A position beyond the end wraps around. The positions
+ * are consecutive, so that different votes overlap and often elect someone.
  */
 function drawFavorites(stream: RandomState): Json {
   const first = choose(stream, Math.max(...sizes))
@@ -118,16 +126,14 @@ function faultsTolerated(producers: number): number {
   return Math.floor((producers - 1) / 3)
 }
 
-/**
- * A lower bound for the size of any schedule that a run's votes can elect. Drawn settings always have `seated`. For
- * others, the bound falls back to 1, which holds for any run, although `producerOptions` then seats up to 4 nodes.
- */
-function leastProducers(settings: Json): number {
+/** Returns a lower bound for the size of any schedule in a run. */
+function smallestScheduleSize(settings: Json): number {
+  // Only settings that were written by hand can lack `seated`. A bound of 1 is safe for those, as it is for any run.
   const { seated = 1, fullSlates = false } = settingsOf(settings)
   return fullSlates ? seated : 1
 }
 
-/** The number of nodes that may stay down. Byzantine producers use up the whole allowance. */
+/** The number of nodes that may stay down. If a run has liars, they are all the faulty nodes that it can tolerate. */
 function crashesTolerated(settings: Json): number {
-  return liarsOf(settings).length > 0 ? 0 : faultsTolerated(leastProducers(settings))
+  return liarsOf(settings).length > 0 ? 0 : faultsTolerated(smallestScheduleSize(settings))
 }

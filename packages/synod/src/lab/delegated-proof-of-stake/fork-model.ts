@@ -1,7 +1,14 @@
-// A model of finality in delegated proof of stake, for `synod explore`. A block is "proposed" once more than two thirds
-// of the schedule (the elected producers) have confirmed it, and "irreversible" once that many know it to be proposed.
-// By signing a block, a producer takes a lock: it builds on no branch with a lower term or proposed height afterwards.
-// The model checks that two branches never both become irreversible.
+// A model of finality in delegated proof of stake, for the model checker (`synod explore`). It checks that two branches
+// of a fork never both become irreversible.
+//
+// - The _schedule_ is the list of elected producers. A branch's _term_ tells which election it follows.
+// - With each block, its producer confirms a range of heights. It must never confirm a height twice.
+// - A block is _proposed_ once more than two thirds of the schedule have confirmed it, and _irreversible_ once that
+//   many know it to be proposed.
+// - By signing a block, a producer takes a _lock_: it will build on no branch with a lower term, or with the same term
+//   and a lower proposed height.
+//
+// The model keeps no blocks. A `Branch` is what the production code derives from all blocks up to a branch's tip.
 
 import { compareLocks, confirmableFrom, type Lock } from '../../chain/index.ts'
 import { present, type NodeId } from '../../core/index.ts'
@@ -17,6 +24,7 @@ import {
 } from '../../protocols/delegated-proof-of-stake/index.ts'
 import type { SplitFlaws } from './split.ts'
 
+/** The bounds of the model. `SplitFlaws` adds two switches that turn safeguards off: `oneStage` and `confirmsAgain`. */
 export interface ForkBounds extends SplitFlaws {
   readonly producers: number
   /** The number of blocks on both branches together. */
@@ -29,26 +37,28 @@ export interface ForkBounds extends SplitFlaws {
   readonly earlierRules: boolean
 }
 
-/** What a producer has promised with its blocks so far. */
-interface Promised extends Required<Lock> {
+/** What a producer's blocks so far commit it to: its lock, and the greatest height that it has confirmed. */
+interface Commitment extends Required<Lock> {
   readonly height: number
 }
 
+/** The part of the model's state that belongs to neither branch. */
 interface Shared {
   /** The height of the last block that the branches have in common, once there are two. */
   readonly fork?: number
-  readonly promised: Readonly<Record<NodeId, Promised>>
+  /** The commitment of each producer that has made a block. */
+  readonly promised: Readonly<Record<NodeId, Commitment>>
 }
 
-/** The processes are the tips of the two branches. The second is null until the chain forks. */
+/** A state has `shared`, and two `processes`, which here are the branches. The second is null until the chain forks. */
 type State = ModelState<Branch | null, Shared, never>
 
-const nothingPromised: Promised = { height: 0, term: 0, proposed: 0 }
+const noCommitment: Commitment = { height: 0, term: 0, proposed: 0 }
 
 /**
- * Two branches that honest producers extend in any order, so any turn may be missed. The first block of the chain or
- * of a branch may elect a new schedule. A producer may build on every branch that its lock allows, which includes
- * whatever a fork choice could pick.
+ * Builds the model. Honest producers extend two branches in any order, which covers any pattern of missed turns. The
+ * first block of the chain or of a branch may elect a new schedule. A producer may build on every branch that its lock
+ * allows, so the result holds for any rule by which nodes choose between branches.
  */
 export function forkModel(bounds: ForkBounds): Model<Branch | null, Shared, never> {
   const steps = new Steps(bounds)
@@ -68,13 +78,14 @@ class Steps {
   private readonly genesis: Block
   /** The schedule for which the only stakeholder may vote. */
   private readonly elected: readonly NodeId[]
-  /** The producers that leave, stay and arrive. The members of one group are interchangeable. */
+  /** Three groups of producers: those that the election removes, keeps and adds. Within a group, all behave alike. */
   private readonly groups: readonly (readonly NodeId[])[]
 
   constructor(bounds: ForkBounds) {
     const { producers, earlierRules } = bounds
     const replaced = Math.min(bounds.replaced, producers)
 
+    // With 3 producers of which 1 is replaced, the first schedule is a, b, c, and the elected one is b, c, d.
     const names = 'abcdefghij'.split('').slice(0, producers + replaced)
     const schedule = names.slice(0, producers)
     this.bounds = bounds
@@ -82,11 +93,13 @@ class Steps {
     this.groups = [names.slice(0, replaced), names.slice(replaced, producers), names.slice(producers)]
 
     const genesis = { ...defaultDelegatedProofOfStakeOptions.genesis, stakes: { holder: 1 }, schedule }
+    // The current election rules apply from this height on, so Infinity turns them off.
     const safeElectionsFrom = earlierRules ? Infinity : 0
     this.options = { ...defaultDelegatedProofOfStakeOptions, genesis, producers, safeElectionsFrom }
     this.genesis = genesisOf(this.options)
   }
 
+  /** Calls `take` for each step, with its description and the parts of the state that it changes. */
   offer(state: State, take: Take<Branch | null, Shared, never>): void {
     const { processes, shared } = state
     const first = present(processes[0] ?? undefined, 'the first branch exists')
@@ -95,64 +108,77 @@ class Steps {
     const blockCount = first.height + (second === null ? 0 : second.height - (shared.fork ?? 0))
     if (blockCount === this.bounds.turns) return
 
-    // A chain that never forks is one whose second branch stays empty.
     if (second === null) {
+      // The chain may fork here: the second branch starts as a copy of the first. A run without a fork needs no case of
+      // its own, because it equals a run in which the second branch gets no blocks.
       const forked = { ...shared, fork: first.height }
       take(`the chain forks after block ${first.height}`, { process: [1, first], shared: forked })
+
+      // Once the common part has its greatest length, forking is the only step.
       if (first.height === this.bounds.common) return
     }
 
-    for (const [side, tip] of processes.entries()) {
-      // Which of the two branches gets the first block after the fork makes no difference.
-      if (tip === null || (side === 1 && first.height === shared.fork)) continue
+    for (const [branchIndex, tip] of processes.entries()) {
+      if (tip === null) continue
+      // Right after the fork the branches are equal, so it is enough to extend the first one.
+      if (branchIndex === 1 && first.height === shared.fork) continue
+
       for (const producer of tip.schedule) {
-        if (this.mayBuild(producer, tip, shared)) this.offerBlocks(producer, side, tip, shared, take)
+        if (this.mayBuild(producer, tip, shared)) this.offerBlocks(producer, branchIndex, tip, shared, take)
       }
     }
   }
 
   private mayBuild(producer: NodeId, tip: Branch, { promised }: Shared): boolean {
-    // Of the interchangeable producers that have not made a block, only the first needs to be tried.
-    const group = this.groups.find((names) => names.includes(producer)) ?? []
-    const firstUnused = group.find((id) => promised[id] === undefined)
+    // A producer that has made a block must keep to its lock.
+    const commitment = promised[producer]
+    if (commitment !== undefined) return compareLocks(tip, commitment) >= 0
 
-    const ownPromise = promised[producer]
-    return ownPromise === undefined ? producer === firstUnused : compareLocks(tip, ownPromise) >= 0
+    // Any other may build anywhere. But such producers of one group are interchangeable, so only the first is tried.
+    const group = this.groups.find((names) => names.includes(producer)) ?? []
+    return producer === group.find((id) => promised[id] === undefined)
   }
 
+  /** Offers the producer's next block on a branch: without a vote, and also with one if an election is possible. */
   private offerBlocks(
     producer: NodeId,
-    side: number,
+    branchIndex: number,
     tip: Branch,
     shared: Shared,
     take: Take<Branch | null, Shared, never>,
   ): void {
-    const ownPromise = shared.promised[producer] ?? nothingPromised
-    const highest = this.bounds.confirmsAgain === true ? (tip.last[producer]?.height ?? 0) : ownPromise.height
-    const confirmsFrom = confirmableFrom(highest)
+    const commitment = shared.promised[producer] ?? noCommitment
+    // The block confirms only heights above those that the producer has confirmed on any branch. With the flaw
+    // `confirmsAgain`, the producer considers only its last block on this branch.
+    const confirmedOnThisBranch = tip.last[producer]?.height ?? 0
+    const confirmsFrom = confirmableFrom(this.bounds.confirmsAgain === true ? confirmedOnThisBranch : commitment.height)
 
     const isFirstOfBranch = tip.height === (shared.fork ?? 0)
-    const mayElect = this.bounds.replaced > 0 && isFirstOfBranch && tip.choices['holder'] === undefined
+    const hasHolderVoted = tip.choices['holder'] !== undefined
+    const mayElect = this.bounds.replaced > 0 && isFirstOfBranch && !hasHolderVoted
 
     for (const elects of mayElect ? [false, true] : [false]) {
       const after = this.extend(tip, producer, confirmsFrom, elects)
       const promise = {
-        height: Math.max(ownPromise.height, after.height),
+        height: Math.max(commitment.height, after.height),
         term: after.term ?? 0,
         proposed: after.proposed,
       }
 
       const vote = elects ? `, with a vote for ${this.elected.join(', ')}` : ''
-      take(`${producer} makes block ${after.height} of branch ${side + 1}${vote}`, {
-        process: [side, after],
+      take(`${producer} makes block ${after.height} of branch ${branchIndex + 1}${vote}`, {
+        process: [branchIndex, after],
         shared: { ...shared, promised: { ...shared.promised, [producer]: promise } },
       })
     }
   }
 
-  /** Only the order of slots matters, so every tip has slot 0, and its child a slot of the following round. */
+  /** Returns the branch after one more block, as the production code derives it. */
   private extend(tip: Branch, producer: NodeId, confirmsFrom: number, elects: boolean): Branch {
     const { genesis, options } = this
+
+    // A block's time slot must belong to its producer, and be later than its parent's. Nothing else depends on slots.
+    // So the genesis block, with slot 0, stands in for the parent, and the new block takes its producer's second turn.
     const slot = tip.schedule.length + tip.schedule.indexOf(producer)
     const vote = { holder: 'holder', producers: this.elected, sequence: 1, signature: new Uint8Array() }
 
@@ -162,19 +188,21 @@ class Steps {
   }
 }
 
+/** An `always` property must hold in every state, and a `sometimes` property in at least one. */
 function properties({ oneStage = false, replaced }: ForkBounds): ModelProperty<Branch | null, Shared, never>[] {
-  const finalOf = (tip: Branch): number => (oneStage ? tip.proposed : tip.irreversible)
+  // With the flaw `oneStage`, a proposed block already counts as irreversible.
+  const finalHeightOf = (tip: Branch): number => (oneStage ? tip.proposed : tip.irreversible)
   const tipsOf = ({ processes }: State): Branch[] => processes.filter((tip) => tip !== null)
 
   /** Each branch on which a block after the fork is irreversible, with its rival. */
-  const decidedForks = (state: State): { winner: Branch; rival: Branch }[] => {
+  const irreversibleBranches = (state: State): { winner: Branch; rival: Branch }[] => {
     const [first, second] = tipsOf(state)
     if (first === undefined || second === undefined) return []
     const pairs = [
       { winner: first, rival: second },
       { winner: second, rival: first },
     ]
-    return pairs.filter(({ winner }) => finalOf(winner) > (state.shared.fork ?? 0))
+    return pairs.filter(({ winner }) => finalHeightOf(winner) > (state.shared.fork ?? 0))
   }
 
   const electionProperties: ModelProperty<Branch | null, Shared, never>[] = [
@@ -197,23 +225,27 @@ function properties({ oneStage = false, replaced }: ForkBounds): ModelProperty<B
     {
       kind: 'always',
       name: 'one branch is irreversible',
-      broken: (state) => (decidedForks(state).length === 2 ? 'each branch has an irreversible block' : undefined),
+      broken: (state) =>
+        irreversibleBranches(state).length === 2 ? 'each branch has an irreversible block' : undefined,
     },
     {
-      // This is the step of the safety argument that fails first, long before both branches are irreversible.
+      // The rival's lock must be lower than that of the irreversible block, or producers could still move to the rival.
+      // This step of the safety argument is the first to fail, long before both branches are irreversible.
       kind: 'always',
       name: 'no rival outranks an irreversible block',
       broken: (state) => {
-        const outranked = decidedForks(state).find(
-          ({ winner, rival }) => compareLocks(rival, { term: winner.term ?? 0, proposed: finalOf(winner) }) >= 0,
+        const outranked = irreversibleBranches(state).find(
+          ({ winner, rival }) => compareLocks(rival, { term: winner.term ?? 0, proposed: finalHeightOf(winner) }) >= 0,
         )
-        return outranked && `block ${finalOf(outranked.winner)} is irreversible, but producers may move to its rival`
+        return (
+          outranked && `block ${finalHeightOf(outranked.winner)} is irreversible, but producers may move to its rival`
+        )
       },
     },
     {
       kind: 'sometimes',
       name: 'a block is irreversible',
-      seen: (state) => tipsOf(state).some((tip) => finalOf(tip) > 0),
+      seen: (state) => tipsOf(state).some((tip) => finalHeightOf(tip) > 0),
     },
     ...(replaced > 0 ? electionProperties : []),
   ]

@@ -11,21 +11,18 @@ export {
 } from './delegated-proof-of-stake-subject.ts'
 export { producersSplit, type SplitFlaws } from './split.ts'
 
-/** A sample with every option, from which a plan's settings are validated. */
-const delegatedProofOfStake = { ...defaultDelegatedProofOfStakeOptions, maturity: 0 }
+/** A sample value for every setting. The settings that a user gives for a run are validated against these. */
+const sampleSettings = {
+  ...sharedSettingSamples,
+  delegatedProofOfStake: { ...defaultDelegatedProofOfStakeOptions, maturity: 0 },
+  stakes: [1],
+  seated: 1,
+  fullSlates: true,
+  liars: ['a'],
+}
 
+/** The simulation and the model of delegated proof of stake. */
 export const delegatedProofOfStakeEntry: ProtocolEntry = {
-  subjects: [
-    registerSubject(delegatedProofOfStakeSubject, {
-      settings: {
-        ...sharedSettingSamples,
-        delegatedProofOfStake,
-        stakes: [1],
-        seated: 1,
-        fullSlates: true,
-        liars: ['a'],
-      },
-    }),
-  ],
+  subjects: [registerSubject(delegatedProofOfStakeSubject, { settings: sampleSettings })],
   models: [explorableProducers],
 }

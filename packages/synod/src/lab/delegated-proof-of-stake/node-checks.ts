@@ -5,21 +5,26 @@ import type {
   DelegatedProofOfStakeState,
   Entry,
 } from '../../protocols/delegated-proof-of-stake/index.ts'
-import { ancestry, entryIn, headOf, newBlocks, type Node } from './added-blocks.ts'
+import { ancestry, entryIn, headOf, trackNewBlocks, type Node } from './added-blocks.ts'
 
-// Invariants for the simulator: what the safety argument of delegated proof of stake assumes about an honest node. They
-// share no code with the protocol.
+// Invariants for the simulator, which check what the safety argument of delegated proof of stake assumes about an
+// honest node. They share no code with the protocol. For each run, an invariant's `watch` returns a function that is
+// called after every event, and that describes a violation or returns undefined.
 //
-// A block confirms the heights from `confirmsFrom` up to its own. A branch's lock is its term (which election it
-// follows) and its proposed height (the highest that a quorum has confirmed). After signing a block, a producer must
-// not build on a branch with a lower lock. An entry is a block together with what a node has derived from it.
+// - The elected producers (the `schedule`) take turns, one time slot each. A _round_ is one turn of each of them.
+// - With each block, its producer confirms the heights from `confirmsFrom` up to the block's own.
+// - A branch's _lock_ is its term (which election it follows) and its proposed height (the highest that a quorum has
+//   confirmed). After signing a block, a producer must not build on a branch with a lower lock.
+// - An _entry_ is a block together with what a node has derived from it. A node's _head_ is the last block of its
+//   chain.
 
+/** Returns the invariants. The Byzantine nodes, `liars`, are exempt from those that concern signing. */
 export function conductChecks(liars: readonly NodeId[]): readonly Invariant<Node>[] {
   return [producersKeepPromises(liars), headIsTheBest, signedIsStored(liars)]
 }
 
 /** A block that an honest producer has signed, and the branch that it extends. */
-interface Signed {
+interface SignedBlock {
   readonly entry: Entry
   readonly parent: Entry
 }
@@ -28,11 +33,11 @@ function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node> {
   return {
     name: 'a producer confirms a height once, and keeps to its lock',
     watch: () => {
-      const added = newBlocks()
-      const signedBy = new Map<NodeId, Signed[]>()
+      const newBlocksOf = trackNewBlocks()
+      const signedBy = new Map<NodeId, SignedBlock[]>()
 
       return (node) => {
-        for (const entry of added(node)) {
+        for (const entry of newBlocksOf(node)) {
           const { producer } = entry.block
           if (liars.includes(producer)) continue
 
@@ -53,22 +58,34 @@ function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node> {
   }
 }
 
-/** A producer whose clock is ahead would lock itself to a block that nobody else accepts. */
+/**
+ * Whether the block confirms an ancestor that is more than eight rounds older. An honest producer does not do that. If
+ * its clock were far ahead, it would lock itself with a block that nobody else accepts.
+ */
 function confirmsOldBlocks(state: DelegatedProofOfStakeState, entry: Entry): boolean {
   const { slot, confirmsFrom, parent } = entry.block
   const oldestSlot = slot - 8 * entryIn(state, parent).schedule.length
   return ancestry(state, entry, confirmsFrom - 1).some(({ block }) => block.slot < oldestSlot)
 }
 
-/** Compares two blocks of one producer. Their slots do not show which was signed first, because clocks can go back. */
-function findBrokenPromise(one: Signed, other: Signed): string | undefined {
-  const mayFollow = (first: Signed, second: Signed): boolean =>
-    second.entry.block.confirmsFrom > first.entry.height && compare(lockOf(second.parent), lockOf(first.entry)) >= 0
+/** Describes how two blocks of one producer contradict each other, or returns undefined if they do not. */
+function findBrokenPromise(one: SignedBlock, other: SignedBlock): string | undefined {
+  const oneSlot = one.entry.block.slot
+  const otherSlot = other.entry.block.slot
+  if (oneSlot === otherSlot) return `has signed slot ${oneSlot} twice`
 
-  const slots = `${one.entry.block.slot} and ${other.entry.block.slot}`
-  if (one.entry.block.slot === other.entry.block.slot) return `has signed slot ${one.entry.block.slot} twice`
-  if (mayFollow(one, other) || mayFollow(other, one)) return undefined
+  // The slots do not show which block was signed first, because a clock can go back. So either order will do.
+  if (maySignInOrder(one, other) || maySignInOrder(other, one)) return undefined
+
+  const slots = `${oneSlot} and ${otherSlot}`
   return `has confirmed a height twice or left its lock, in slots ${slots}`
+}
+
+/** Whether a producer that has signed `first` may sign `second` afterward. */
+function maySignInOrder(first: SignedBlock, second: SignedBlock): boolean {
+  const confirmsOnlyNewHeights = second.entry.block.confirmsFrom > first.entry.height
+  const keepsToLock = compareInOrder(lockOf(second.parent), lockOf(first.entry)) >= 0
+  return confirmsOnlyNewHeights && keepsToLock
 }
 
 const headIsTheBest: Invariant<Node> = {
@@ -79,14 +96,17 @@ const headIsTheBest: Invariant<Node> = {
     return ({ id, state }) => {
       // A node that has just restarted has not applied its chain yet.
       if (state.applied.length === 0) return undefined
+
+      // Skip the check if the node has the same head, blocks and decisions as at the last one.
       const head = headOf(state)
       const summary = `${head.block.id} ${state.tree.arrivals} ${state.decided.length}`
       if (lastSeen.get(id) === summary) return undefined
       lastSeen.set(id, summary)
 
-      const better = descendantsOfIrreversible(state).find((entry) => compare(rankOf(entry), rankOf(head)) > 0)
+      const better = descendantsOfIrreversible(state).find((entry) => compareInOrder(rankOf(entry), rankOf(head)) > 0)
       if (better !== undefined) return `${id} prefers [${rankOf(head).join()}] to [${rankOf(better).join()}]`
 
+      // The node must decide (report as final) all that its head shows to be irreversible, and nothing without proof.
       const decided = state.decided.length
       if (decided < head.irreversible) return `${id} has not decided irreversible block ${head.irreversible}`
       return decided > provenIrreversible(state) ? `${id} has decided block ${decided} without proof` : undefined
@@ -94,10 +114,12 @@ const headIsTheBest: Invariant<Node> = {
   },
 }
 
+/** Returns the blocks that the node may choose as its head: those that descend from its last irreversible block. */
 function descendantsOfIrreversible(state: DelegatedProofOfStakeState): Entry[] {
   const reached = new Set([state.irreversible])
   const entries: Entry[] = []
 
+  // `open` lists the blocks that are not final yet, parents first.
   for (const id of state.open) {
     const entry = state.tree.entries[id]
     if (entry === undefined || !reached.has(entry.block.parent)) continue
@@ -107,6 +129,7 @@ function descendantsOfIrreversible(state: DelegatedProofOfStakeState): Entry[] {
   return entries
 }
 
+/** Returns the greatest height that any of the node's branches shows to be irreversible. */
 function provenIrreversible(state: DelegatedProofOfStakeState): number {
   const branches = [headOf(state), ...descendantsOfIrreversible(state)]
   return branches.reduce((highest, { irreversible }) => Math.max(highest, irreversible), 0)
@@ -116,26 +139,31 @@ function lockOf({ term = 0, proposed }: Entry): number[] {
   return [term, proposed]
 }
 
-/** What the fork choice compares, most important first. */
+/** The numbers by which a node chooses between branches, most important first. */
 function rankOf(entry: Entry): number[] {
   return [...lockOf(entry), entry.irreversible, entry.height]
 }
 
 /** Compares two lists lexicographically. The result is positive if `one` is higher. */
-function compare(one: readonly number[], other: readonly number[]): number {
+function compareInOrder(one: readonly number[], other: readonly number[]): number {
   const differences = one.map((value, i) => value - (other[i] ?? 0))
   return differences.find((difference) => difference !== 0) ?? 0
 }
 
-/** A node that lost its power now would remember everything that others have seen it sign. */
+/**
+ * If a producer lost its power now, it would still remember every block and vote that it has signed and that another
+ * node has received. `durable` is the state that a node would recover from its disk.
+ */
 function signedIsStored(liars: readonly NodeId[]): Invariant<Node> {
   return {
     name: 'a block or vote is stored before it is sent',
     watch: () => {
-      const added = newBlocks()
+      const newBlocksOf = trackNewBlocks()
 
       return (node, nodes) => {
-        const blocks = added(node)
+        const blocks = newBlocksOf(node)
+
+        // The node's `choices` hold the latest vote that it has received from each other node.
         for (const { id, durable } of nodes) {
           if (id === node.id || liars.includes(id)) continue
           const vote = node.state.choices[id]
@@ -156,22 +184,29 @@ function remembersVote({ choices }: DelegatedProofOfStakeState, { holder, sequen
   return (choices[holder]?.sequence ?? 0) >= sequence
 }
 
+/**
+ * Whether a producer remembers its block, that it has used the block's slot, and the height and lock that this implies.
+ */
 function remembersBlock(durable: DelegatedProofOfStakeState, block: Block): boolean {
   const entry = durable.tree.entries[block.id]
   if (entry === undefined || durable.producedSlots?.[block.slot] !== true) return false
 
   const lock = [durable.lockedTerm ?? 0, durable.locked]
-  return durable.produced.height >= entry.height && compare(lock, lockOf(entry)) >= 0
+  return durable.produced.height >= entry.height && compareInOrder(lock, lockOf(entry)) >= 0
 }
 
-/** Whether each of these nodes has its latest vote in the chain, and takes its turns if it has been elected. */
-export function allTakePart(core: readonly Node[]): boolean {
+/**
+ * Whether all of these nodes take part in the chain, as they must once the faults have ended. Each node's latest vote
+ * must have taken effect, and each node that is in the schedule must have produced a block in the last round.
+ */
+export function haveAllTakenPart(core: readonly Node[]): boolean {
   return core.every(({ id, state }) => {
     const head = headOf(state)
-    const hasVoted = head.next === undefined && head.choices[id]?.sequence === state.choices[id]?.sequence
+    const isElectionPending = head.next !== undefined
+    const isVoteInChain = head.choices[id]?.sequence === state.choices[id]?.sequence
 
     const lastRound = ancestry(state, head, head.height - head.schedule.length)
     const hasProduced = lastRound.some(({ block }) => block.producer === id)
-    return hasVoted && (hasProduced || !head.schedule.includes(id))
+    return !isElectionPending && isVoteInChain && (hasProduced || !head.schedule.includes(id))
   })
 }

@@ -12,18 +12,21 @@ import type { ManualWorldOptions } from '../../testing/manual-world.ts'
 import { SimulatedProducer } from './simulated-producer.ts'
 
 export interface ProducerWorldOptions extends ManualWorldOptions {
+  /** The initial producers, in the order of their turns. Default: all nodes. */
   readonly schedule?: readonly NodeId[]
+  /** Overrides the protocol's options. */
   readonly rules?: Partial<DelegatedProofOfStakeOptions>
 }
 
 /**
- * A network of producers for tests and scripted attacks. They run in lockstep: each block arrives before the next turn.
+ * A network of delegated proof of stake nodes, for tests and scripted attacks. Time is divided into slots, and in each
+ * slot it is one producer's turn to make a block. Here every block reaches all nodes before the next turn.
  */
 export class ProducerWorld extends ChainWorld<SimulatedProducer, Message, Durable, Block, Branch> {
-  private readonly interval: number
+  private readonly blockInterval: number
+  /** The number of the current slot. The genesis block has slot 0. */
   slot = 0
 
-  /** `schedule` lists the initial producers. Default: all nodes. */
   constructor(nodes: readonly NodeId[], options: ProducerWorldOptions = {}) {
     const forEachNode = (amount: number): Record<NodeId, number> => Object.fromEntries(nodes.map((id) => [id, amount]))
     const { schedule = nodes } = options
@@ -35,16 +38,18 @@ export class ProducerWorld extends ChainWorld<SimulatedProducer, Message, Durabl
     }
     const rules = { ...defaultDelegatedProofOfStakeOptions, genesis, producers: schedule.length, ...options.rules }
 
+    // The clocks start at the genesis time, which is given in seconds.
     const startDate = rules.genesis.time * 1000
     super(nodes, (env, ids) => new SimulatedProducer(env, ids, rules), { ...options, startDate })
-    this.interval = rules.blockInterval
+    this.blockInterval = rules.blockInterval
   }
 
   /** Lets this many turns pass, and delivers their messages. */
   pass(turns: number): void {
     for (let i = 0; i < turns; i++) {
       this.slot++
-      this.now += this.interval
+      this.now += this.blockInterval
+      // Each node has a timer named `turn`. When it fires, the node makes a block if the slot is its own.
       this.fireAll('turn')
     }
   }

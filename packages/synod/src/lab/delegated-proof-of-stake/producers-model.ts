@@ -3,9 +3,15 @@ import { forkModel } from './fork-model.ts'
 import { rotationModel } from './rotation-model.ts'
 
 /**
- * Selects one of two models: `forkModel` lets producers miss turns, and `rotationModel` allows any number of branches.
+ * The command-line options with which `synod explore` checks finality in delegated proof of stake. There are two
+ * models, and the option `missed` chooses between them:
+ *
+ * - `forkModel` has two branches, missed turns and an election.
+ * - `rotationModel` has any number of branches, but no missed turns and no election.
+ *
+ * The arguments of `integer` are a description, the default, the minimum and the maximum.
  */
-const producers = describeModel({
+const describedModel = describeModel({
   name: 'delegated-proof-of-stake',
   description: 'Honest producers, with missed turns, a fork and an election',
   bounds: {
@@ -29,8 +35,11 @@ const producers = describeModel({
   },
 })
 
-/** The model for `synod explore`. The replay files of earlier releases lack `missed`, and have no missed turns. */
+/**
+ * The model for `synod explore`. On the command line, `missed` defaults to 1. But replay files of earlier releases lack
+ * that option and were recorded without missed turns, so here a missing value means 0.
+ */
 export const explorableProducers: Explorable = {
-  ...producers,
-  space: (chosen) => producers.space({ missed: 0, ...chosen }),
+  ...describedModel,
+  space: (chosen) => describedModel.space({ missed: 0, ...chosen }),
 }

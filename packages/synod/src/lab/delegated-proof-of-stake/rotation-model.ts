@@ -1,18 +1,26 @@
-// A model of finality in delegated proof of stake with a fixed set of producers, for `synod explore`. The state is a
-// list that gives the parent of each turn's block. All else, including each block's `Agreement` (its height, and how
-// far its branch is proposed and irreversible), is recomputed from that list with the production rules.
+// A model of finality in delegated proof of stake with a fixed set of producers, for the model checker (`synod
+// explore`).
+//
+// The producers take turns, and each turn adds one block. So a block is identified by the number of its turn, and the
+// genesis block is 0. The model's whole state is the list of each block's parent. For example, [0, 1, 1] means that
+// block 1 follows the genesis block, and that blocks 2 and 3 both follow block 1.
+//
+// Everything else is computed from that list with the production rules. With each block, its producer confirms a range
+// of heights. A block's `Agreement` holds its height, how far its branch is _proposed_ (confirmed by more than two
+// thirds of the producers), and how far it is _irreversible_ (known by that many to be proposed).
 
 import { agreementAfter, compareBranches, confirmableFrom, firstAgreement, type Agreement } from '../../chain/index.ts'
 import { present, type NodeId } from '../../core/index.ts'
 import type { Model } from '../../explorer/index.ts'
 import type { SplitFlaws } from './split.ts'
 
+/** The bounds of the model. `SplitFlaws` adds two switches that turn safeguards off: `oneStage` and `confirmsAgain`. */
 export interface RotationBounds extends SplitFlaws {
   readonly producers: number
   readonly turns: number
 }
 
-/** A block, identified by its turn. */
+/** The block of one turn. It refers to other blocks by their turns. */
 interface TurnBlock {
   readonly parent: number
   readonly agreement: Agreement
@@ -26,10 +34,7 @@ function producerAt(turn: number, { producers }: RotationBounds): NodeId {
   return present(names[turn % producers], 'each turn has a producer')
 }
 
-/**
- * A run in which honest producers take turns and messages may be delayed arbitrarily. A producer builds on its own last
- * block, or on any better branch that contains its last irreversible block. The blocks' parents determine the run.
- */
+/** The blocks of one run, rebuilt from the list of their parents. */
 class Run {
   readonly blocks: readonly TurnBlock[]
   private readonly bounds: RotationBounds
@@ -38,6 +43,7 @@ class Run {
     this.bounds = bounds
     const blocks: TurnBlock[] = [{ parent: 0, agreement: firstAgreement, final: 0 }]
     this.blocks = blocks
+    // `blockAfter` reads the blocks so far from `this.blocks`.
     for (const parent of parents) blocks.push(this.blockAfter(parent))
   }
 
@@ -45,34 +51,41 @@ class Run {
     return present(this.blocks[turn], 'each turn has a block')
   }
 
+  /** Returns the block of the next turn, if its producer builds on `parent`. */
   private blockAfter(parent: number): TurnBlock {
     const { producers, oneStage, confirmsAgain } = this.bounds
     const turn = this.blocks.length
     const before = this.at(parent).agreement
     const producer = producerAt(turn, this.bounds)
 
+    // A producer confirms only heights above those of its earlier blocks on all branches. With the flaw
+    // `confirmsAgain`, it considers only this branch.
     const highestOnBranch = before.last[producer]?.height ?? 0
-    const highestAnywhere = Math.max(...this.turnsOf(turn).map((earlier) => this.at(earlier).agreement.height))
+    const highestAnywhere = Math.max(
+      ...this.earlierTurnsOfProducer(turn).map((earlier) => this.at(earlier).agreement.height),
+    )
     const confirmsFrom = confirmableFrom(confirmsAgain === true ? highestOnBranch : highestAnywhere)
     const agreement = present(
       agreementAfter(before, { producer, confirmsFrom }, names.slice(0, producers)),
       'an honest producer makes valid blocks',
     )
 
+    // With the flaw `oneStage`, a proposed block already counts as irreversible.
     const finalHeight = oneStage === true ? agreement.proposed : agreement.irreversible
-    const final = finalHeight === agreement.height ? turn : this.ancestor(parent, finalHeight)
+    const final = finalHeight === agreement.height ? turn : this.ancestorAt(parent, finalHeight)
     return { parent, agreement, final }
   }
 
-  /** Returns the earlier turns of this turn's producer, and 0 for the genesis block. */
-  private turnsOf(turn: number): number[] {
+  /** Returns the turns that this turn's producer has had so far. The list always includes 0, so it is never empty. */
+  private earlierTurnsOfProducer(turn: number): number[] {
     const producer = producerAt(turn, this.bounds)
     return [0, ...this.blocks.keys()].filter(
       (earlier) => earlier === 0 || producerAt(earlier, this.bounds) === producer,
     )
   }
 
-  private ancestor(turn: number, height: number): number {
+  /** Returns the block at this height on the branch that ends with the block `turn`. */
+  private ancestorAt(turn: number, height: number): number {
     let block = turn
     while (this.at(block).agreement.height > height) block = this.at(block).parent
     return block
@@ -81,23 +94,30 @@ class Run {
   areOnOneBranch(one: number, other: number): boolean {
     const height = this.at(one).agreement.height
     const otherHeight = this.at(other).agreement.height
-    return height >= otherHeight ? this.ancestor(one, otherHeight) === other : this.ancestor(other, height) === one
+    return height >= otherHeight ? this.ancestorAt(one, otherHeight) === other : this.ancestorAt(other, height) === one
   }
 
-  /** The blocks on which the next producer may build. */
-  parents(): number[] {
-    const lastOwnBlock = Math.max(...this.turnsOf(this.blocks.length))
-    const { agreement, final } = this.at(lastOwnBlock)
+  /**
+   * Returns the blocks on which the next turn's producer may build. Messages can be delayed for any time, so it may
+   * have seen nothing since its own last block, and build on that. Or it may have seen any better branch. It switches
+   * to such a branch only if the branch contains the block that the producer already regards as irreversible.
+   */
+  possibleParents(): number[] {
+    const nextTurn = this.blocks.length
+    const lastOwnTurn = Math.max(...this.earlierTurnsOfProducer(nextTurn))
+    const { agreement, final } = this.at(lastOwnTurn)
+    const finalHeight = this.at(final).agreement.height
 
-    return [...this.blocks.keys()].filter((block) => {
-      const isBetter = compareBranches(this.at(block).agreement, agreement) > 0
-      return block === lastOwnBlock || (isBetter && this.ancestor(block, this.at(final).agreement.height) === final)
+    return [...this.blocks.keys()].filter((turn) => {
+      const isBetter = compareBranches(this.at(turn).agreement, agreement) > 0
+      return turn === lastOwnTurn || (isBetter && this.ancestorAt(turn, finalHeight) === final)
     })
   }
 }
 
 /**
- * A fixed set of honest producers that miss no turn, with every order in which they can receive each other's blocks.
+ * Builds the model, which tries every order in which honest producers can receive each other's blocks. No producer
+ * misses a turn. The list of parents is the state's field `shared`, and the other fields are unused.
  */
 export function rotationModel(bounds: RotationBounds): Model<null, readonly number[], never> {
   return {
@@ -107,7 +127,7 @@ export function rotationModel(bounds: RotationBounds): Model<null, readonly numb
 
       const turn = shared.length + 1
       const name = producerAt(turn, bounds)
-      for (const parent of new Run(shared, bounds).parents())
+      for (const parent of new Run(shared, bounds).possibleParents())
         take(`turn ${turn}: ${name} builds on block ${parent}`, { shared: [...shared, parent] })
     },
     properties: [
@@ -115,6 +135,7 @@ export function rotationModel(bounds: RotationBounds): Model<null, readonly numb
         kind: 'always',
         name: 'one branch is irreversible',
         broken: ({ shared }) => {
+          // Only the newest block needs to be compared with the others. The rest were compared in earlier states.
           const run = new Run(shared, bounds)
           const last = run.at(shared.length).final
           const other = run.blocks.find(({ final }) => !run.areOnOneBranch(last, final))

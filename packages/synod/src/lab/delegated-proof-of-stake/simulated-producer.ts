@@ -7,12 +7,16 @@ import {
 import { paymentOf, type Give } from '../chains/account-owner.ts'
 
 /**
- * A producer for simulations: the production class, with two inputs that pay from the node's account and cast its vote.
+ * A node of delegated proof of stake for simulations. It is the production class with two more methods, which the
+ * simulator calls with random arguments: `give` makes a payment, and `favor` votes for producers.
  */
 export class SimulatedProducer extends DelegatedProofOfStake {
-  /** The least number of producers in one of its votes. It never votes for just one, which might be Byzantine. */
-  private readonly leastNames: number
+  /**
+   * How many producers each of this node's votes must name. It is never just one, because that one might be Byzantine.
+   */
+  private readonly namesPerVoteMin: number
 
+  /** With `fillsAllSeats`, each vote names as many producers as are elected, which is `options.producers`. */
   constructor(
     env: DelegatedProofOfStakeEnvironment,
     nodes: readonly NodeId[],
@@ -20,20 +24,22 @@ export class SimulatedProducer extends DelegatedProofOfStake {
     fillsAllSeats: boolean = false,
   ) {
     super(env, nodes, options)
-    this.leastNames = fillsAllSeats ? options.producers : 2
+    this.namesPerVoteMin = fillsAllSeats ? options.producers : 2
   }
 
+  /** Pays from the node's own account. Returns whether the payment was accepted. */
   give(order: Give): boolean {
     return this.pay(paymentOf(this, this.env, order))
   }
 
-  /** Votes for the producers at these positions, and for the ones after them if it needs more names. */
+  /** Votes for the nodes at these positions in the list of nodes. A position beyond the end wraps around. */
   favor(positions: readonly number[]): boolean {
     const { nodes, env, options } = this
     const nameAt = (position: number): NodeId => nodes[position % nodes.length] ?? env.self
 
+    // If those are too few, add the nodes that follow the last position.
     const chosen = new Set(positions.map(nameAt))
-    const wanted = Math.min(this.leastNames, nodes.length)
+    const wanted = Math.min(this.namesPerVoteMin, nodes.length)
     for (let position = positions.at(-1) ?? 0; chosen.size < wanted; position++) chosen.add(nameAt(position))
 
     return this.elect([...chosen].slice(0, options.producers))

@@ -1,8 +1,13 @@
 import type { DelegatedProofOfStakeState, Entry } from '../../protocols/delegated-proof-of-stake/index.ts'
 import type { Situation } from '../../simulator/index.ts'
-import { entryIn, newBlocks, type Node } from './added-blocks.ts'
+import { entryIn, trackNewBlocks, type Node } from './added-blocks.ts'
 
-/** A coverage goal that tests each block once. */
+// Situations are coverage goals: things that should happen in at least some simulated runs. Those here concern
+// delegated proof of stake, in which elected producers take turns, one time slot each. With each block, its producer
+// confirms the heights from `confirmsFrom` up to the block's own. A height that a quorum has confirmed is `proposed`.
+// An `Entry` is a block together with what a node has derived from the block and its ancestors.
+
+/** Returns a situation that is reached if `holds` is true for any block of a run. Each block is tested once. */
 function inSomeBlock(
   name: string,
   holds: (entry: Entry, parent: Entry, state: DelegatedProofOfStakeState) => boolean,
@@ -10,14 +15,16 @@ function inSomeBlock(
   return {
     name,
     watch: () => {
-      const added = newBlocks()
-      return (node) => added(node).some((entry) => holds(entry, entryIn(node.state, entry.block.parent), node.state))
+      const newBlocksOf = trackNewBlocks()
+      return (node) =>
+        newBlocksOf(node).some((entry) => holds(entry, entryIn(node.state, entry.block.parent), node.state))
     },
   }
 }
 
 /**
- * Whether the block leaves heights unconfirmed since its producer's last one, because it has been on another branch.
+ * Whether the producer has skipped heights between its previous block on this branch and those that it now confirms. It
+ * does that when it has confirmed those heights on another branch.
  */
 function hasLeftGap({ block }: Entry, parent: Entry): boolean {
   const previous = parent.last[block.producer]
@@ -26,7 +33,9 @@ function hasLeftGap({ block }: Entry, parent: Entry): boolean {
 
 /** The situations around elections and finality that simulated runs of delegated proof of stake should reach. */
 export const electionSituations: readonly Situation<Node>[] = [
+  // `electedAt` is the height of the block that elected the current producers.
   inSomeBlock('another schedule', (entry) => (entry.electedAt ?? 0) > 0),
+  // `next` holds newly elected producers, which wait until the block that elected them, at `next.height`, is final.
   inSomeBlock(
     'a producer comes from another branch during an election',
     (entry, parent) => parent.next !== undefined && hasLeftGap(entry, parent),
@@ -35,16 +44,20 @@ export const electionSituations: readonly Situation<Node>[] = [
     'the old producers propose a block above the election',
     ({ next, proposed }) => next !== undefined && proposed > next.height,
   ),
+  // `choices` are the stakeholders' votes.
   inSomeBlock('a block has two votes of one holder', ({ block }) => {
     const holders = new Set(block.choices.map(({ holder }) => holder))
     return holders.size < block.choices.length
   }),
+  // The producer's clock has gone back.
   inSomeBlock('a producer takes a turn before a slot that it has signed', ({ block }, _, state) => {
     const isOwnLatest = state.produced.block.id === block.id
     return isOwnLatest && Object.keys(state.producedSlots ?? {}).some((slot) => Number(slot) > block.slot)
   }),
-  inSomeBlock(
-    'dozens of blocks in a row lack a quorum',
-    ({ height, proposed, confirmations }) => confirmations.length < height - proposed - 20,
-  ),
+  // `confirmations` normally has an element for each block above the proposed height. During a long time without a
+  // quorum, blocks are omitted from it. This situation is reached when more than 20 have been.
+  inSomeBlock('dozens of blocks in a row lack a quorum', ({ height, proposed, confirmations }) => {
+    const omittedBlocks = height - proposed - confirmations.length
+    return omittedBlocks > 20
+  }),
 ]

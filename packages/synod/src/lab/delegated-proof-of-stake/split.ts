@@ -1,5 +1,9 @@
-// A small experiment that shows why delegated proof of stake needs two safeguards: a second stage of confirmation, and
-// never confirming a height twice. Without one of them, delayed blocks can make conflicting branches irreversible.
+// A small experiment that shows why delegated proof of stake needs two safeguards.
+//
+// With each block, its producer confirms a range of heights. A block is _proposed_ once more than two thirds of the
+// producers have confirmed it. The first safeguard is a second stage: the block is _irreversible_ only once that many
+// know it to be proposed. The second safeguard is that a producer never confirms a height twice. If either one is
+// missing, delayed blocks can make two conflicting branches irreversible, which is called a _split_.
 
 import {
   agreementAfter,
@@ -30,10 +34,14 @@ const producers: readonly NodeId[] = ['a', 'b', 'c', 'd']
 const turns = 24
 const genesisId = 'g'
 
-/** One producer's block tree, and the greatest height that it has produced on any branch. */
+/**
+ * One producer's view of the chain. The tree derives an `Agreement` (proposed and irreversible heights) for each block.
+ */
 class Producer {
-  lastProduced = 0
-  irreversible = genesisId
+  /** The greatest height at which this producer has made a block, on any branch. */
+  highestProduced = 0
+  /** The last block that this producer regards as irreversible. */
+  irreversibleId = genesisId
   readonly state: BlockTreeState<Block, Agreement> = initialTree<Block, Agreement>(
     { id: genesisId, parent: '', producer: '', confirmsFrom: 0 },
     firstAgreement,
@@ -44,14 +52,16 @@ class Producer {
   constructor(flaws: SplitFlaws) {
     this.flaws = flaws
     const derive = (block: Block, parent: Agreement): Agreement | undefined => agreementAfter(parent, block, producers)
+    // An orphan is a block that has arrived before its parent. The limit is high enough to keep all of them.
     this.tree = new BlockTree(() => this.state, { orphansMax: 100, derive })
   }
 
+  /** The tip of the longest branch that contains the irreversible block. */
   get head(): TreeEntry<Block, Agreement> {
     const blocks = this.tree
       .byArrival()
       .map(({ block, height, arrival }) => ({ id: block.id, parent: block.parent, height, arrival }))
-    return present(this.tree.get(longestAboveIrreversible(blocks, this.irreversible)), 'the head is in the tree')
+    return present(this.tree.get(longestAboveIrreversible(blocks, this.irreversibleId)), 'the head is in the tree')
   }
 
   receive(block: Block): void {
@@ -60,16 +70,18 @@ class Producer {
     const { head } = this
     const finalHeight = this.flaws.oneStage === true ? head.proposed : head.irreversible
     const ancestors = [...this.tree.ancestry(head.block.id)]
-    this.irreversible = ancestors.find(({ height }) => height === finalHeight)?.block.id ?? this.irreversible
+    this.irreversibleId = ancestors.find(({ height }) => height === finalHeight)?.block.id ?? this.irreversibleId
   }
 
+  /** Returns a new block on top of the head. It confirms the heights above those that the producer has confirmed. */
   produce(id: string, producer: NodeId): Block {
     const { head } = this
+    // `last` holds each producer's latest block on the head's branch.
     const highestOnBranch = head.last[producer]?.height ?? 0
     const highestConfirmed =
-      this.flaws.confirmsAgain === true ? highestOnBranch : Math.max(highestOnBranch, this.lastProduced)
+      this.flaws.confirmsAgain === true ? highestOnBranch : Math.max(highestOnBranch, this.highestProduced)
 
-    this.lastProduced = Math.max(this.lastProduced, head.height + 1)
+    this.highestProduced = Math.max(this.highestProduced, head.height + 1)
     return { id, parent: head.block.id, producer, confirmsFrom: confirmableFrom(highestConfirmed) }
   }
 }
@@ -108,6 +120,6 @@ function haveConflict(nodes: readonly Producer[]): boolean {
   const descends = (id: string | undefined, from: string): boolean =>
     id === from || (id !== undefined && descends(parents.get(id), from))
 
-  const finals = nodes.map(({ irreversible }) => irreversible)
+  const finals = nodes.map(({ irreversibleId }) => irreversibleId)
   return finals.some((one) => finals.some((other) => !descends(one, other) && !descends(other, one)))
 }

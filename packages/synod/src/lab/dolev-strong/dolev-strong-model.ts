@@ -1,3 +1,8 @@
+// A model of Dolev-Strong broadcast, for the model checker (`synod explore`). A sender signs a value, and the other
+// nodes relay it in rounds, each adding its signature. A node _extracts_ a value if it arrives with enough signatures
+// for the round. With f faulty nodes, called traitors, all honest nodes have extracted the same values after f + 1
+// rounds.
+
 import { assert } from '../../core/index.ts'
 import { describeModel, integer, toggle, type Explorable } from '../../explorer/index.ts'
 import { DolevStrong, sameExtracted, type DolevStrongState, type Message } from '../../protocols/dolev-strong/index.ts'
@@ -13,7 +18,7 @@ export interface DolevStrongBounds {
   readonly faults: number
   /** The actual number of traitors. */
   readonly traitors: number
-  /** Default: f + 1. */
+  /** The number of rounds. Default: f + 1. */
   readonly rounds: number | undefined
   /** The number of possible values. */
   readonly values: number
@@ -23,8 +28,8 @@ export interface DolevStrongBounds {
   readonly subsets: boolean
 }
 
-/** A variant with any number of rounds. The paper proves that fewer than f + 1 are not enough. */
-class Shortened extends DolevStrong {
+/** A variant that runs any number of rounds, to show that fewer than f + 1 are not enough, as the paper proves. */
+class WithChosenRounds extends DolevStrong {
   override readonly rounds: number
 
   constructor(rounds: number, ...parts: ConstructorParameters<typeof DolevStrong>) {
@@ -44,12 +49,14 @@ export function dolevStrongModel(bounds: DolevStrongBounds): LockStepModel<Dolev
   const sender = 'a'
   const values = Array.from({ length: bounds.values }, (_, i) => String(i))
   const options = { instance: 'explored', sender, faults }
+  // Every signature also covers this scope, so that it is valid only in this broadcast.
   const scope: Scope = { protocol: 'dolev-strong', instance: options.instance, sender }
-  const make = (env: SigningEnvironment): DolevStrong => new Shortened(rounds, env, nodes, options)
+  const make = (env: SigningEnvironment): DolevStrong => new WithChosenRounds(rounds, env, nodes, options)
 
-  // All nodes but the sender are interchangeable, so try one set of traitors with the sender and one without.
-  const withSender = [sender, ...nodes.slice(participants - traitors + 1)]
+  // The nodes other than the sender are interchangeable, so two sets of traitors cover all cases. One has the last
+  // nodes. In the other, the sender takes the place of one of them.
   const withoutSender = nodes.slice(participants - traitors)
+  const withSender = [sender, ...withoutSender.slice(1)]
 
   return {
     nodes,
@@ -58,8 +65,10 @@ export function dolevStrongModel(bounds: DolevStrongBounds): LockStepModel<Dolev
     traitors: traitors === 0 ? [[]] : [withSender, withoutSender],
     values,
     late,
+    // This adds the messages that traitors can send, given the signatures that they have seen.
     ...signedValues({ scope, values, subsets: bounds.subsets }),
     properties: [
+      // All honest nodes decide the same value, which is the sender's if the sender is honest.
       ...interactiveConsistency(sender),
       sameExtracted,
       senderDecidesItsValue(sender, (state: DolevStrongState) => state.extracted[0]),

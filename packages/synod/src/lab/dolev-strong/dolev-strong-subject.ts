@@ -11,14 +11,19 @@ import { signedAttacks } from '../lock-step/signed-attacks.ts'
 import { signedRules } from '../lock-step/signed-rules.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
 
+/** Signatures cover the name of the broadcast's instance, so that they cannot be reused in another. */
 const instance = 'simulated'
 const values = ['red', 'green', 'blue']
+/** Two different values prove that the sender is faulty, so a node has no need to extract more. */
+const extractedMax = 2
 
 /**
- * The system under test for Dolev-Strong broadcast. All nodes but one may crash or be Byzantine.
+ * Describes Dolev-Strong broadcast to the simulator. A sender signs a value, and the other nodes relay it in rounds,
+ * each adding its signature. A node _extracts_ a value if it arrives with enough signatures for the round. In the end,
+ * a node decides its only extracted value, or else a default. All nodes but one may crash or be Byzantine.
  *
- * Each node runs in a wrapper that turns time into rounds, and `state.place` is the algorithm's own state inside it. A
- * node "extracts" a value when it receives it with enough signatures, and keeps at most two.
+ * Each node runs in a wrapper that turns time into rounds. `state.place` is the algorithm's own state inside the
+ * wrapper's.
  */
 export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lockStepSubject({
   name: 'dolev-strong',
@@ -27,13 +32,16 @@ export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lo
   faultsOf: (nodes) => nodes - 1,
   values,
   make: (env, nodes, { sender, faults }) => new DolevStrong(env, nodes, { instance, sender, faults }),
-  // The message has only the faulty node's signature, so it is valid only if that node is the sender.
+  // A simple liar signs another value as if it were the sender. That is valid only if it really is. The `attacks` are
+  // coordinated strategies of all Byzantine nodes.
   lie: (env, _, value) =>
     countersigned(env, { protocol: 'dolev-strong', instance, sender: env.self }, { value, signatures: [] }),
   attacks: signedAttacks({ protocol: 'dolev-strong', instance, values, hasOnlyTheseValues: false }),
   faults: ['crash', 'powerCut', 'stall'],
-  rules: signedRules(({ extracted }: DolevStrongState) => extracted, 2),
+  rules: signedRules(({ extracted }: DolevStrongState) => extracted, extractedMax),
   properties: [sameExtracted],
+  // What at least some runs should reach. A node processes a round's messages as it enters the next round, so what it
+  // extracts from the first round appears when `state.round` is 2.
   situations: [
     whenever('two values are extracted', ({ state }) => state.place?.extracted.length === 2),
     whenever('the default is decided', ({ decided }) => decided.some(({ command }) => command === undefined)),

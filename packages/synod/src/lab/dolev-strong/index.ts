@@ -6,6 +6,7 @@ import { dolevStrongSubject } from './dolev-strong-subject.ts'
 export { explorableDolevStrong } from './dolev-strong-model.ts'
 export { dolevStrongSubject } from './dolev-strong-subject.ts'
 
+/** The simulation and the model of Dolev-Strong broadcast. */
 export const dolevStrongEntry: ProtocolEntry = {
   subjects: [registerSubject(dolevStrongSubject, lockStepDetails)],
   models: [explorableDolevStrong],

@@ -3,85 +3,101 @@ import type { Figure } from '../../simulator/index.ts'
 
 const hour = 3_600_000
 
-/** A monitoring process and the process that it monitors. */
+/** One process's view of another. */
 interface Pair {
-  /** The monitoring process. */
-  readonly by: NodeId
-  /** The monitored process. */
-  readonly of: NodeId
+  /** The process whose detector is measured. */
+  readonly monitor: NodeId
+  /** The process that the detector watches. */
+  readonly monitored: NodeId
   suspected: boolean
   /** The start of the current suspicion, if it is false. */
   mistakenSince: Milliseconds | undefined
 }
 
 /**
- * Measures a detector's quality (Chen, Toueg and Aguilera 2002, §2): the time from a crash to the final suspicion, and
- * how often and for how long a running process is suspected. It uses `isUp`, which no detector can know.
+ * Measures the quality of the failure detectors in a simulated run (Chen, Toueg and Aguilera 2002, §2). It compares
+ * their suspicions with the truth, which only the simulator knows. There are three measures:
+ *
+ * - The _detection time_ is the time from a crash to the final suspicion. A suspicion is final if it is not withdrawn
+ *   while the process is down, so the time is known only when the process restarts or the run ends.
+ * - The _mistake rate_ is how often a running process is suspected.
+ * - The _mistake duration_ is how long such a false suspicion lasts.
  */
 export class DetectorQuality {
   private readonly pairs: readonly Pair[]
   /** The processes that are down, with the time at which each went down. */
-  private readonly down = new Map<NodeId, Milliseconds>()
+  private readonly downSince = new Map<NodeId, Milliseconds>()
   /** Processes that have started at least once. One that has not started yet has not crashed. */
   private readonly started = new Set<NodeId>()
-  /** For each pair that suspects a crashed process: how long after the crash the suspicion began. */
-  private readonly detections = new Map<string, Milliseconds>()
+  /** The detection time of each pair whose suspicion of a crashed process is not known to be final yet. */
+  private readonly pendingDetections = new Map<string, Milliseconds>()
+  /** The detection times of the final suspicions. */
   private readonly detectionTimes: number[] = []
   private readonly mistakeDurations: number[] = []
-  private mistakes = 0
-  /** The total time of all pairs while both processes were up. */
+  private mistakeCount = 0
+  /** The time for which both processes of a pair were up, summed over all pairs. The mistake rate is relative to it. */
   private watchedTime: Milliseconds = 0
   private lastEventAt: Milliseconds = 0
 
   constructor(nodes: readonly NodeId[]) {
-    this.pairs = nodes.flatMap((by) =>
-      nodes.flatMap((of) => (of === by ? [] : [{ by, of, suspected: false, mistakenSince: undefined }])),
-    )
-    for (const id of nodes) this.down.set(id, 0)
+    this.pairs = nodes.flatMap((monitor) => {
+      const others = nodes.filter((id) => id !== monitor)
+      return others.map((monitored) => ({ monitor, monitored, suspected: false, mistakenSince: undefined }))
+    })
+
+    // No process has started yet.
+    for (const id of nodes) this.downSince.set(id, 0)
   }
 
   /** Called after each event at node `at`. `suspects` tells whom that node's detector suspects now. */
   observe(at: NodeId, now: Milliseconds, isUp: (id: NodeId) => boolean, suspects: (id: NodeId) => boolean): void {
     this.addWatchedTime(now)
 
-    const monitored = new Set(this.pairs.map(({ of }) => of))
-    for (const id of monitored) this.observeStatus(id, now, isUp(id))
+    const processes = new Set(this.pairs.map((pair) => pair.monitored))
+    for (const id of processes) this.observeStatus(id, now, isUp(id))
 
     for (const pair of this.pairs) {
-      if (pair.by === at) this.observePair(pair, now, suspects(pair.of))
+      if (pair.monitor === at) this.observePair(pair, now, suspects(pair.monitored))
     }
   }
 
   /** Adds the time since the last event, in which nothing has changed. */
   private addWatchedTime(now: Milliseconds): void {
-    const watching = this.pairs.filter(({ by, of }) => !this.down.has(by) && !this.down.has(of)).length
-    this.watchedTime += watching * (now - this.lastEventAt)
+    const { downSince } = this
+    const runningPairs = this.pairs.filter(
+      ({ monitor, monitored }) => !downSince.has(monitor) && !downSince.has(monitored),
+    )
+    this.watchedTime += runningPairs.length * (now - this.lastEventAt)
     this.lastEventAt = now
   }
 
-  /** Notices that a process has started or crashed. */
+  /** Notices whether a process has started or crashed since the last event. */
   private observeStatus(id: NodeId, now: Milliseconds, isUp: boolean): void {
-    const wasUp = !this.down.has(id)
-    if (isUp === wasUp) return
+    const wasUp = !this.downSince.has(id)
+    if (isUp && !wasUp) this.onStart(id)
+    if (!isUp && wasUp) this.onCrash(id, now)
+  }
 
-    if (isUp) {
-      this.down.delete(id)
-      this.started.add(id)
-    } else {
-      this.down.set(id, now)
-    }
+  private onStart(id: NodeId): void {
+    this.downSince.delete(id)
+    this.started.add(id)
 
     for (const pair of this.pairs) {
-      if (pair.by === id) this.forget(pair)
-      if (pair.of !== id) continue
+      if (pair.monitor === id) this.resetPair(pair)
+      if (pair.monitored === id) this.recordDetection(pair)
+    }
+  }
 
-      if (isUp) {
-        this.recordDetection(pair)
-      } else {
-        // A false suspicion becomes true with the crash, which is thus detected at once.
-        this.endMistake(pair, now)
-        if (pair.suspected) this.detections.set(nameOf(pair), 0)
-      }
+  private onCrash(id: NodeId, now: Milliseconds): void {
+    this.downSince.set(id, now)
+
+    for (const pair of this.pairs) {
+      if (pair.monitor === id) this.resetPair(pair)
+      if (pair.monitored !== id) continue
+
+      // If the process was already suspected, the crash makes that suspicion true, and so is detected at once.
+      this.endMistake(pair, now)
+      if (pair.suspected) this.pendingDetections.set(nameOf(pair), 0)
     }
   }
 
@@ -91,17 +107,18 @@ export class DetectorQuality {
     pair.suspected = suspected
 
     if (!suspected) {
-      this.detections.delete(nameOf(pair))
+      this.pendingDetections.delete(nameOf(pair))
       this.endMistake(pair, now)
       return
     }
 
-    const downSince = this.down.get(pair.of)
-    if (downSince === undefined) {
-      this.mistakes++
+    // A new suspicion is a mistake if the process is up, and a detection if it has crashed.
+    const crashedAt = this.downSince.get(pair.monitored)
+    if (crashedAt === undefined) {
+      this.mistakeCount++
       pair.mistakenSince = now
-    } else if (this.started.has(pair.of)) {
-      this.detections.set(nameOf(pair), now - downSince)
+    } else if (this.started.has(pair.monitored)) {
+      this.pendingDetections.set(nameOf(pair), now - crashedAt)
     }
   }
 
@@ -110,31 +127,38 @@ export class DetectorQuality {
     pair.mistakenSince = undefined
   }
 
-  /** Records the detection time when the crashed process restarts, if it is still suspected. */
+  /** Called when the monitored process restarts. If it is still suspected, that suspicion was final. */
   private recordDetection(pair: Pair): void {
-    const time = this.detections.get(nameOf(pair))
+    const time = this.pendingDetections.get(nameOf(pair))
     if (time !== undefined) this.detectionTimes.push(time)
-    this.detections.delete(nameOf(pair))
+    this.pendingDetections.delete(nameOf(pair))
   }
 
   /** Resets a pair when its monitoring process crashes or restarts. */
-  private forget(pair: Pair): void {
-    this.detections.delete(nameOf(pair))
+  private resetPair(pair: Pair): void {
+    this.pendingDetections.delete(nameOf(pair))
     pair.suspected = false
     pair.mistakenSince = undefined
   }
 
-  /** Returns the measurements, under the name `series`. Crashes that still last are included. */
+  /**
+   * Returns the measurements, labeled with `series`. The suspicions of processes that are still down count as final.
+   */
   figures(series: string): readonly Figure[] {
-    const rate = this.watchedTime === 0 ? [] : [(this.mistakes * hour) / this.watchedTime]
+    const rate = this.watchedTime === 0 ? [] : [(this.mistakeCount * hour) / this.watchedTime]
     return [
-      { series, quantity: 'detection time', unit: 'ms', values: [...this.detectionTimes, ...this.detections.values()] },
+      {
+        series,
+        quantity: 'detection time',
+        unit: 'ms',
+        values: [...this.detectionTimes, ...this.pendingDetections.values()],
+      },
       { series, quantity: 'mistake rate', unit: 'per pair and hour', values: rate },
       { series, quantity: 'mistake duration', unit: 'ms', values: this.mistakeDurations },
     ]
   }
 }
 
-function nameOf({ by, of }: Pair): string {
-  return `${by}>${of}`
+function nameOf({ monitor, monitored }: Pair): string {
+  return `${monitor}>${monitored}`
 }

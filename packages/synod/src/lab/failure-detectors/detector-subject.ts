@@ -1,12 +1,16 @@
-// Describes the failure detectors to the simulator, and checks the properties of each one's class (Chandra and Toueg):
-// completeness (crashed processes are suspected) and accuracy (running ones are not). The perfect detector P is never
-// wrong. The others need to be right only after the faults end, among the core: the processes that stay up and
-// connected.
+// Describes the failure detectors to the simulator, and checks that each has the properties of its class, as defined by
+// Chandra and Toueg:
+//
+// - _Completeness_: a crashed process is suspected, either by every running process (strong) or by at least one (weak).
+// - _Accuracy_: a running process is not suspected.
+//
+// The perfect detector P must be accurate at all times. The others need to be right only once the faults have ended,
+// and only within the _core_, which is the set of processes that the simulator then keeps up and connected.
 
 import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import {
   detectorCodec,
-  promises,
+  promises as classProperties,
   DetectorProcess,
   detectorInvariants,
   type DetectorMessage,
@@ -47,9 +51,13 @@ export interface DetectorSettings {
 
 /** The time scale of a run's faults and of the detectors' timing. */
 const pace: Milliseconds = 1000
+/** The time between two heartbeats. */
 const interval = { intervalMin: pace / 20, intervalMax: pace / 10 }
-/** The accrual (φ) detector's options. */
-const arrivals = { expected: pace / 13, samples: 100, deviationMin: pace / 100, lookEvery: pace / 50 }
+/**
+ * The accrual detector turns a silence into a level of suspicion, φ, based on the last `samples` intervals between
+ * heartbeats. Until it has any, it assumes the `expected` interval. It computes φ every `lookEvery` milliseconds.
+ */
+const accrualOptions = { expected: pace / 13, samples: 100, deviationMin: pace / 100, lookEvery: pace / 50 }
 const timeouts: readonly Milliseconds[] = [150, 300, 600, 1200]
 /** The values of φ at which the accrual detector suspects a process. */
 const thresholds: readonly number[] = [1, 3, 8, 12]
@@ -57,6 +65,7 @@ const thresholds: readonly number[] = [1, 3, 8, 12]
 /** The detectors that are compared, each with several timeouts. */
 export const detectorSettings: readonly AsJson<DetectorSettings>[] = [
   ...timeouts.flatMap((timeout): AsJson<DetectorSettings>[] => {
+    // The timeout rises by `growth` after each false suspicion. `grace` is a short last wait before a suspicion.
     const timing = { ...interval, timeout, growth: timeout / 4, grace: pace / 100 }
     const gossip = { gossipMin: interval.intervalMin, gossipMax: interval.intervalMax }
     return [
@@ -68,41 +77,49 @@ export const detectorSettings: readonly AsJson<DetectorSettings>[] = [
   ...thresholds.flatMap((threshold): AsJson<DetectorSettings>[] =>
     (['normal', 'exponential'] as const).map((distribution) => ({
       name: `φ ${distribution} ${threshold}`,
-      options: { kind: 'accrual', ...interval, ...arrivals, threshold, distribution },
+      options: { kind: 'accrual', ...interval, ...accrualOptions, threshold, distribution },
     })),
   ),
 ]
 
-/** The coverage goals. "All others are" means that a process suspects all others, and "another life" is a restart. */
+/** The delay bound must exceed the simulator's longest link outage: 4 × `pace`, a tenth of the time to settle a run. */
+const perfectOptions: AsJson<DetectorOptions> = { kind: 'perfect', ...interval, delayMax: 6 * pace }
+
+// Situations are coverage goals: things that should happen in at least some runs.
+const somebodyIsSuspected: Situation<Node> = whenever('somebody is suspected', (node) => suspicionsOf(node).length > 0)
 const situations: readonly Situation<Node>[] = [
-  whenever('somebody is suspected', (node) => suspectedBy(node).length > 0),
-  whenever('all others are', (node, nodes) => nodes.length > 2 && suspectedBy(node).length === nodes.length - 1),
-  onChange('a suspicion is taken back', suspectedBy, (before, after) => before.some((id) => !after.includes(id))),
+  somebodyIsSuspected,
+  // One process suspects all others.
+  whenever('all others are', (node, nodes) => nodes.length > 2 && suspicionsOf(node).length === nodes.length - 1),
+  onChange('a suspicion is taken back', suspicionsOf, (before, after) => before.some((id) => !after.includes(id))),
+  // A message arrives from a process that has restarted.
   whenever('somebody is heard in another life', ({ state: { detection } }) =>
     Object.values(detection.output.heard).some(({ incarnation }) => incarnation > 1),
   ),
 ]
 
-function suspectedBy({ state }: Node): readonly NodeId[] {
+/** Returns the processes that this node's detector suspects. */
+function suspicionsOf({ state }: Node): readonly NodeId[] {
   return state.detection.output.suspected
 }
 
-const described = describeProtocol({
-  name: 'failure-detectors',
-  make: (env: DetectorProcessEnvironment, nodes: readonly NodeId[], settings: Json) =>
-    new DetectorProcess(env, nodes, (settings as AsJson<DetectorSettings>).options),
-  codec: detectorCodec,
-  sizes: [2, 3, 3, 4, 5],
-  pace,
-  settings: (stream: RandomState) => pick(stream, detectorSettings),
-  invariants: detectorInvariants,
-  situations,
-})
+function makeNode(env: DetectorProcessEnvironment, nodes: readonly NodeId[], settings: Json): DetectorProcess {
+  return new DetectorProcess(env, nodes, (settings as AsJson<DetectorSettings>).options)
+}
 
-/**
- * The system under test for a randomly chosen detector. The properties of its class are checked once the faults end.
- */
-export const detectorSubject: Subject<Simulated, Node> = withClassChecks(described)
+/** The system under test for all detectors but P. Each run draws one of `detectorSettings`. */
+export const detectorSubject: Subject<Simulated, Node> = withClassChecks(
+  describeProtocol({
+    name: 'failure-detectors',
+    make: makeNode,
+    codec: detectorCodec,
+    sizes: [2, 3, 3, 4, 5],
+    pace,
+    settings: (stream: RandomState) => pick(stream, detectorSettings),
+    invariants: detectorInvariants,
+    situations,
+  }),
+)
 
 /**
  * The subject for the perfect detector P. Crashes are permanent, and links lose messages but never stay silent for
@@ -111,59 +128,63 @@ export const detectorSubject: Subject<Simulated, Node> = withClassChecks(describ
 export const perfectDetectorSubject: Subject<Simulated, Node> = withClassChecks(
   describeProtocol({
     name: 'perfect-failure-detector',
-    make: (env: DetectorProcessEnvironment, nodes: readonly NodeId[], settings: Json) =>
-      new DetectorProcess(env, nodes, (settings as AsJson<DetectorSettings>).options),
+    make: makeNode,
     codec: detectorCodec,
     sizes: [2, 3, 4, 5],
     pace,
     settings: (): Json => ({ name: 'P', options: perfectOptions }),
     invariants: detectorInvariants,
-    // P never withdraws a suspicion, and nothing restarts, so only the first goal applies.
-    situations: situations.slice(0, 1),
+    // P never withdraws a suspicion, and no process restarts, so only this goal is required.
+    situations: [somebodyIsSuspected],
+    // The core consists of all processes that have not crashed.
     quorum: 'all that work',
     recovers: false,
     faults: ['crash', 'loss', 'duplication'],
   }),
 )
 
-/** The delay bound exceeds the longest link outage, which is a tenth of the liveness timeout, or 4 × `pace`. */
-const perfectOptions: AsJson<DetectorOptions> = { kind: 'perfect', ...interval, delayMax: 6 * pace }
-
 /**
- * How long a property must hold to count as "eventually always". A φ detector with a low threshold is designed to be
- * wrong at times (once in ten heartbeats at φ = 1), so it only has to be right at one moment.
+ * Returns how long completeness and accuracy must hold in a run, before they are taken to hold forever. An accrual
+ * detector with a low threshold is designed to be wrong at times (once in ten heartbeats at φ = 1), so it only has to
+ * be right at one moment.
  */
 function stablePeriod(options: DetectorOptions): Milliseconds {
   return options.kind === 'accrual' && options.threshold < 8 ? 0 : 3 * pace
 }
 
 /**
- * Adds checks that `describeProtocol` does not offer: the properties of a class depend on which processes really run.
+ * Adds the checks of completeness and accuracy to a subject. They need to know which processes really run, which only
+ * `stage`, the simulator's view of a run, can tell. So they are added in `play`, which sets up one run.
  */
 function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simulated, Node> {
   return {
     ...subject,
     play(plan, stage) {
       const checker = new ClassChecker(plan, stage)
-      const play = subject.play(plan, stage)
+      const run = subject.play(plan, stage)
+      // The invariant `recentIntervals` applies only to the accrual detector, and does nothing for the other kinds. It
+      // is left out for P, whose subject has no run that could exercise it.
       const accrualInvariants = checker.options.kind === 'perfect' ? [] : [recentIntervals(checker.options)]
 
-      return Object.assign(play, {
+      return Object.assign(run, {
         invariants: [
-          ...play.invariants,
+          ...run.invariants,
           noEarlySuspicion(checker.options, (id) => stage.world.node(id).clock.now()),
           ...accrualInvariants,
+          // This invariant also keeps the checker informed of every event.
           { name: 'strong accuracy', watch: () => (node: Node) => checker.observe(node) },
         ],
+        // Once the faults have ended, the simulator calls this until it returns true. It then removes all remaining
+        // faults, and continues the run for `calmTime`. The probe uses that time to check how fast a crash is detected.
         settled: (core: readonly NodeId[]) => {
-          if (!checker.settled(core, play)) return false
-          // The simulator now removes the remaining faults, and continues for `calmTime`.
-          Object.assign(play, { calmTime: checker.probe.schedule(core) })
+          if (!checker.settled(core, run)) return false
+          Object.assign(run, { calmTime: checker.probe.schedule(core) })
           return true
         },
+        // If the run never settles, its report says this about each node.
         waitsFor: (id: NodeId) => {
-          if (play.node(id) === undefined) return 'suspects nobody yet'
-          return `suspects ${checker.suspectedBy(id).join(', ') || 'nobody'}`
+          if (run.node(id) === undefined) return 'suspects nobody yet'
+          return `suspects ${checker.currentSuspicions(id).join(', ') || 'nobody'}`
         },
         figures: () => checker.quality.figures(checker.name),
       })
@@ -180,11 +201,11 @@ class ClassChecker {
   private readonly plan: Plan
   private readonly stage: RunContext<Simulated>
   /** Each node as of its latest event. */
-  private readonly seen = new Map<NodeId, Node>()
+  private readonly latestNodes = new Map<NodeId, Node>()
   private readonly withdrawals = new Withdrawals()
-  /** The time since which the class's properties have held. */
+  /** The time since which the class's properties have held, or undefined if they do not hold now. */
   private holdsSince: Milliseconds | undefined
-  private hasCrashedOthers = false
+  private hasCrashedNodesOutside = false
 
   constructor(plan: Plan, stage: RunContext<Simulated>) {
     const { name, options } = plan.settings as DetectorSettings
@@ -196,14 +217,14 @@ class ClassChecker {
     this.probe = new CrashProbe(stage, {
       options,
       running: () => plan.nodes.filter((id) => this.isUp(id)),
-      suspects: (by, of) => this.suspectedBy(by).includes(of),
+      suspects: (observer, target) => this.currentSuspicions(observer).includes(target),
       mistakesAbout: (id) => this.withdrawals.mostAbout(id),
     })
   }
 
-  suspectedBy(id: NodeId): readonly NodeId[] {
-    const node = this.seen.get(id)
-    return node === undefined ? [] : suspectedBy(node)
+  currentSuspicions(id: NodeId): readonly NodeId[] {
+    const node = this.latestNodes.get(id)
+    return node === undefined ? [] : suspicionsOf(node)
   }
 
   /**
@@ -211,39 +232,45 @@ class ClassChecker {
    * undefined. The other detectors may be wrong, and are only measured.
    */
   observe(node: Node): string | undefined {
-    this.seen.set(node.id, node)
+    this.latestNodes.set(node.id, node)
     this.withdrawals.observe(node)
 
-    // After `duration`, the liveness check cuts links, so suspicions are no longer mistakes.
+    // After the plan's `duration`, the simulator cuts the core off from the other processes. The suspicions that this
+    // causes are not mistakes, so the measuring stops there.
     if (this.stage.now() <= this.plan.duration)
       this.quality.observe(
         node.id,
         this.stage.now(),
         (id) => this.isUp(id),
-        (id) => suspectedBy(node).includes(id),
+        (id) => suspicionsOf(node).includes(id),
       )
 
-    if (promises[this.options.kind].accuracy !== 'strong') return undefined
-    const wrongly = suspectedBy(node).find((id) => this.isUp(id))
+    if (classProperties[this.options.kind].accuracy !== 'strong') return undefined
+    const wrongly = suspicionsOf(node).find((id) => this.isUp(id))
     return wrongly === undefined ? undefined : `${node.id} suspects ${wrongly}, which runs`
   }
 
-  /** Whether the detectors of the core have had the properties of their class for long enough. */
-  settled(core: readonly NodeId[], play: SubjectRun<Simulated, Node>): boolean {
-    if (!this.hasCrashedOthers) this.crashOthers(core)
-    this.hasCrashedOthers = true
+  /**
+   * Called repeatedly once the faults have ended. Returns whether the detectors of the core have had the properties of
+   * their class for long enough.
+   */
+  settled(core: readonly NodeId[], run: SubjectRun<Simulated, Node>): boolean {
+    if (!this.hasCrashedNodesOutside) this.crashNodesOutside(core)
+    this.hasCrashedNodesOutside = true
 
-    const holds = core.every((id) => play.node(id) !== undefined) && this.isComplete(core) && this.isAccurate(core)
+    const haveAllStarted = core.every((id) => run.node(id) !== undefined)
+    const holds = haveAllStarted && this.isComplete(core) && this.isAccurate(core)
     const now = this.stage.now()
     this.holdsSince = holds ? (this.holdsSince ?? now) : undefined
     return this.holdsSince !== undefined && now - this.holdsSince >= stablePeriod(this.options)
   }
 
   /**
-   * For the gossip detector, crashes the processes outside the core. Gossip is always believed, so a running process
-   * that receives nothing would accuse all others forever. The inner detector would then not be eventually weak (◊W).
+   * For the gossip detector, crashes the processes outside the core. Such a process may be able to send but not
+   * receive. It would then suspect all others forever, and because gossip is always believed, so would the core. The
+   * gossip detector assumes that its underlying detector makes no such lasting mistakes (that it is of class ◊W).
    */
-  private crashOthers(core: readonly NodeId[]): void {
+  private crashNodesOutside(core: readonly NodeId[]): void {
     if (this.options.kind !== 'gossip') return
 
     const { world } = this.stage
@@ -253,17 +280,21 @@ class ClassChecker {
 
   /** Whether each crashed process is suspected: by the whole core (strong completeness), or by any process (weak). */
   private isComplete(core: readonly NodeId[]): boolean {
-    const watching = this.plan.nodes.filter((id) => this.isUp(id))
-    return this.plan.nodes.every((crashed) => {
-      if (this.isUp(crashed)) return true
-      const suspect = (id: NodeId): boolean => this.suspectedBy(id).includes(crashed)
-      return promises[this.options.kind].completeness === 'strong' ? core.every(suspect) : watching.some(suspect)
+    const running = this.plan.nodes.filter((id) => this.isUp(id))
+    const crashed = this.plan.nodes.filter((id) => !this.isUp(id))
+    const isStrong = classProperties[this.options.kind].completeness === 'strong'
+
+    return crashed.every((victim) => {
+      const suspectsVictim = (id: NodeId): boolean => this.currentSuspicions(id).includes(victim)
+      return isStrong ? core.every(suspectsVictim) : running.some(suspectsVictim)
     })
   }
 
-  /** Whether no core process suspects another. All detectors here have at least eventual strong accuracy. */
+  /**
+   * Whether no process of the core suspects another. Every detector here promises that this becomes true eventually.
+   */
   private isAccurate(core: readonly NodeId[]): boolean {
-    return core.every((id) => !this.suspectedBy(id).some((other) => core.includes(other)))
+    return core.every((id) => !this.currentSuspicions(id).some((other) => core.includes(other)))
   }
 
   private isUp(id: NodeId): boolean {

@@ -2,11 +2,13 @@ import type { Invariant, Milliseconds, NodeId } from '../../core/index.ts'
 import type { DetectorOptions, DetectorProcessState, DetectorState } from '../../protocols/failure-detectors/index.ts'
 import type { ParticipantNode } from '../../simulator/index.ts'
 
-/** One incarnation of a detector, after its previous event. */
-interface Observer {
+/** What the invariant remembers about one node's detector. It starts anew when the node restarts. */
+interface DetectorHistory {
+  /** The number of the node's start. */
   readonly incarnation: number
+  /** The detector's state after the node's previous event. */
   previous: DetectorState
-  /** When it last accepted a message from each process, on its own clock. */
+  /** When the detector last accepted a message from each process, on the node's own clock. */
   readonly heardAt: Map<NodeId, Milliseconds>
 }
 
@@ -26,18 +28,20 @@ export function noEarlySuspicion(
   return {
     name: 'no suspicion before the timeout',
     watch: () => {
-      const observers = new Map<NodeId, Observer>()
+      const histories = new Map<NodeId, DetectorHistory>()
 
       return ({ id, incarnation, state: { detection } }) => {
-        // Gossip also repeats the suspicions of others, so only its inner detector follows the rule.
+        // A gossip detector also repeats the suspicions of others, so the rule applies only to the `inner` detector on
+        // which it is built. The state is copied because the detector modifies it in place.
         const current = { ...(options.kind === 'gossip' ? detection.inner : detection.output) }
-        const known = observers.get(id)
-        const observer: Observer =
-          known?.incarnation === incarnation ? known : { incarnation, previous: current, heardAt: new Map() }
-        observers.set(id, observer)
 
-        const { previous, heardAt } = observer
-        observer.previous = current
+        const known = histories.get(id)
+        const history: DetectorHistory =
+          known?.incarnation === incarnation ? known : { incarnation, previous: current, heardAt: new Map() }
+        histories.set(id, history)
+
+        const { previous, heardAt } = history
+        history.previous = current
 
         // `heard` holds the last message from each process, so a change means that one has just arrived.
         const now = clockOf(id)
@@ -46,6 +50,7 @@ export function noEarlySuspicion(
         }
 
         for (const other of current.suspected) {
+          // If the detector has never heard from the process, the silence counts as infinite.
           const silence = now - (heardAt.get(other) ?? -Infinity)
           const isNewSuspicion = !previous.suspected.includes(other)
           if (isNewSuspicion && silence + tolerance < silenceMin)
@@ -59,10 +64,13 @@ export function noEarlySuspicion(
 
 /** The shortest silence after which this detector may suspect a process. */
 function shortestTimeout(options: DetectorOptions): Milliseconds {
+  // The perfect detector waits for one heartbeat interval and the longest message delay.
   if (options.kind === 'perfect') return options.intervalMax + options.delayMax
+  // The heartbeat, ring and gossip detectors wait for their timeout, and then for a short grace period.
   if (options.kind !== 'accrual') return options.timeout + options.grace
 
-  // The accrual detector has no fixed timeout: after a burst of heartbeats, its mean interval can be almost 0. But with
-  // a normal distribution and a threshold of at least 1, it must still wait for longer than one deviation.
+  // The accrual detector derives its timeout from the recent intervals between heartbeats, whose mean can be almost 0
+  // after a burst. But if it assumes a normal distribution and has a threshold of at least 1, it waits for more than
+  // one standard deviation, and it never takes that deviation to be less than `deviationMin`.
   return options.distribution === 'normal' && options.threshold >= 1 ? options.deviationMin : 0
 }

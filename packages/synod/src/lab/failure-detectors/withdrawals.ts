@@ -2,17 +2,19 @@ import type { NodeId } from '../../core/index.ts'
 import type { DetectorProcessState } from '../../protocols/failure-detectors/index.ts'
 import type { ParticipantNode } from '../../simulator/index.ts'
 
-/** One incarnation of a detector. */
+/** What is known about one node's detector since the node last started. */
 interface Observer {
+  /** The number of that start. */
   readonly incarnation: number
+  /** The processes that the detector suspected after the node's previous event. */
   suspected: readonly NodeId[]
-  /** How often it has withdrawn its suspicion of each process. */
+  /** How often the detector has withdrawn its suspicion of each process. */
   readonly counts: Map<NodeId, number>
 }
 
 /**
- * Counts the suspicions that each simulated failure detector has withdrawn since it started. Each one may have raised
- * its timeout, so the check of the detection time allows for them.
+ * Counts the suspicions that each simulated failure detector has withdrawn. A detector raises its timeout after such a
+ * mistake, so a check of how fast it detects a crash must know how many there were.
  */
 export class Withdrawals {
   private readonly observers = new Map<NodeId, Observer>()
@@ -24,15 +26,17 @@ export class Withdrawals {
       known?.incarnation === incarnation ? known : { incarnation, suspected: [], counts: new Map() }
     this.observers.set(id, observer)
 
-    // With gossip, the timeouts belong to the inner detector. Other kinds never start one.
-    const { suspected } = detection.inner.incarnation > 0 ? detection.inner : detection.output
+    // A gossip detector is built on an `inner` detector, which has the timeouts. Other kinds never start an inner
+    // detector, so its incarnation stays 0, and the one that counts is the node's main detector, `output`.
+    const hasInnerDetector = detection.inner.incarnation > 0
+    const { suspected } = hasInnerDetector ? detection.inner : detection.output
     for (const other of observer.suspected) {
       if (!suspected.includes(other)) observer.counts.set(other, (observer.counts.get(other) ?? 0) + 1)
     }
     observer.suspected = suspected
   }
 
-  /** The highest count of any detector for this process. */
+  /** Returns the greatest number of times that any one detector has withdrawn its suspicion of this process. */
   mostAbout(id: NodeId): number {
     return Math.max(0, ...[...this.observers.values()].map(({ counts }) => counts.get(id) ?? 0))
   }

@@ -4,16 +4,21 @@ import type { AimedLinks, Role } from '../plan/strikes.ts'
 import type { StrikeTarget } from './strike-target.ts'
 
 /**
- * Determines which member has each role in one strike. A strike is a scripted sequence of faults that names members by
- * role, such as `leader`, and waits for moments, such as an election. `roles` in ../plan/strikes.ts defines the roles.
+ * Determines which member plays each role in one strike, like the cast of a play.
+ *
+ * A strike is a script of faults, such as "when a leader is elected, crash the leader". The script is written before
+ * the run, so it names members by role. The cluster events for which it waits, such as an election, are _moments_.
  */
 export class Cast {
-  /** The member at which the strike's latest moment happened. */
+  /** The member at which the latest moment that the strike waited for has happened. The strike's runner sets it. */
   actor: NodeId | undefined
+  /** The system under test, which knows the roles that change during a run. */
   private readonly target: Pick<StrikeTarget, 'roles'>
   /** The member whose disk the strike may damage. */
   private readonly frail: NodeId | undefined
+  /** The leader at the time when the strike began. */
   private readonly firstLeader: NodeId | undefined
+  /** A random voter other than `firstLeader` and `frail`. It stays the same throughout the strike. */
   private readonly follower: NodeId | undefined
 
   constructor(target: Pick<StrikeTarget, 'roles'>, frail: NodeId | undefined, stream: RandomState) {
@@ -29,14 +34,17 @@ export class Cast {
   /** Returns the member that has this role now, or undefined if none has. */
   memberOf(role: Role): NodeId | undefined {
     switch (role) {
+      // These roles belong to the strike, and are stored in the fields of the same names.
       case 'actor':
       case 'firstLeader':
       case 'follower':
       case 'frail':
         return this[role]
+      // These roles follow the current state of the cluster.
       case 'leader':
       case 'candidate':
         return this.target.roles()[role]
+      // If the cluster has no learner, or no voter that is being removed, the follower stands in.
       case 'learner':
         return this.target.roles().learners[0] ?? this.follower
       case 'leaving':
@@ -45,8 +53,11 @@ export class Cast {
   }
 
   /**
-   * Returns the links between the members of `group` and the other nodes, each as its sender and receiver. The
-   * direction `out` selects only the links from the group, and `in` only those to it.
+   * Returns the links between a group of members and the other nodes, each as `[sender, receiver]`.
+   *
+   * - `group` lists the roles of the group's members.
+   * - `direction` is `out` for the links from the group, `in` for the links to it, or `both`.
+   * - `only` limits the other nodes to the one with that role, and `except` leaves out the one with that role.
    */
   linksOf({ group, direction, only, except }: AimedLinks, nodes: readonly NodeId[]): [NodeId, NodeId][] {
     const members = nodes.filter((id) => group.some((role) => this.memberOf(role) === id))

@@ -7,17 +7,17 @@ interface HeldFrame {
   readonly from: NodeId
   readonly to: NodeId
   readonly bytes: Uint8Array
-  /** The number of the event in which it was sent. */
-  readonly sent: number
-  /** The receiver's incarnation at that time. */
-  readonly life: number
+  /** The number of the simulation event in which the frame was sent. */
+  readonly sentInEvent: number
+  /** The receiver's incarnation number when the frame was sent. The number changes when the receiver restarts. */
+  readonly receiverLife: number
 }
 
 /** One order to hold frames, and the frames that it has caught. */
 interface Hold {
   /** The links, written `from>to`. */
   readonly links: ReadonlySet<string>
-  /** Frames that are sent after this time pass. */
+  /** The hold catches no frame that is sent after this time. */
   readonly until: Milliseconds
   /** If true, the frames also arrive on time, and only copies of them are held. */
   readonly copies: boolean
@@ -25,8 +25,8 @@ interface Hold {
 }
 
 /**
- * Takes frames (encoded messages) off their simulated links, and delivers them later. The `hold` steps of strikes use
- * it to make a member receive messages from the past.
+ * Takes frames (encoded messages) off their simulated links, and delivers them later. Scripted faults use this class to
+ * make a member receive messages from the past.
  */
 export class HeldFrames<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
@@ -34,11 +34,14 @@ export class HeldFrames<Simulated extends SimulatedNode> {
 
   constructor(world: World<Simulated>) {
     this.world = world
-    // The world asks this about every frame, and sends it over its link only if the answer is true.
-    world.onFrame = (from, to, bytes) => this.holds.size === 0 || this.passes(from, to, bytes)
+    // The world calls `onFrame` for every frame, and sends the frame over its link only if the result is true.
+    world.onFrame = (from, to, bytes) => this.holds.size === 0 || this.intercept(from, to, bytes)
   }
 
-  /** Holds the frames that these links carry within `window`. Returns a function that releases them. */
+  /**
+   * Holds the frames that are sent over these links during the next `window` milliseconds. Returns a function that ends
+   * the hold and delivers its frames.
+   */
   hold(links: readonly string[], window: Milliseconds, copies: boolean): () => void {
     const hold: Hold = { links: new Set(links), until: this.world.now + window, copies, frames: [] }
     this.holds.add(hold)
@@ -49,31 +52,33 @@ export class HeldFrames<Simulated extends SimulatedNode> {
     }
   }
 
-  /** Gives the frame to the holds that cover it. Returns whether it also travels over its link now. */
-  private passes(from: NodeId, to: NodeId, bytes: Uint8Array): boolean {
+  /** Adds a frame to the holds that apply to it. Returns true if the frame should still travel over its link now. */
+  private intercept(from: NodeId, to: NodeId, bytes: Uint8Array): boolean {
     const { world } = this
     const link = `${from}>${to}`
 
     for (const { links, until, copies, frames } of this.holds) {
       if (world.now > until || !links.has(link) || world.link(link).isCut) continue
 
+      // In the run's statistics of faults, a held copy counts as a duplicate, and a held original as a delay.
       world.count(copies ? 'duplication' : 'latency')
-      frames.push({ from, to, bytes: bytes.slice(), sent: world.trace.count, life: world.node(to).life })
+      frames.push({ from, to, bytes: bytes.slice(), sentInEvent: world.trace.count, receiverLife: world.node(to).life })
       if (!copies) return false
     }
     return true
   }
 
-  /**
-   * Delivers a held frame now. It may reach a later incarnation of its receiver, as a real message would that had
-   * waited for the sender's disk. That requires a new connection, so the frame is dropped unless the restarted receiver
-   * has accepted the sender's handshake (`welcomedBy`).
-   */
-  private deliver({ from, to, bytes, sent, life }: HeldFrame): void {
+  /** Delivers a held frame now. */
+  private deliver({ from, to, bytes, sentInEvent, receiverLife }: HeldFrame): void {
     const { world } = this
     const receiver = world.node(to)
-    if (receiver.life !== life && !world.node(from).welcomedBy.has(to)) return
 
-    world.schedule.add(world.now, new FrameArrival(world, receiver, from, bytes, sent))
+    // The receiver may have restarted while the frame was held. A real message can reach the new process too, for
+    // example if it had to wait for the sender's disk. But it needs a new connection, so the frame is dropped unless
+    // the new process has accepted the sender's handshake.
+    const hasRestarted = receiver.life !== receiverLife
+    if (hasRestarted && !world.node(from).welcomedBy.has(to)) return
+
+    world.schedule.add(world.now, new FrameArrival(world, receiver, from, bytes, sentInEvent))
   }
 }

@@ -1,7 +1,7 @@
 import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import type { FaultInjector } from '../fault-injector.ts'
 import { actionText } from '../plan/strike-text.ts'
-import type { Action, AimedLinks, Strike } from '../plan/strikes.ts'
+import type { Action, AimedLinks, Role, Strike } from '../plan/strikes.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { LinkImpairment } from '../virtual/virtual-link.ts'
 import type { World } from '../world.ts'
@@ -9,60 +9,71 @@ import { Cast } from './cast.ts'
 import type { HeldFrames } from './held-frames.ts'
 import type { StrikeTarget } from './strike-target.ts'
 
+// A _strike_ is a script of faults in a simulated run, such as "when a leader is elected, cut its links for a second".
+// Each step of the script has an action. An action names members by role, such as `leader`, and its field `for` says
+// how long its effect lasts. The role `frail` is the member whose disk the strike may damage.
+
 /** What strikes need from their run. */
 export interface StrikeContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
+  /** The system under test. */
   readonly target: StrikeTarget
   readonly faultInjector: FaultInjector<Simulated>
-  /** When all faults end. */
+  /** The time at which all faults of the run end. */
   readonly end: Milliseconds
-  /** The frail nodes: those on which the plan may destroy durable data. */
+  /** The nodes on which any fault or strike of the run may destroy durable data. */
   readonly frail: readonly NodeId[]
   /** Has a client send a random operation to a node, unless it is still waiting for its previous one. */
   request(client: string, id: NodeId, stream: RandomState): void
 }
 
-/** What the strikes of a run share. */
-interface Shared<Simulated extends SimulatedNode> {
+/** The facilities that all strikes of a run use together. */
+interface SharedByStrikes<Simulated extends SimulatedNode> {
   readonly heldFrames: HeldFrames<Simulated>
-  /** Until this time, every member gets a read after each moment (a cluster event, such as a vote or an election). */
+  /**
+   * Asks that, until this time, every member is sent a read after each cluster event, such as a vote or an election.
+   */
   readUntil(time: Milliseconds): void
 }
 
 type ActionOf<Type extends Action['type']> = Action & { readonly type: Type }
 
+/** The frail member's disk at an earlier time. */
+interface DiskCopy {
+  readonly files: ReadonlyMap<string, Uint8Array>
+  /** Whether the system under test could tolerate it if the disk went back to this copy now. */
+  readonly isTolerated: () => boolean
+}
+
 /** Each member has this many clients for the requests of strikes. */
 const clientsPerMember = 5
 
-/**
- * Performs the actions of one strike, which is a scripted sequence of faults (see ../plan/strikes.ts). `Striker` calls
- * `perform` when a step is due. Actions name members by role, and `cast` tells which member has that role now.
- */
+/** Performs the actions of one strike. `Striker` calls `perform` whenever a step is due. */
 export class StrikeActions<Simulated extends SimulatedNode> {
+  /** Tells which member has each role now. An action whose role no member has is skipped. */
   readonly cast: Cast
   private readonly context: StrikeContext<Simulated>
-  private readonly shared: Shared<Simulated>
+  private readonly shared: SharedByStrikes<Simulated>
   private readonly stream: RandomState
-  /** The functions that end the strike's partitions and holds. Each may be called more than once. */
+  /** For each partition so far, a function that ends it. Calling the function again is harmless. */
   private readonly heals: (() => void)[] = []
+  /** For each hold so far, a function that delivers the held messages. Calling the function again is harmless. */
   private readonly releases: (() => void)[] = []
-  /**
-   * The frail member's disk, as the last `copy` action found it. `isTolerated` tells whether the system under test can
-   * tolerate the disk's return to that copy now.
-   */
-  private copy: { readonly files: ReadonlyMap<string, Uint8Array>; readonly isTolerated: () => boolean } | undefined
+  /** What the last `copy` action has saved, until a `revert` action uses it. */
+  private diskCopy: DiskCopy | undefined
 
-  constructor(context: StrikeContext<Simulated>, strike: Strike, shared: Shared<Simulated>) {
+  constructor(context: StrikeContext<Simulated>, strike: Strike, shared: SharedByStrikes<Simulated>) {
     this.context = context
     this.shared = shared
-    // The stream does not depend on the strike's time, which shrinking changes.
+    // To simplify a failing run, the simulator moves strikes to other times. The strike should still get the same
+    // random numbers then, so its stream is named after its last step, and not after its time.
     this.stream = context.world.draws.for(`strike ${JSON.stringify(strike.steps.at(-1))}`)
     this.cast = new Cast(context.target, strike.frail, this.stream)
   }
 
   perform(action: Action): void {
     const { world, end } = this.context
-    const nameOf = (role: Parameters<Cast['memberOf']>[0]): string => this.cast.memberOf(role) ?? 'nobody'
+    const nameOf = (role: Role): string => this.cast.memberOf(role) ?? 'nobody'
     world.options.log?.('strike', 'info', actionText(action, nameOf), undefined)
 
     switch (action.type) {
@@ -82,13 +93,13 @@ export class StrikeActions<Simulated extends SimulatedNode> {
       case 'release':
         return this.releases.forEach((release) => release())
       case 'truncation':
-        return this.crashFrail(action.for, (id) => this.context.target.loseSyncs(id, action.syncs))
+        return this.crashFrailMember(action.for, (id) => this.context.target.loseSyncs(id, action.syncs))
       case 'copy':
-        return this.crashFrail(action.for, (id) => this.copyDisk(id))
+        return this.crashFrailMember(action.for, (id) => this.copyDisk(id))
       case 'revert':
-        return this.crashFrail(action.for, (id) => this.revertDisk(id))
+        return this.crashFrailMember(action.for, (id) => this.revertDisk(id))
       case 'transfer':
-        return this.transfer(action)
+        return this.transferLeadership(action)
       case 'requests':
         return this.sendRequests(action)
       case 'reads':
@@ -96,22 +107,26 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     }
   }
 
+  /** Starts one of the simulator's ordinary faults on a running member. */
   private injectFault(action: ActionOf<'crash' | 'powerCut' | 'stall' | 'stalledDisk'>): void {
     const { world, faultInjector, frail } = this.context
     const node = this.cast.memberOf(action.target)
     if (node === undefined || !world.isUp(node)) return
 
-    const onNode = { at: world.now, for: action.for, node }
+    const timeAndNode = { at: world.now, for: action.for, node }
     if (action.type !== 'powerCut') {
-      faultInjector.begin({ type: action.type, ...onNode })
-      return
+      faultInjector.begin({ type: action.type, ...timeAndNode })
+    } else if (frail.includes(node)) {
+      // A power cut can tear a write, and on a damaged disk the torn write can hide the damage. No member is expected
+      // to survive that, so this node only crashes.
+      faultInjector.begin({ type: 'crash', ...timeAndNode })
+    } else {
+      // The power fails at once, without waiting for any further disk operations.
+      faultInjector.begin({ type: 'powerCut', operations: 0, ...timeAndNode })
     }
-
-    // A torn write on a damaged disk can hide the damage, which no member is expected to survive.
-    if (frail.includes(node)) faultInjector.begin({ type: 'crash', ...onNode })
-    else faultInjector.begin({ type: 'powerCut', operations: 0, ...onNode })
   }
 
+  /** Blocks a member's state machine, while the rest of the member keeps running. */
   private stallApply(action: ActionOf<'stalledApply'>): void {
     const { world, target } = this.context
     const id = this.cast.memberOf(action.target)
@@ -121,12 +136,14 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     this.afterPeriod(action.for, resume)
   }
 
+  /** Cuts some links, until the action's period is over or a `heal` step comes. */
   private partition(action: ActionOf<'partition'>): void {
     const { world } = this.context
     const links = this.linksOf(action)
 
+    // A reset closes the connections first, so that both sides notice the partition at once.
     if (action.resets) for (const [from, to] of links) world.resetLink(from, to)
-    const heal = this.impair(links, { cut: true })
+    const heal = this.impairLinks(links, { cut: true })
 
     this.heals.push(heal)
     this.afterPeriod(action.for, heal)
@@ -138,8 +155,8 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     const names = links.map(([from, to]) => `${from}>${to}`)
     const deliver = this.shared.heldFrames.hold(names, action.window, action.copies)
 
-    // The empty impairment changes no frame. It tells the checks that these links have a fault.
-    const restore = this.impair(links, {})
+    // The run's checks must know that these links have a fault. An empty impairment marks them, and changes no message.
+    const restore = this.impairLinks(links, {})
     const release = (): void => {
       restore()
       deliver()
@@ -153,8 +170,8 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     return this.cast.linksOf(aimed, [...this.context.world.nodes.keys()])
   }
 
-  /** Returns a function that restores the links. */
-  private impair(ends: readonly [NodeId, NodeId][], impairment: LinkImpairment): () => void {
+  /** Applies a fault to some links, each given as `[sender, receiver]`. Returns a function that removes the fault. */
+  private impairLinks(ends: readonly [NodeId, NodeId][], impairment: LinkImpairment): () => void {
     const links = ends.map(([from, to]) => this.context.world.link(`${from}>${to}`))
     for (const link of links) link.impair(impairment)
 
@@ -170,7 +187,7 @@ export class StrikeActions<Simulated extends SimulatedNode> {
   }
 
   /** Kills the frail member's process, and calls `whileDown` before it restarts. */
-  private crashFrail(downTime: Milliseconds, whileDown: (id: NodeId) => void): void {
+  private crashFrailMember(downTime: Milliseconds, whileDown: (id: NodeId) => void): void {
     const { world, faultInjector } = this.context
     const id = this.cast.memberOf('frail')
     if (id === undefined || !world.isUp(id)) return
@@ -184,18 +201,22 @@ export class StrikeActions<Simulated extends SimulatedNode> {
 
   private copyDisk(id: NodeId): void {
     const { world, target } = this.context
-    this.copy = { files: world.node(id).disk.copy(), isTolerated: target.diskCopied(id) }
+    this.diskCopy = { files: world.node(id).disk.copy(), isTolerated: target.diskCopied(id) }
   }
 
+  /**
+   * Takes the disk back to the saved copy, unless another fault has wiped the disk or the system cannot tolerate it.
+   */
   private revertDisk(id: NodeId): void {
     const { disk } = this.context.world.node(id)
-    const { copy } = this
-    this.copy = undefined
+    const { diskCopy } = this
+    this.diskCopy = undefined
 
-    if (copy !== undefined && !disk.suffered.has('wipe') && copy.isTolerated()) disk.revert(copy.files)
+    if (diskCopy === undefined || disk.suffered.has('wipe')) return
+    if (diskCopy.isTolerated()) disk.revert(diskCopy.files)
   }
 
-  private transfer(action: ActionOf<'transfer'>): void {
+  private transferLeadership(action: ActionOf<'transfer'>): void {
     const leader = this.cast.memberOf('leader')
     const successor = this.cast.memberOf(action.target)
 
@@ -203,15 +224,16 @@ export class StrikeActions<Simulated extends SimulatedNode> {
       this.context.target.transfer(leader, successor)
   }
 
-  private sendRequests({ target, count, every }: ActionOf<'requests'>): void {
+  /** Schedules `count` requests to one member, at a fixed interval. The member's clients take turns sending them. */
+  private sendRequests({ target: role, count, every: interval }: ActionOf<'requests'>): void {
     const { context, stream } = this
     const { world, end } = context
-    const id = this.cast.memberOf(target)
+    const id = this.cast.memberOf(role)
     if (id === undefined || !world.nodes.has(id)) return
 
-    for (let i = 0; i < count && world.now + i * every < end; i++) {
+    for (let i = 0; i < count && world.now + i * interval < end; i++) {
       const client = `client${(i % clientsPerMember) + 1} of ${id}`
-      world.schedule.after(i * every, () => context.request(client, id, stream))
+      world.schedule.after(i * interval, () => context.request(client, id, stream))
     }
   }
 }

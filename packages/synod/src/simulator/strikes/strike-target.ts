@@ -1,7 +1,7 @@
 import type { NodeId } from '../../core/index.ts'
 import type { Moment } from '../plan/strikes.ts'
 
-/** The members that have each role, as far as any member knows. */
+/** The members that currently have each role, according to the newest information that any member has. */
 export interface CurrentRoles {
   /** The member that has led in the highest term, even if it has failed since. */
   readonly leader: NodeId | undefined
@@ -14,11 +14,14 @@ export interface CurrentRoles {
 }
 
 /**
- * What strikes need from the system under test. A strike is a scripted sequence of faults that waits for moments, such
- * as an election, and names members by role, such as `leader`.
+ * The system under test, as a strike sees it. A _strike_ is a script of faults in a simulated run, such as "when a
+ * leader is elected, crash the leader". The cluster events for which a script can wait are called _moments_.
  */
 export interface StrikeTarget {
-  /** Registers the function that is called at each moment. It must not call into a member. */
+  /**
+   * Registers a listener that is told of each moment, and of the member at which it happened. That member is in the
+   * middle of handling an event, so the listener must not call into any member.
+   */
   onMoment(listener: (moment: Moment, id: NodeId) => void): void
   roles(): CurrentRoles
   /** Asks the leader to transfer its leadership. */
@@ -27,11 +30,15 @@ export interface StrikeTarget {
   stallApply(id: NodeId): () => void
   /** Sends a linearizable read to a running member. */
   read(id: NodeId): void
-  /** Destroys what the last syncs of a member's journal wrote, in a way that it will notice. Its process has just ended. */
+  /**
+   * Destroys the data that the last `syncs` syncs of a member's journal made durable, in such a way that the member
+   * notices the loss when it restarts. The member's process has just ended.
+   */
   loseSyncs(id: NodeId, syncs: number): void
   /**
-   * Called when the disk of a member is copied, just after its process has ended. The returned function is called once,
-   * and the disk goes back to the copy if it returns true.
+   * Reports that a member's process has just ended and that its disk has been copied. Later, the strike may want to
+   * take the disk back to that copy. It then calls the returned function, once, to ask whether the system can tolerate
+   * that.
    */
   diskCopied(id: NodeId): () => boolean
 }

@@ -5,26 +5,31 @@ import { HeldFrames } from './held-frames.ts'
 import { StrikeActions, type StrikeContext } from './strike-actions.ts'
 
 /** A strike that has begun, and has steps left. */
-interface Progress<Simulated extends SimulatedNode> {
+interface RunningStrike<Simulated extends SimulatedNode> {
   readonly strike: Strike
   readonly actions: StrikeActions<Simulated>
-  /** The position of the next step. */
-  next: number
+  /** The index in `strike.steps` of the step that comes next. */
+  nextStep: number
 }
 
 /**
- * Carries out the strikes of a plan during a simulated run. A strike is a scripted sequence of steps. A step may wait
- * for a moment, which is an event of the cluster such as a vote or an election, and then performs its action, such as
- * crashing the member that voted. See ../plan/strikes.ts.
+ * Carries out the strikes of a simulated run.
+ *
+ * A _strike_ is a script of faults, whose steps run one after another. A step has up to three parts:
+ *
+ * 1. If it has `on`, it waits for that _moment_, which is a cluster event such as a vote or an election. If it also has
+ *    `of`, the moment must happen at the member with that role.
+ * 2. If it has `after`, it then waits for that many milliseconds.
+ * 3. It performs its action, such as crashing the member that voted.
  */
 export class Striker<Simulated extends SimulatedNode> {
-  /** How often a step was triggered at each moment, under names such as `strike: vote`. */
+  /** For the run's statistics: how many steps each moment has triggered, under names such as `strike: vote`. */
   readonly fired: Map<string, number> = new Map()
   private readonly context: StrikeContext<Simulated>
   private readonly heldFrames: HeldFrames<Simulated>
   /** The strikes whose next step waits for a moment. */
-  private readonly waiting = new Set<Progress<Simulated>>()
-  /** Until this time, each moment is followed by reads. */
+  private readonly waiting = new Set<RunningStrike<Simulated>>()
+  /** A `reads` action asks that every member is sent a read after each moment. This is when that request expires. */
   private readsUntil: Milliseconds = 0
 
   constructor(context: StrikeContext<Simulated>) {
@@ -42,27 +47,27 @@ export class Striker<Simulated extends SimulatedNode> {
 
     context.world.schedule.at(strike.at, () => {
       const actions = new StrikeActions(context, strike, { heldFrames, readUntil })
-      this.proceed({ strike, actions, next: 0 })
+      this.armNextStep({ strike, actions, nextStep: 0 })
     })
   }
 
-  /** Performs steps until one has to wait. */
-  private proceed(progress: Progress<Simulated>): void {
-    const step = progress.strike.steps[progress.next]
+  /** Arranges for the next step to be performed: at its moment, after its delay, or at once if it has neither. */
+  private armNextStep(running: RunningStrike<Simulated>): void {
+    const step = running.strike.steps[running.nextStep]
     if (step === undefined) return
 
-    if (step.on !== undefined) this.waiting.add(progress)
-    else if (step.after === undefined) this.perform(progress)
-    else this.context.world.schedule.after(step.after, () => this.perform(progress))
+    if (step.on !== undefined) this.waiting.add(running)
+    else if (step.after === undefined) this.performNextStep(running)
+    else this.context.world.schedule.after(step.after, () => this.performNextStep(running))
   }
 
-  private perform(progress: Progress<Simulated>): void {
-    const step = progress.strike.steps[progress.next]
-    progress.next++
-    if (step === undefined || this.isOver(progress.strike)) return
+  private performNextStep(running: RunningStrike<Simulated>): void {
+    const step = running.strike.steps[running.nextStep]
+    running.nextStep++
+    if (step === undefined || this.isOver(running.strike)) return
 
-    progress.actions.perform(step)
-    this.proceed(progress)
+    running.actions.perform(step)
+    this.armNextStep(running)
   }
 
   /** Whether the strike's time is up, or all faults have ended. Its remaining steps are then dropped. */
@@ -72,29 +77,35 @@ export class Striker<Simulated extends SimulatedNode> {
   }
 
   /**
-   * Wakes the strikes that wait for this moment. The member is in the middle of an event, so every action is scheduled
-   * as an event of its own.
+   * Called when a moment happens at the member `id`. That member is still in the middle of an event, so nothing is done
+   * to the cluster here. Reads and actions are scheduled as events of their own.
    */
   private onMoment(moment: Moment, id: NodeId): void {
-    // A `reads` step has asked for reads after every moment, other than a follower's storing of entries.
     const { world } = this.context
+
+    // A `reads` action covers every moment except `stored`, which is a follower's storing of new entries.
     if (world.now < this.readsUntil && moment !== 'stored') world.schedule.after(0, () => this.readEverywhere())
 
-    for (const progress of this.waiting) {
-      const { strike, actions, next } = progress
-      const step = strike.steps[next]
-      if (this.isOver(strike)) {
-        this.waiting.delete(progress)
-        continue
-      }
-      if (step?.on !== moment) continue
-      if (step.of !== undefined && actions.cast.memberOf(step.of) !== id) continue
-
-      this.waiting.delete(progress)
-      this.count(moment)
-      actions.cast.actor = id
-      world.schedule.after(step.after ?? 0, () => this.perform(progress))
+    for (const running of this.waiting) {
+      if (this.isOver(running.strike)) this.waiting.delete(running)
+      else this.triggerIfAwaited(running, moment, id)
     }
+  }
+
+  /** Schedules the strike's next step, if that step is waiting for this moment at this member. */
+  private triggerIfAwaited(running: RunningStrike<Simulated>, moment: Moment, id: NodeId): void {
+    // The cast tells which member has each role.
+    const { cast } = running.actions
+    const step = running.strike.steps[running.nextStep]
+    if (step?.on !== moment) return
+    if (step.of !== undefined && cast.memberOf(step.of) !== id) return
+
+    this.waiting.delete(running)
+    this.countMoment(moment)
+
+    // From now on, the role `actor` refers to the member at which this moment happened.
+    cast.actor = id
+    this.context.world.schedule.after(step.after ?? 0, () => this.performNextStep(running))
   }
 
   private readEverywhere(): void {
@@ -102,7 +113,7 @@ export class Striker<Simulated extends SimulatedNode> {
     for (const id of world.nodes.keys()) if (world.isUp(id)) target.read(id)
   }
 
-  private count(moment: Moment): void {
+  private countMoment(moment: Moment): void {
     const name = `strike: ${moment}`
     this.fired.set(name, (this.fired.get(name) ?? 0) + 1)
   }

@@ -2,20 +2,35 @@ import type { Milliseconds, NodeId, RandomState } from '../../core/index.ts'
 import type { Bottleneck } from '../plan/bottlenecks.ts'
 import { between, type Draws } from '../plan/draws.ts'
 
-/** One direction of a link. It transmits one message at a time. */
+/**
+ * The sender's wait for confirmation that a bulk message (one that carries log entries) has arrived. Receipts are not
+ * simulated as messages. Only their times are computed.
+ */
+interface Receipt {
+  /** When the bulk message was sent. */
+  readonly sent: Milliseconds
+  /** When the sender learns that the message has arrived. */
+  readonly due: Milliseconds
+}
+
+/** One direction of a slow link. It transmits one message at a time. */
 interface Wire {
   /** The one-way delay. */
   latency: Milliseconds
   readonly bytesPerMs: number
   /** When the last queued message will have been transmitted. */
   busyUntil: Milliseconds
-  /**
-   * When each bulk message (one that carries log entries) was sent, and when its sender learns that it has arrived. The
-   * oldest outstanding one gives the link's backlog.
-   */
-  receipts: { readonly sent: Milliseconds; readonly due: Milliseconds }[]
+  /** The receipts that the sender has been waiting for, oldest first. */
+  receipts: Receipt[]
 }
 
+/** A state machine that is slow to apply commands. */
+interface SlowMachine {
+  readonly meanStepTime: Milliseconds
+  readonly stream: RandomState
+}
+
+/** One megabit per second is 125 bytes per millisecond. */
 const bytesPerMsPerMegabit = 125
 
 /**
@@ -25,7 +40,7 @@ const bytesPerMsPerMegabit = 125
 export class VirtualBottlenecks {
   private readonly wires = new Map<string, Wire>()
   private readonly syncTimes = new Map<NodeId, Milliseconds>()
-  private readonly stateMachines = new Map<NodeId, { readonly time: Milliseconds; readonly stream: RandomState }>()
+  private readonly stateMachines = new Map<NodeId, SlowMachine>()
 
   constructor(bottlenecks: readonly Bottleneck[], draws: Draws) {
     for (const bottleneck of bottlenecks) {
@@ -35,12 +50,12 @@ export class VirtualBottlenecks {
         this.syncTimes.set(bottleneck.node, bottleneck.time)
       } else {
         const stream = draws.for(`apply time of ${bottleneck.node}`)
-        this.stateMachines.set(bottleneck.node, { time: bottleneck.time, stream })
+        this.stateMachines.set(bottleneck.node, { meanStepTime: bottleneck.time, stream })
       }
     }
   }
 
-  /** Adds one wire for each direction. */
+  /** Adds one wire for each direction. `link.between` names the two nodes. */
   private addWires(link: Extract<Bottleneck, { type: 'link' }>): void {
     for (const ends of [link.between, link.between.toReversed()]) {
       this.wires.set(ends.join('>'), {
@@ -53,8 +68,8 @@ export class VirtualBottlenecks {
   }
 
   /**
-   * Queues a message on the link `from>to`. Returns its delay, which includes the wait for earlier messages unless it
-   * `overtakes` them.
+   * Queues a message of this size on a link, and returns the time until it arrives. A message normally waits for those
+   * before it. With `overtakes` it does not wait, but still uses up its share of the link's capacity.
    */
   transmit(link: string, now: Milliseconds, bytes: number, overtakes = false): Milliseconds {
     const wire = this.wires.get(link)
@@ -66,13 +81,19 @@ export class VirtualBottlenecks {
     return untilTransmitted + wire.latency
   }
 
-  /** Counts the message that was just transmitted toward the link's backlog. */
+  /**
+   * Call this after `transmit` for a bulk message, so that the message counts toward the link's backlog. Its receipt is
+   * due one round trip after the end of its transmission.
+   */
   expectReceipt(link: string, now: Milliseconds): void {
     const wire = this.wires.get(link)
     wire?.receipts.push({ sent: now, due: wire.busyUntil + 2 * wire.latency })
   }
 
-  /** Returns the age of the oldest bulk message whose receipt has not arrived, or 0 if there is none. */
+  /**
+   * Returns the age of the oldest bulk message whose receipt has not arrived. The result is 0 only if there is no such
+   * message, so one that was sent just now counts as 1 ms old. Receipts that have arrived are discarded on the way.
+   */
   backlog(link: string, now: Milliseconds): Milliseconds {
     const wire = this.wires.get(link)
     if (wire === undefined) return 0
@@ -107,12 +128,12 @@ export class VirtualBottlenecks {
 
   /** The mean time of one step of the node's state machine. */
   applyTime(node: NodeId): Milliseconds {
-    return this.stateMachines.get(node)?.time ?? 0
+    return this.stateMachines.get(node)?.meanStepTime ?? 0
   }
 
-  /** Returns a random time for one step of the node's state machine, within half of the mean. */
+  /** Returns a random time for one step of the node's state machine, from 0.5 to 1.5 times the mean. */
   drawApplyTime(node: NodeId): Milliseconds {
     const machine = this.stateMachines.get(node)
-    return machine === undefined ? 0 : machine.time * between(machine.stream, 0.5, 1.5)
+    return machine === undefined ? 0 : machine.meanStepTime * between(machine.stream, 0.5, 1.5)
   }
 }

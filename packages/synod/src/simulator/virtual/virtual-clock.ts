@@ -4,23 +4,29 @@ import type { Schedule } from '../plan/schedule.ts'
 const roundingErrorMax: Milliseconds = 1e-6
 
 /**
- * A simulated machine's monotonic clock, with one alarm. It can start at any value, drift, and jump forward as after a
- * suspend, but never goes back. "World time" is the true time of the simulation, from which its readings derive.
+ * A simulated machine's monotonic clock, with one alarm. The clock can start at any value, drift, and jump forward as
+ * after a suspend, but it never goes back.
+ *
+ * There are two kinds of time here. _World time_ is the true time of the simulation. A _reading_ is what this clock
+ * shows. The alarm is set for a reading, and is implemented by a _wake-up_: an event in the world's schedule that
+ * checks whether the alarm is due. A wake-up that comes too early schedules another.
  */
 export class VirtualClock implements Clock {
   private readonly schedule: Schedule
   private readonly onAlarm: () => void
+  /** How many of this clock's milliseconds pass in one of the world's. */
   private rate = 1
   /** At `baseWorldTime`, this clock showed `baseReading`. It has run at `rate` since. */
   private baseWorldTime: Milliseconds = 0
   private baseReading: Milliseconds
-  /** The alarm, in this clock's time. */
+  /** The reading at which the alarm is due, if it is set. */
   private alarmAt: Milliseconds | undefined
-  /** The world time of the next wake-up. `wakeUps` numbers the wake-ups, so that superseded ones are ignored. */
+  /** The world time of the next wake-up, or Infinity if none is pending. */
   private nextWakeUp: Milliseconds = Infinity
-  private wakeUps = 0
+  /** Wake-ups are numbered, and all but the latest one do nothing when their time comes. */
+  private latestWakeUpId = 0
   /** The world time until which the machine is busy with its current event. */
-  private computesUntil: Milliseconds = 0
+  private busyUntil: Milliseconds = 0
 
   /** `skew` is the clock's initial reading. `onAlarm` is called when the alarm is due. */
   constructor(schedule: Schedule, skew: Milliseconds, onAlarm: () => void) {
@@ -31,12 +37,12 @@ export class VirtualClock implements Clock {
 
   /** The world time that the machine has reached. It is ahead of the schedule during an event that takes time. */
   get worldTime(): Milliseconds {
-    return Math.max(this.schedule.now, this.computesUntil)
+    return Math.max(this.schedule.now, this.busyUntil)
   }
 
   /** Lets time pass within the current event. The caller must delay the machine's next event until `worldTime`. */
   spend(time: Milliseconds): void {
-    this.computesUntil = this.worldTime + time
+    this.busyUntil = this.worldTime + time
   }
 
   now(): Milliseconds {
@@ -49,13 +55,14 @@ export class VirtualClock implements Clock {
     if (at === undefined) return
 
     const worldTimeDue = this.worldTime + Math.max(0, at - this.now()) / this.rate
-    // An earlier wake-up checks the alarm again, so postponing the alarm at every message costs nothing.
+    // If a wake-up is already pending for an earlier time, it will look at the alarm again. A process may postpone its
+    // alarm at every message, and this way that adds no event to the schedule.
     if (worldTimeDue >= this.nextWakeUp) return
 
     this.nextWakeUp = worldTimeDue
-    const wakeUp = ++this.wakeUps
+    const wakeUpId = ++this.latestWakeUpId
     this.schedule.at(worldTimeDue, () => {
-      if (wakeUp === this.wakeUps) this.wake()
+      if (wakeUpId === this.latestWakeUpId) this.wake()
     })
   }
 
@@ -77,11 +84,13 @@ export class VirtualClock implements Clock {
     this.alarmAt = undefined
   }
 
+  /** Makes the clock show `baseReading` now, and run on from there. */
   private rebase(baseReading: Milliseconds): void {
     this.baseWorldTime = this.worldTime
     this.baseReading = baseReading
   }
 
+  /** Replaces the pending wake-up, whose time is wrong after a jump or a change of rate. */
   private rescheduleAlarm(): void {
     this.nextWakeUp = Infinity
     this.alarm(this.alarmAt)
@@ -99,7 +108,7 @@ export class VirtualClock implements Clock {
       return
     }
 
-    // The clock must not read less than the alarm's time when the alarm fires.
+    // Rounding may have left the clock a tiny bit short. It must not read less than the alarm's time when that fires.
     if (remaining > 0) this.rebase(alarmAt)
     this.alarmAt = undefined
     this.onAlarm()

@@ -1,5 +1,8 @@
 import { crc32, digestFrom, type Digests } from '../../core/index.ts'
 
+/** A digest has 256 bits, in eight words. Only the first two are ever set. All calls reuse this array. */
+const words = new Int32Array(8)
+
 /**
  * Fast digests for simulations: two short hashes in place of SHA-256, which would dominate the run time. They are not
  * secure, but no simulated Byzantine node looks for collisions.
@@ -12,10 +15,7 @@ export const virtualDigests: Digests = {
   },
 }
 
-/** The 256 bits of a digest, of which only the first 64 are ever set. The array is reused. */
-const words = new Int32Array(8)
-
-/** FNV-1a. Unlike a CRC it is not linear, so the two hashes together give a full 64 bits. */
+/** The FNV-1a hash. Unlike a CRC it is not linear, so the two hashes together give a full 64 bits. */
 function fnv1a(bytes: Uint8Array): number {
   let hash = 0x811c9dc5
   for (let i = 0; i < bytes.length; i++) hash = Math.imul(hash ^ (bytes[i] ?? 0), 0x01000193)

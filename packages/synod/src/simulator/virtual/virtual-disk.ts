@@ -1,36 +1,34 @@
 import { choose, DiskError, present, type Disk, type RandomState } from '../../core/index.ts'
 import { Copies } from '../copies.ts'
 import { destructiveFaults, type FaultName } from '../plan/faults.ts'
+import {
+  blockBytes,
+  durableInode,
+  markMissed,
+  overlapsBlock,
+  patch,
+  repairBlocks,
+  sectorBytes,
+  sparesRecentWrites,
+  tear,
+  zeros,
+  type Inode,
+  type Write,
+} from './virtual-file.ts'
 
-const sectorBytes = 512
-/** The unit that becomes unreadable: a page of the page cache, which is read as a whole before a part of it is written. */
-const blockBytes = 4096
+// Terms that this file uses:
+//
+// - A _misdirected_ write reports success, but lands on another sector of its file.
+// - A write is _witnessed_ once a later write proves that it had completed. This matters for recovery. Damage to the
+//   last write of a file looks like a write that a power failure tore, so a member would discard it without suspecting
+//   a loss. No protocol can survive that, so the simulator lets a member find damage only in witnessed writes.
+// - The _journal_ is a member's write-ahead log. It consists of files called segments.
+
 /**
- * How many of a file's last writes are protected from damage, which would look like a torn write there. It is four
- * because a journal's first four writes after a start prove nothing about the writes before them.
+ * How many of a file's last writes count as not witnessed, and are protected from damage. It is four because a
+ * journal's first four writes after a start prove nothing about the writes before them.
  */
 const recentWrites = 4
-
-/** Written bytes and their offset. */
-interface Written {
-  readonly offset: number
-  readonly bytes: Uint8Array
-}
-
-/** A file's contents, both in the page cache and as a power failure would leave them. */
-interface Inode {
-  bytes: Uint8Array
-  synced: Uint8Array
-  /** The writes since the last sync, in order. */
-  writes: Written[]
-  /** The last few writes with their intended offsets, the newest last. */
-  readonly recent: Written[]
-  /**
-   * Unreadable blocks. A block is `unnoticed`, and still in the page cache, until a read hits it. It is `missed` if the
-   * process has noticed and rewritten it, but that write was misdirected.
-   */
-  unreadable: Map<number, 'unnoticed' | 'noticed' | 'missed'>
-}
 
 /** A change to the directory. It is durable only after `syncDirectory`. */
 type NameChange =
@@ -92,8 +90,8 @@ export interface DiskFaults {
  * An in-memory disk that loses or tears unsynced writes at a power failure. Each sector then holds its synced contents,
  * or the result of any later write. Only a prefix of the directory changes since the last `syncDirectory` survives.
  *
- * The simulator can also make it fail as real disks do: see `DiskFaults`, and the methods from `loseData` on. A
- * misdirected write is one that reports success, but lands on another sector of its file.
+ * The simulator can also make it fail as real disks do, through `faults` and through methods such as `corrupt`, `spoil`
+ * and `wipe`.
  */
 export class VirtualDisk implements Disk {
   readonly faults: DiskFaults
@@ -102,21 +100,30 @@ export class VirtualDisk implements Disk {
   /** The types of faults that have affected this disk so far. */
   readonly suffered: Set<FaultName> = new Set()
   /**
-   * Set while a misdirected write is _unwitnessed_: the disk holds no evidence that it ever happened. That lasts until
-   * its file (`name`) has been synced (`saved`), and something else has been written after that sync.
+   * Set while a misdirected write is not witnessed, which means that the disk holds no evidence that it ever happened.
+   * `name` is the write's file, and `saved` tells whether that file has been synced since. The first write after that
+   * sync is the witness, and clears this field.
    */
   unwitnessed: { readonly name: string; saved: boolean } | undefined
-  /** Whether a write failed on a bad block that the process had rewritten, because that rewrite was misdirected. */
+  /**
+   * Whether a write has failed on a _missed_ block. That is a bad block which the process rewrote in order to repair
+   * it, but which is still bad because the rewrite was misdirected.
+   */
   hasRefusedMissed = false
-  /** @internal The first refused allocation since a journal segment was last created or reused. */
+  /**
+   * @internal The error of the first allocation that lacked space, until a file is allocated or a segment is reused.
+   */
   shortage: DiskError | undefined
-  /** The directory as the process sees it, as a power failure would leave it, and the changes between the two. */
+  /** The directory as the process sees it. */
   private names = new Map<string, Inode>()
+  /** The directory as it is sure to survive a power failure. */
   private syncedNames = new Map<string, Inode>()
-  private changes: NameChange[] = []
+  /** The changes that lead from `syncedNames` to `names`, oldest first. */
+  private unsyncedChanges: NameChange[] = []
+  /** Copies the bytes of each write, because the caller may reuse its buffer. */
   private readonly copies = new Copies()
   private readonly notFoundErrors = new Map<string, DiskError>()
-  /** The files that a process has opened. Each process has its own `world`, so `by` identifies it. */
+  /** The files that a process has opened. Each process has its own `world`, so `by` identifies the process. */
   private open: { readonly by: DiskWorld; readonly files: Set<Inode> } | undefined
 
   constructor(world: DiskWorld, faults: DiskFaults = {}) {
@@ -153,6 +160,7 @@ export class VirtualDisk implements Disk {
         return done(noSpace('allocate', name))
       }
 
+      // The new file is all zeros, and is not durable yet: the zeros count as its first unsynced write.
       const inode: Inode = {
         bytes: new Uint8Array(size),
         synced: new Uint8Array(0),
@@ -190,16 +198,18 @@ export class VirtualDisk implements Disk {
     const written = { offset: actualOffset, bytes: copy }
 
     if (actualOffset === offset) {
-      // A block's state as the result means that the write has failed on that block. See `repairBlocks`.
+      // A write can repair the bad blocks that it covers. If it fails on one instead, the result is that block's state:
+      // `noticed` for a block that the process knows to be bad, or `missed` as described at `hasRefusedMissed`.
       const repairResult = repairBlocks(inode, offset, bytes.length)
-      if (repairResult === 'noticed' || repairResult === 'missed') {
+      const hasHitBadBlock = repairResult === 'noticed' || repairResult === 'missed'
+      if (hasHitBadBlock) {
         if (repairResult === 'missed') this.hasRefusedMissed = true
         return new DiskError('io', `write ${name}: input/output error`)
       }
-      // A write that has repaired a known bad block is no evidence of earlier writes.
-      if (!repairResult) this.witnessEarlierWrites(name, inode, written)
+      // A write that repairs a known bad block is no evidence of earlier writes. Any other write is.
+      if (repairResult === 'ordinary') this.witnessEarlierWrites(name, inode, written)
     } else {
-      // A misdirected write never fails.
+      // The write is misdirected. It never fails, but any bad block that it was meant to repair stays bad.
       markMissed(inode, offset, bytes.length)
       this.unwitnessed = { name, saved: false }
     }
@@ -210,8 +220,8 @@ export class VirtualDisk implements Disk {
     return undefined
   }
 
-  /** Records a write as evidence that the earlier ones happened. Recovery can then tell their damage from a torn write. */
-  private witnessEarlierWrites(name: string, inode: Inode, written: Written): void {
+  /** Records a write as evidence that the earlier writes to this kind of file have completed. */
+  private witnessEarlierWrites(name: string, inode: Inode, written: Write): void {
     const revealsMisdirected = this.unwitnessed?.saved === true && kindOf(name) === kindOf(this.unwitnessed.name)
     if (revealsMisdirected) {
       this.unwitnessed = undefined
@@ -226,7 +236,7 @@ export class VirtualDisk implements Disk {
 
   sync(name: string, done: (error: DiskError | undefined) => void): void {
     const inode = this.names.get(name)
-    // The sync covers only the writes up to `last`, and not those that are made while it runs.
+    // A sync covers only what was written before it began, so remember how far the writes had come by then.
     const last = inode?.writes.at(-1)
     const misdirected = this.unwitnessed?.name === name ? this.unwitnessed : undefined
 
@@ -243,7 +253,8 @@ export class VirtualDisk implements Disk {
       }
 
       if (this.faults.ignoresSync?.(name) !== true) {
-        // The writes before the sync began, unless another sync has made them durable.
+        // Make the writes up to `last` durable. If another sync has done so meanwhile, `last` is no longer in the list,
+        // and the count is 0.
         const count = last === undefined ? 0 : inode.writes.lastIndexOf(last) + 1
         for (let i = 0; i < count; i++) {
           const write = inode.writes[i]
@@ -262,7 +273,8 @@ export class VirtualDisk implements Disk {
   rename(from: string, to: string, done: (error: DiskError | undefined) => void): void {
     this.world.schedule('rename', () => {
       if (!this.names.has(from)) return done(this.notFound('rename', from))
-      this.change({ type: 'rename', from, to })
+      this.changeDirectory({ type: 'rename', from, to })
+      // A journal reuses an old segment by renaming it, and then needs no new space.
       if (kindOf(to) === 'journal') this.shortage = undefined
       this.world.happened('rename')
       done(undefined)
@@ -272,16 +284,17 @@ export class VirtualDisk implements Disk {
   remove(name: string, done: (error: DiskError | undefined) => void): void {
     this.world.schedule('remove', () => {
       if (!this.names.has(name)) return done(this.notFound('remove', name))
-      this.change({ type: 'remove', name })
+      this.changeDirectory({ type: 'remove', name })
       this.world.happened('remove')
       done(undefined)
     })
   }
 
   syncDirectory(done: (error: DiskError | undefined) => void): void {
-    const count = this.changes.length
+    // As with a file, the sync covers only the changes that were made before it began.
+    const count = this.unsyncedChanges.length
     this.world.schedule('sync-directory', () => {
-      for (const change of this.changes.splice(0, count)) applyChange(this.syncedNames, change)
+      for (const change of this.unsyncedChanges.splice(0, count)) applyChange(this.syncedNames, change)
       this.world.happened('sync-directory')
       done(undefined)
     })
@@ -292,18 +305,23 @@ export class VirtualDisk implements Disk {
   /** Simulates a power failure. Unsynced writes are lost, torn or kept at random. */
   loseData(): void {
     const { unsynced } = this.faults
+
+    // Returns how many of `count` unsynced items survive, counting from the oldest.
     const countSurvivors = (rule: 'kept' | 'lost' | undefined, count: number): number => {
       if (rule === undefined) return choose(this.world.random, count + 1)
       return rule === 'kept' ? count : 0
     }
 
-    const survivingChanges = this.changes.splice(0, countSurvivors(unsynced?.names, this.changes.length))
+    // First the directory. The changes that remain in the list after the survivors are taken out are lost.
+    const survivorCount = countSurvivors(unsynced?.names, this.unsyncedChanges.length)
+    const survivingChanges = this.unsyncedChanges.splice(0, survivorCount)
     for (const change of survivingChanges) applyChange(this.syncedNames, change)
-    if (this.changes.length > 0) this.suffer('lostWrite')
-    this.changes = []
+    if (this.unsyncedChanges.length > 0) this.suffer('lostWrite')
+    this.unsyncedChanges = []
 
     this.names = new Map(this.syncedNames)
 
+    // Then the contents of each file.
     for (const inode of new Set(this.names.values())) {
       tear(
         inode,
@@ -318,7 +336,7 @@ export class VirtualDisk implements Disk {
     this.suffer('wipe')
     this.names = new Map()
     this.syncedNames = new Map()
-    this.changes = []
+    this.unsyncedChanges = []
     this.unwitnessed = undefined
   }
 
@@ -326,7 +344,7 @@ export class VirtualDisk implements Disk {
   truncate(name: string, length: number | undefined): void {
     const inode = present(this.names.get(name), 'the file to truncate exists')
     this.suffer('truncation')
-    if (length === undefined) this.change({ type: 'remove', name })
+    if (length === undefined) this.changeDirectory({ type: 'remove', name })
     else Object.assign(inode, durableInode(inode.bytes.subarray(0, length)))
   }
 
@@ -340,7 +358,7 @@ export class VirtualDisk implements Disk {
     this.suffer('revert')
     this.names = new Map([...copy].map(([name, bytes]) => [name, durableInode(bytes)]))
     this.syncedNames = new Map(this.names)
-    this.changes = []
+    this.unsyncedChanges = []
   }
 
   /** Silently inverts `length` bytes of durable data. Throws if the file does not exist. */
@@ -353,7 +371,10 @@ export class VirtualDisk implements Disk {
     }
   }
 
-  /** Makes the block with this byte unreadable until it is written again. Returns whether there is such a block. */
+  /**
+   * Makes the block that contains this byte unreadable, until it is written again. Returns false if the byte is beyond
+   * the end of the file.
+   */
   spoil(name: string, offset: number): boolean {
     const inode = this.names.get(name)
     if (inode === undefined) throw this.notFound('spoil', name)
@@ -361,11 +382,12 @@ export class VirtualDisk implements Disk {
 
     const block = Math.floor(offset / blockBytes)
     if (!inode.unreadable.has(block)) inode.unreadable.set(block, 'unnoticed')
+    // The fault is reported to the world only when a read hits the block.
     this.suffered.add('unreadable')
     return true
   }
 
-  /** Returns false if this byte belongs to one of the last few writes, where corruption looks like a torn write. */
+  /** Whether this byte may be damaged. It may not if it belongs to one of the file's last few writes. */
   isWitnessed(name: string, offset: number): boolean {
     const inode = this.names.get(name)
     if (inode === undefined) return false
@@ -388,29 +410,30 @@ export class VirtualDisk implements Disk {
   }
 
   /**
-   * Returns the offset at which a write really lands. A misdirected write goes to any other sector of the file where it
-   * fits without overwriting the last few writes.
+   * Returns the offset at which a write really lands. That is the intended `offset`, unless a fault misdirects the
+   * write. It then goes to another sector of the file where it fits without overwriting the last few writes, if there
+   * is one.
    */
   private chooseOffset(name: string, inode: Inode, offset: number, length: number): number {
-    const misdirects = this.faults.misdirects?.find(({ writes, of }) => writes > 0 && of(name))
-    if (misdirects === undefined) return offset
+    const fault = this.faults.misdirects?.find(({ writes, of: selects }) => writes > 0 && selects(name))
+    if (fault === undefined) return offset
 
     const offsetInSector = offset % sectorBytes
-    const places: number[] = []
+    const wrongOffsets: number[] = []
     for (let at = offsetInSector; at + length <= inode.bytes.length; at += sectorBytes)
-      if (at !== offset && sparesRecentWrites(inode, at, length)) places.push(at)
+      if (at !== offset && sparesRecentWrites(inode, at, length)) wrongOffsets.push(at)
+    if (wrongOffsets.length === 0) return offset
 
-    if (places.length === 0) return offset
-    misdirects.writes--
+    fault.writes--
     this.suffer('misdirectedWrite')
-    return present(places[choose(this.world.random, places.length)], 'the chosen offset must exist')
+    return present(wrongOffsets[choose(this.world.random, wrongOffsets.length)], 'the chosen offset must exist')
   }
 
   /** Returns whether any of these bytes is in a block that cannot be read, and marks such blocks as noticed. */
   private noticeBadBlocks({ unreadable }: Inode, offset: number, length: number): boolean {
     let found = false
     for (const block of unreadable.keys()) {
-      if (!overlaps(block, offset, length)) continue
+      if (!overlapsBlock(block, offset, length)) continue
       if (unreadable.get(block) === 'unnoticed') this.world.fault('unreadable')
       unreadable.set(block, 'noticed')
       found = true
@@ -419,8 +442,8 @@ export class VirtualDisk implements Disk {
   }
 
   /**
-   * Errors are cached, because members look for missing files at every start, and creating an error costs more than
-   * most events.
+   * Returns the error for a missing file. These errors are cached, because members look for missing files at every
+   * start, and creating an error costs more than most events.
    */
   private notFound(operation: DiskOperation | 'corrupt' | 'spoil', name: string): DiskError {
     const message = `${operation} ${name}: there is no such file`
@@ -432,8 +455,9 @@ export class VirtualDisk implements Disk {
     return error
   }
 
-  /** Whether the process can open the file. Files stay open once they have been opened. */
+  /** Opens the file unless it is open already. Returns false if no descriptor is left. Files are never closed. */
   private tryOpen(inode: Inode): boolean {
+    // A new process begins without open files.
     if (this.open?.by !== this.world) this.open = { by: this.world, files: new Set() }
 
     const { files } = this.open
@@ -455,23 +479,19 @@ export class VirtualDisk implements Disk {
   private hasSpace(growth: number): boolean {
     const { capacity } = this.faults
     if (capacity === undefined) return true
-    let sum = growth
-    for (const inode of this.names.values()) sum += inode.bytes.length
-    return sum <= capacity
+    let totalBytes = growth
+    for (const inode of this.names.values()) totalBytes += inode.bytes.length
+    return totalBytes <= capacity
   }
 
   private link(name: string, inode: Inode): void {
-    this.change({ type: 'link', name, inode })
+    this.changeDirectory({ type: 'link', name, inode })
   }
 
-  private change(change: NameChange): void {
-    this.changes.push(change)
+  private changeDirectory(change: NameChange): void {
+    this.unsyncedChanges.push(change)
     applyChange(this.names, change)
   }
-}
-
-function durableInode(bytes: Uint8Array): Inode {
-  return { bytes: bytes.slice(), synced: bytes.slice(), writes: [], recent: [], unreadable: new Map() }
 }
 
 function applyChange(names: Map<string, Inode>, change: NameChange): void {
@@ -484,125 +504,9 @@ function applyChange(names: Map<string, Inode>, change: NameChange): void {
   }
 }
 
-/** Whether a range of bytes touches the block with this number. */
-function overlaps(block: number, offset: number, length: number): boolean {
-  return block * blockBytes < offset + length && offset < (block + 1) * blockBytes
-}
-
-/** Whether a range of bytes contains the whole block. The last block of a file may be short. */
-function covers(block: number, offset: number, length: number, fileBytes: number): boolean {
-  return offset <= block * blockBytes && offset + length >= Math.min((block + 1) * blockBytes, fileBytes)
-}
-
-/**
- * Applies a write to the unreadable blocks that it touches. A fully covered block becomes readable again. A partly
- * covered one must be read first, which works only while it is `unnoticed`, and so still in the page cache.
- *
- * - Returns `noticed` or `missed`, the state of the bad block, if the write fails on it.
- * - Returns true if the write succeeds, and has repaired a block that the process knew to be bad.
- * - Returns false if the write succeeds otherwise.
- */
-function repairBlocks(
-  { unreadable, bytes, synced }: Inode,
-  offset: number,
-  length: number,
-): boolean | 'noticed' | 'missed' {
-  if (unreadable.size === 0) return false
-
-  let healed = false
-  for (const [block, state] of unreadable) {
-    if (!overlaps(block, offset, length)) continue
-    const from = block * blockBytes
-    const to = Math.min((block + 1) * blockBytes, bytes.length)
-    if (state !== 'unnoticed' && !covers(block, offset, length, bytes.length)) return state
-    unreadable.delete(block)
-    if (state === 'unnoticed') continue
-    healed = true
-    // The old contents are gone, whether or not a sync follows.
-    synced.fill(0, from, to)
-  }
-  return healed
-}
-
-/** Marks blocks that a misdirected write should have repaired. The process cannot know that it did not. */
-function markMissed({ unreadable, bytes }: Inode, offset: number, length: number): void {
-  for (const [block, state] of unreadable)
-    if (state === 'noticed' && covers(block, offset, length, bytes.length)) unreadable.set(block, 'missed')
-}
-
-/** Returns the part of a file's name before the dash, such as `journal`. A write witnesses earlier ones of its kind. */
+/** Returns the part of a file's name before the dash, such as `journal` for all of the journal's segments. */
 function kindOf(name: string): string {
   return name.split('-', 1).join()
-}
-
-/** Whether the range overlaps none of the last few writes. */
-function sparesRecentWrites({ recent }: Inode, offset: number, length: number): boolean {
-  return recent.every((last) => offset + length <= last.offset || offset >= last.offset + last.bytes.length)
-}
-
-/** Writes `data` into `bytes`. Returns `bytes`, or a longer array if the data extends beyond its end. */
-function patch(bytes: Uint8Array, offset: number, data: Uint8Array): Uint8Array {
-  const end = offset + data.length
-  if (end <= bytes.length) {
-    bytes.set(data, offset)
-    return bytes
-  }
-
-  // A file's buffer is its own, and is zero beyond the file's end. Doubling it avoids a copy at every append.
-  const fits = end <= bytes.buffer.byteLength
-  const buffer = fits ? bytes.buffer : new ArrayBuffer(Math.max(end, 2 * bytes.length, 512))
-  const longer = new Uint8Array(buffer, 0, end)
-  if (!fits) longer.set(bytes)
-
-  // Copying the zeros of a new file would make the system commit all of its pages.
-  const onlyAppendsZeros = data.buffer === sharedZeros.buffer && offset >= bytes.length
-  if (!onlyAppendsZeros) longer.set(data, offset)
-  return longer
-}
-
-let sharedZeros = new Uint8Array(0)
-
-/** Returns a read-only array of zeros, which all allocated files share. */
-function zeros(length: number): Uint8Array {
-  if (length > sharedZeros.length) sharedZeros = new Uint8Array(length)
-  return sharedZeros.subarray(0, length)
-}
-
-function touches({ offset, bytes }: { readonly offset: number; readonly bytes: Uint8Array }, sector: number): boolean {
-  return offset < (sector + 1) * sectorBytes && offset + bytes.length > sector * sectorBytes
-}
-
-/**
- * Applies a power failure to a file. Each sector keeps its synced contents, or the result of one of the later writes.
- * `surviving` chooses how many of the unsynced writes reach a sector, and `happened` is told of each loss.
- */
-function tear(inode: Inode, surviving: (writes: number) => number, happened: (fault: FaultName) => void): void {
-  const sectors = new Set<number>()
-  for (const { offset, bytes } of inode.writes) {
-    for (let sector = Math.floor(offset / sectorBytes); sector * sectorBytes < offset + bytes.length; sector++)
-      sectors.add(sector)
-  }
-
-  for (const sector of [...sectors].toSorted((a, b) => a - b)) {
-    const survivorCount = surviving(inode.writes.length)
-    const survivors = inode.writes.slice(0, survivorCount)
-    const losesWrite = inode.writes.slice(survivorCount).some((write) => touches(write, sector))
-    if (losesWrite) {
-      const keepsWrite = survivors.some((write) => touches(write, sector))
-      happened(keepsWrite ? 'tornWrite' : 'lostWrite')
-    }
-
-    for (const { offset, bytes } of survivors) {
-      const from = Math.max(offset, sector * sectorBytes)
-      const to = Math.min(offset + bytes.length, (sector + 1) * sectorBytes)
-      if (from < to) inode.synced = patch(inode.synced, from, bytes.subarray(from - offset, to - offset))
-    }
-  }
-
-  inode.writes = []
-  // Reuses the buffer if the length is unchanged, as it is for most large files.
-  if (inode.bytes.length === inode.synced.length) inode.bytes.set(inode.synced)
-  else inode.bytes = inode.synced.slice()
 }
 
 function noSpace(operation: DiskOperation, name: string): DiskError {

@@ -6,9 +6,11 @@ import type { FaultName } from '../plan/faults.ts'
 export interface LinkImpairment {
   /** No frame arrives. */
   readonly cut?: boolean
-  /** The fraction of frames that is affected, from 0 to 1. */
+  /** The fraction of frames that is lost, from 0 to 1. */
   readonly loss?: number
+  /** The fraction of frames that arrives twice. */
   readonly duplication?: number
+  /** The fraction of frames that arrives with a flipped bit. */
   readonly corruption?: number
   /** Each frame takes its own time, and may overtake others. */
   readonly reordering?: boolean
@@ -16,7 +18,10 @@ export interface LinkImpairment {
   readonly latency?: Duration
 }
 
-/** The loss, duplication or corruption of one message. Shrinking replaces random faults with a list of these. */
+/**
+ * The loss, duplication or corruption of one particular message. To simplify a failing run, the simulator replaces
+ * faults such as "lose 30% of the messages" with a list of these.
+ */
 export interface Deviation {
   /** The link, written `from>to`. */
   readonly link: string
@@ -29,7 +34,7 @@ export interface Deviation {
 export interface LinkEnd {
   /** A copy of a frame will arrive at that time. */
   arrives(at: Milliseconds, frame: Uint8Array): void
-  /** A fault has hit a frame. */
+  /** A fault has hit a frame. `fate` is given if the frame was lost, duplicated or corrupted. */
   faultOccurred(fault: FaultName, fate?: Deviation['fate']): void
 }
 
@@ -44,67 +49,71 @@ export class VirtualLink {
   /** How many frames were sent over it. */
   sent = 0
   /**
-   * How many handshakes were accepted over it, which tells a new connection from an old one. Only those count in which
-   * the sender reports what it last saw of the receiver (`Hello.lastSeen`). Runs from older replay files report
-   * nothing.
+   * How many handshakes were accepted over this link. A change of the count shows that there is a new connection.
+   *
+   * A handshake counts only if its sender reports what it last saw of the receiver (`Hello.lastSeen`). In runs from
+   * older replay files, no handshake has that report.
    */
   handshakes = 0
   /** @internal How often its connections were reset. */
   resets = 0
   private readonly usualLatency: Duration
   private readonly end: LinkEnd
-  /** The random streams for the frames' latencies, and for their fates. */
-  private readonly times: RandomState
-  private readonly fates: RandomState
-  /** The active faults, and their combined effect. */
-  private readonly impairments = new Set<LinkImpairment>()
-  private impairment: LinkImpairment = healthy
-  /** When the last frame arrives on each connection. */
+  private readonly latencyStream: RandomState
+  private readonly fateStream: RandomState
+  private readonly activeImpairments = new Set<LinkImpairment>()
+  /** The combined effect of the active impairments. */
+  private effect: LinkImpairment = healthy
+  /** A link has one connection for each channel. This is when the last frame so far arrives on each of them. */
   private readonly lastArrivals: Record<Channel, Milliseconds> = { urgent: 0, bulk: 0, snapshot: 0 }
   /** Fates that the plan fixes for individual frames, by frame number. */
   readonly planned: Map<number, Deviation['fate']> = new Map()
 
+  /** `usual` is the latency while the link has no fault. */
   constructor(from: NodeId, to: NodeId, usual: Duration, draws: Draws, end: LinkEnd) {
     this.end = end
     this.name = `${from}>${to}`
     this.usualLatency = usual
-    this.times = draws.for(`latency of ${this.name}`)
-    this.fates = draws.for(`fates on ${this.name}`)
+    this.latencyStream = draws.for(`latency of ${this.name}`)
+    this.fateStream = draws.for(`fates on ${this.name}`)
   }
 
   get isCut(): boolean {
-    return this.impairment.cut === true
+    return this.effect.cut === true
   }
 
   get isImpaired(): boolean {
-    return this.impairments.size > 0
+    return this.activeImpairments.size > 0
   }
 
+  /** Adds a fault, which lasts until the same object is passed to `restore`. */
   impair(impairment: LinkImpairment): void {
-    this.impairments.add(impairment)
-    this.impairment = combined(this.impairments)
+    this.activeImpairments.add(impairment)
+    this.effect = combine(this.activeImpairments)
   }
 
   restore(impairment: LinkImpairment): void {
-    this.impairments.delete(impairment)
-    this.impairment = combined(this.impairments)
+    this.activeImpairments.delete(impairment)
+    this.effect = combine(this.activeImpairments)
   }
 
-  /** Draws one latency. Handshakes use it too, although they do not count as frames. */
+  /** Draws a random latency, for a frame or for a handshake. */
   latency(): Milliseconds {
-    return draw(this.times, this.impairment.latency ?? this.usualLatency)
+    return draw(this.latencyStream, this.effect.latency ?? this.usualLatency)
   }
 
   /** Sends a frame at `now`, and tells the receiving end about each copy that will arrive. */
   send(now: Milliseconds, frame: Uint8Array, channel: Channel = 'urgent'): void {
-    const number = this.sent++
-    const { impairment, end } = this
-    // Drawn even for a lost frame, so that one frame's fate does not change the random numbers of the next.
-    const time = this.latency()
-    const plannedFate = this.planned.size > 0 ? this.planned.get(number) : undefined
+    const frameNumber = this.sent++
+    const { effect, end } = this
+
+    // The latency is drawn even for a frame that will be lost. Otherwise, one frame's fate would change the latencies
+    // of all later frames.
+    const latency = this.latency()
+    const plannedFate = this.planned.size > 0 ? this.planned.get(frameNumber) : undefined
     const fate = plannedFate ?? this.drawFate()
 
-    if (impairment.cut === true) {
+    if (effect.cut === true) {
       end.faultOccurred('partition')
       return
     }
@@ -113,42 +122,47 @@ export class VirtualLink {
       return
     }
 
-    if (impairment.latency !== undefined) end.faultOccurred('latency')
+    if (effect.latency !== undefined) end.faultOccurred('latency')
     if (fate === 'damaged') {
       end.faultOccurred('corruption', fate)
-      frame = damaged(frame, number)
+      frame = withFlippedBit(frame, frameNumber)
     }
-    end.arrives(this.arrival(now + time, channel), frame)
+    end.arrives(this.reserveArrival(now + latency, channel), frame)
+
+    // A duplicate takes twice as long as the original.
     if (fate === 'doubled') {
       end.faultOccurred('duplication', fate)
-      end.arrives(this.arrival(now + 2 * time, channel), frame.slice())
+      end.arrives(this.reserveArrival(now + 2 * latency, channel), frame.slice())
     }
   }
 
-  /** Returns when the receiver learns of a connection that was closed at `now`: after the frames in flight. */
+  /**
+   * Returns when the receiver learns that the sender has closed its connections at `now`. The news travels like an
+   * urgent frame, but does not overtake the frames in flight on the other two channels either.
+   */
   closeArrival(now: Milliseconds): Milliseconds {
     const { bulk, snapshot } = this.lastArrivals
-    return this.arrival(Math.max(now + this.latency(), bulk, snapshot), 'urgent')
+    return this.reserveArrival(Math.max(now + this.latency(), bulk, snapshot), 'urgent')
   }
 
   /** Draws what the active faults do to one frame. Undefined means that it arrives once and intact. */
   private drawFate(): Deviation['fate'] | undefined {
-    if (this.impairment === healthy) return undefined
-    const { loss = 0, duplication = 0, corruption = 0 } = this.impairment
+    if (this.effect === healthy) return undefined
+    const { loss = 0, duplication = 0, corruption = 0 } = this.effect
     if (loss + duplication + corruption === 0) return undefined
 
-    const drawn = random(this.fates)
+    const drawn = random(this.fateStream)
     if (drawn < loss) return 'lost'
     if (drawn < loss + duplication) return 'doubled'
     return drawn < loss + duplication + corruption ? 'damaged' : undefined
   }
 
   /**
-   * Returns when a frame arrives that would arrive `at` if it were alone. It waits for the earlier frames of its
-   * channel, as on a TCP connection, unless the link has a reordering fault.
+   * Takes the time `at` when a frame would arrive if it were alone, and returns when it really arrives. As on a TCP
+   * connection, it queues behind the earlier frames of its channel, unless the link has a reordering fault.
    */
-  private arrival(at: Milliseconds, channel: Channel): Milliseconds {
-    if (this.impairment.reordering === true) {
+  private reserveArrival(at: Milliseconds, channel: Channel): Milliseconds {
+    if (this.effect.reordering === true) {
       if (at < this.lastArrivals[channel]) this.end.faultOccurred('reordering')
       return at
     }
@@ -168,33 +182,34 @@ export class VirtualLink {
   }
 }
 
-/** Returns the worst of each kind of fault. */
-function combined(impairments: ReadonlySet<LinkImpairment>): LinkImpairment {
+/** Returns the worst of each kind of fault. Of several latencies, the one that was added last applies. */
+function combine(impairments: ReadonlySet<LinkImpairment>): LinkImpairment {
   if (impairments.size === 0) return healthy
 
-  let all: LinkImpairment = healthy
+  let worst: LinkImpairment = healthy
   for (const impairment of impairments) {
-    const latency = impairment.latency ?? all.latency
-    all = {
-      cut: impairment.cut === true || all.cut === true,
-      reordering: impairment.reordering === true || all.reordering === true,
-      loss: Math.max(impairment.loss ?? 0, all.loss ?? 0),
-      duplication: Math.max(impairment.duplication ?? 0, all.duplication ?? 0),
-      corruption: Math.max(impairment.corruption ?? 0, all.corruption ?? 0),
+    const latency = impairment.latency ?? worst.latency
+    worst = {
+      cut: impairment.cut === true || worst.cut === true,
+      reordering: impairment.reordering === true || worst.reordering === true,
+      loss: Math.max(impairment.loss ?? 0, worst.loss ?? 0),
+      duplication: Math.max(impairment.duplication ?? 0, worst.duplication ?? 0),
+      corruption: Math.max(impairment.corruption ?? 0, worst.corruption ?? 0),
       ...(latency === undefined ? {} : { latency }),
     }
   }
-  return all
+  return worst
 }
 
-/**
- * Returns a copy with one bit flipped. The frame's number and length choose the bit, so a replay flips the same one.
- */
-function damaged(frame: Uint8Array, number: number): Uint8Array {
+/** Returns a copy of the frame with one bit flipped. */
+function withFlippedBit(frame: Uint8Array, frameNumber: number): Uint8Array {
   const copy = frame.slice()
-  const stream: RandomState = { x: number, y: 1, z: 2, w: frame.length | 1 }
-  const bit = choose(stream, 8 * copy.length)
-  const at = bit >> 3
-  copy[at] = (copy[at] ?? 0) ^ (1 << (bit & 7))
+
+  // Seed a generator with only the frame's number and length, so that a replay flips the same bit.
+  const stream: RandomState = { x: frameNumber, y: 1, z: 2, w: frame.length | 1 }
+  const bitIndex = choose(stream, 8 * copy.length)
+
+  const byteIndex = bitIndex >> 3
+  copy[byteIndex] = (copy[byteIndex] ?? 0) ^ (1 << (bitIndex & 7))
   return copy
 }

@@ -26,21 +26,21 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   operations = 0
   /** The number of disk syncs that have completed, in all incarnations. */
   syncs = 0
-  /** The number of frames that the machine has handled from each peer, in all incarnations. */
+  /** The number of frames (encoded messages) that the machine has handled from each peer, in all incarnations. */
   readonly received: Map<NodeId, number> = new Map()
-  /** @internal For the last frame that the machine has handled: the number of the event in which it was sent. */
+  /** @internal The number of the simulation event that sent the last frame that this machine has handled. */
   lastFrameSent = 0
   /** The peers that have accepted this incarnation's handshake. It can send only to these. */
   readonly welcomedBy: Set<NodeId> = new Set()
   /** The peers to connect to, with their metadata. Undefined while the process is reading its disk. */
   contacts: Readonly<Record<NodeId, string>> | undefined
-  /** Whether the process has requested a `flush` at the end of the current event. */
+  /** Whether the process has asked for its `flush` method to be called once it has handled the current event. */
   turnAsked = false
   /** No event is handled before this time, because the machine is paused or still handling an event. */
   busyUntil: Milliseconds = 0
   /** The events that arrived while the machine was busy, in order. */
   waiting: NodeEvent<Simulated>[] = []
-  /** Whether the machine is paused rather than just slow. */
+  /** Whether `busyUntil` is due to a pause of the whole machine, and not to an event that takes long. */
   stalled = false
   /** The time that each event takes, in milliseconds. */
   turnTime: Milliseconds = 0
@@ -55,20 +55,20 @@ export class VirtualNode<Simulated extends SimulatedNode> {
     this.clock = new VirtualClock(schedule, skew, ring)
   }
 
-  /**
-   * Whether a disk fault justifies a halt of the process. A failed sync does, and so does a write that failed on a bad
-   * block after a misdirected repair (`hasRefusedMissed`). A lack of space or file descriptors justifies only a failed
-   * start: a running member must continue.
-   */
+  /** Whether the disk has had a fault that justifies it if the process stops by itself. */
   get mayFailByDisk(): boolean {
+    // Two faults justify a stop at any time. One is a failed sync. The other, `hasRefusedMissed`, is a write that
+    // failed on a bad block, which the process believed it had repaired, but whose repair landed on the wrong sector.
     const { suffered, hasRefusedMissed } = this.disk
     if (suffered.has('failingSync') || hasRefusedMissed) return true
 
+    // A lack of space or of file descriptors may prevent a start, but a running member must carry on. A member has no
+    // `diskId` while it is still starting.
     const isStarting = this.member?.diskId === undefined
     return isStarting && (suffered.has('fullDisk') || suffered.has('noDescriptors'))
   }
 
-  /** Returns whether this incarnation is still running. */
+  /** Returns whether the incarnation with the number `life` is still running. */
   lives(life: number): boolean {
     return this.life === life && this.halted === undefined
   }
@@ -79,12 +79,15 @@ export interface NodeEventTarget<Simulated extends SimulatedNode> {
   deliver(visit: NodeEvent<Simulated>): void
 }
 
-/** An event for one incarnation of a node. */
+/**
+ * An event for one incarnation of a node, such as the arrival of a message. When the event is due, the schedule calls
+ * `happen`, which hands it to `target`. The target invokes `call` as soon as the node is free.
+ */
 export abstract class NodeEvent<Simulated extends SimulatedNode> extends ScheduledEvent {
   readonly target: NodeEventTarget<Simulated>
   readonly node: VirtualNode<Simulated>
   readonly life: number
-  /** The kind of event in the trace. */
+  /** The code under which this kind of event is recorded in the run's trace. */
   readonly kind: number
   /** The number that identifies the event's contents in the trace, such as a checksum. */
   readonly detail: number

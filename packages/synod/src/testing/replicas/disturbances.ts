@@ -8,7 +8,7 @@ export interface Processes {
   start(member: NodeId): void
 }
 
-/** Frames are lost, arrive twice, or overtake others. */
+/** The fault of a lossy link: 30% of the messages are lost, 20% arrive twice, and any may overtake others. */
 const poorLink = { loss: 0.3, duplication: 0.2, reordering: true }
 
 /** The kinds of fault, which are equally likely. */
@@ -23,7 +23,7 @@ export class Disturbances<Simulated extends SimulatedNode> {
   private readonly processes: Processes
   /** The source of all random choices here. */
   private readonly stream: RandomState
-  /** Functions that end the active faults. */
+  /** For each active fault, a function that ends it. */
   private readonly endings = new Set<() => void>()
   /** False once `end` was called. */
   private injectsFaults = true
@@ -43,7 +43,7 @@ export class Disturbances<Simulated extends SimulatedNode> {
   /** Ends all active faults, and injects no more. */
   end(): void {
     this.injectsFaults = false
-    for (const end of this.endings) end()
+    for (const endFault of this.endings) endFault()
   }
 
   /** Injects the next fault in 100 to 800 ms. */
@@ -61,13 +61,16 @@ export class Disturbances<Simulated extends SimulatedNode> {
     })
   }
 
-  /** Calls `restore` once: after a random time, which is usually short, or when all faults are ended. */
+  /**
+   * Arranges for `restore` to be called once: after 50 to 1,550 ms, or earlier if `end` is called. The random fraction
+   * is squared, which makes short faults more common than long ones.
+   */
   private scheduleEnd(restore: () => void): void {
-    const end = (): void => {
-      if (this.endings.delete(end)) restore()
+    const endFault = (): void => {
+      if (this.endings.delete(endFault)) restore()
     }
-    this.endings.add(end)
-    this.world.schedule.after(50 + 1500 * random(this.stream) ** 2, end)
+    this.endings.add(endFault)
+    this.world.schedule.after(50 + 1500 * random(this.stream) ** 2, endFault)
   }
 
   /** Injects a fault, and returns a function that ends it. */
@@ -80,9 +83,9 @@ export class Disturbances<Simulated extends SimulatedNode> {
         processes.crash(member, kind === 'powerCut')
         return () => processes.start(member)
       case 'pause': {
+        // The machine handles no events for up to a second. That ends by itself, so there is nothing to restore.
         const node = world.node(member)
         node.busyUntil = Math.max(node.busyUntil, world.now + 1000 * random(stream))
-        // A pause ends by itself.
         return () => undefined
       }
       case 'lossyLinks':

@@ -2,6 +2,17 @@ import type { CallStats } from '../../replicate/monitoring/call-stats.ts'
 import type { Replica } from '../../replicate/replica.ts'
 import type { ScenarioClock } from './scenario-clock.ts'
 
+// `simulateReplicas` runs a _scenario_, the user's test function, against a simulated cluster. There are two clocks:
+//
+// - The world's time drives engines, links and disks. It is simulated event by event, so it costs CPU time.
+// - The scenario's clock drives everything that the user can observe. It follows the world's time, but can jump ahead.
+//
+// Three kinds of event wait for the scenario's clock:
+//
+// - a _sleep_ of the scenario
+// - an _alarm_, which a replica sets for itself, for example to time out a call or to retry an effect
+// - a _machine timer_, which the user's state machine has scheduled
+
 interface IdleTimeParts {
   readonly clock: ScenarioClock
   readonly world: { readonly now: number }
@@ -9,99 +20,118 @@ interface IdleTimeParts {
   readonly running: () => readonly Replica[]
   /** Whether a random fault is active. */
   readonly isDisturbed: () => boolean
-  /** What a majority of the members' wall clocks has reached. */
+  /** The time of day that a majority of the members' wall clocks has reached. Machine timers are due by this time. */
   readonly clusterTime: () => number
 }
 
-// These durations are in the world's time, which is simulated event by event, and is what costs CPU time.
+// Durations in the world's time.
 
 const reviewEveryMs = 2
-/** After the scenario has changed something, the members get this long for comparisons, snapshots and upgrades. */
+/**
+ * After the scenario has changed something, the members get this long to compare states, take snapshots and upgrade.
+ */
 const settleMs = 3000
-/** A cluster that gets nothing done for this long, as without a quorum, counts as idle. Any call has timed out by then. */
+/**
+ * A cluster that gets nothing done for this long, as without a quorum, counts as idle. Any call has timed out by then.
+ */
 const stalledMs = 35_000
-/** How long a scenario may wait without a call or a sleep, if the cluster has nothing scheduled. */
+/** A scenario hangs if it makes no call for this long, while nothing at all is scheduled. */
 const quietMsMax = 10_000
-/** How long it may do so in any case. */
+/** A scenario also hangs if it neither makes a call nor sleeps for this long, whatever else is scheduled. */
 const withoutCallMsMax = 60_000
 
-/**
- * An _alarm_ is a replica's own timer. One with at most this delay only polls, as the leader does while a timer of the
- * state machine is pending. The clock may skip past it.
- */
-const pollMs = 1000
-/**
- * A scenario counts as polling forever if it sleeps more than `pollsMax` times while the cluster has no work, and its
- * clock has passed `pollingMs`.
- */
-const pollingMs = 600_000
-const pollsMax = 1000
+// Limits that concern the scenario's clock.
 
 /**
- * Skips the time in which a cluster of `simulateReplicas` has nothing to do, so that a scenario (the user's test
- * function) can sleep for a month. It also notices a scenario that would wait forever.
- *
- * There are two clocks. The world's time drives engines, links and disks, and never skips. The scenario's `clock`
- * drives sleeps, timeouts and the state machine's timers. When the cluster is idle, that clock jumps to the next of them.
+ * An alarm with at most this delay only checks for work, as the leader does while a machine timer is pending. The clock
+ * may jump past such an alarm.
+ */
+const pollingAlarmMsMax = 1000
+/** A scenario that sleeps more often than this while the cluster has no work is taken to be polling forever. */
+const sleepsWithoutWorkMax = 1000
+/** That conclusion is drawn only once the scenario's clock has passed this time. */
+const pollingSuspectedAfterMs = 600_000
+
+/**
+ * Makes the scenario's clock jump to the next event whenever the cluster has nothing to do, so that a scenario can
+ * sleep for a month. It also notices a scenario that would wait forever.
  */
 export class IdleTime {
   private readonly parts: IdleTimeParts
-  private nextReview = 0
-  /** The applied commands, and the finished proposals and reads, as of the last review. */
+  /** The numbers of applied commands, finished proposals and finished reads, as of the last review. */
   private counts = { applied: 0, proposed: 0, read: 0 }
-  /** When the scenario last changed the cluster, and when one of its calls or sleeps last ended. */
+  /** How often the scenario has slept since the cluster last had work. */
+  private sleepsWithoutWork = 0
+
+  // The remaining fields are in the world's time.
+  private nextReview = 0
+  /** When the scenario last changed the cluster, which includes finishing a proposal. */
   private changedAt = 0
-  private attendedAt = 0
-  /** When a command was last applied, and when the cluster was last seen idle. */
+  /** When the scenario last showed a sign of life: it changed the cluster, or one of its reads or sleeps ended. */
+  private scenarioActiveAt = 0
+  /** When a command was last applied. */
   private appliedAt = 0
+  /** When the cluster was last seen idle. */
   private idleAt = 0
-  /** Number of sleeps since the cluster last had work. */
-  private polls = 0
 
   constructor(parts: IdleTimeParts) {
     this.parts = parts
   }
 
-  /** The scenario has stopped or started a member, or set a clock. */
+  /** Call this when the scenario has changed the cluster, for example by stopping a member or setting a clock. */
   changed(): void {
     this.changedAt = this.parts.world.now
-    this.attendedAt = this.changedAt
+    this.scenarioActiveAt = this.changedAt
   }
 
-  /** A sleep has ended. */
+  /** Call this when a sleep has ended. */
   woke(): void {
-    this.attendedAt = this.parts.world.now
-    this.polls++
+    this.scenarioActiveAt = this.parts.world.now
+    this.sleepsWithoutWork++
   }
 
-  /** Called between events. Throws if the scenario hangs. */
+  /** Call this between events. It skips ahead if the cluster is idle, and throws if the scenario hangs. */
   review(): void {
-    const { world, clock, running, isDisturbed } = this.parts
+    const { world, running, isDisturbed } = this.parts
     if (world.now < this.nextReview) return
     this.nextReview = world.now + reviewEveryMs
 
     const replicas = running()
     this.noteActivity(replicas)
     this.throwIfScenarioIsStuck()
+
     // No time is skipped during a fault, or while the members may still be reacting to a change.
     if (isDisturbed() || world.now - this.changedAt < settleMs) return
 
-    const untilTimer = this.untilTimer(replicas)
+    const untilTimer = this.timeUntilMachineTimer(replicas)
     const isIdle = untilTimer > 0 && isAtRest(replicas)
     if (isIdle) this.idleAt = world.now
-    const isStalled = world.now - Math.max(this.idleAt, this.appliedAt, this.attendedAt) >= stalledMs
-    if (!isIdle && !isStalled) return
 
-    // Find the next thing that can happen. A timer that is overdue although the cluster has stalled cannot fire, so it
-    // does not count.
+    const isStalled = world.now - Math.max(this.idleAt, this.appliedAt, this.scenarioActiveAt) >= stalledMs
+    if (isIdle || isStalled) this.skipToNextEvent(replicas, untilTimer)
+  }
+
+  /**
+   * Moves the scenario's clock to the next machine timer, sleep or alarm. `untilTimer` is the time until the machine
+   * timer.
+   */
+  private skipToNextEvent(replicas: readonly Replica[], untilTimer: number): void {
+    const { clock } = this.parts
+
+    // If a machine timer is overdue, the cluster has stalled and cannot fire it. So only a future one counts.
     const timerDue = untilTimer > 0 ? clock.now + untilTimer : Infinity
-    const next = Math.min(timerDue, this.nextWakeUp(replicas))
-    if (timerDue < Infinity) this.polls = 0
+    const hasEffects = replicas.some(hasPendingEffects)
+    const next = Math.min(timerDue, this.nextSleepOrAlarm(hasEffects))
 
+    // If the cluster still has work ahead, a scenario that polls for the result is not polling in vain.
+    if (hasEffects || timerDue < Infinity) this.sleepsWithoutWork = 0
+
+    // An event that is due before the next review needs no jump.
     if (next === Infinity) this.throwIfNothingCanHappen()
     else if (next > clock.now + reviewEveryMs) clock.skipTo(next)
   }
 
+  /** Compares the replicas' counters with those of the last review, and records what has happened since. */
   private noteActivity(replicas: readonly Replica[]): void {
     const { now } = this.parts.world
     const before = this.counts
@@ -112,51 +142,54 @@ export class IdleTime {
     }
 
     if (this.counts.proposed > before.proposed) this.changed()
-    if (this.counts.read > before.read) this.attendedAt = now
+    if (this.counts.read > before.read) this.scenarioActiveAt = now
     if (this.counts.applied > before.applied) {
       this.appliedAt = now
-      this.polls = 0
+      this.sleepsWithoutWork = 0
     }
   }
 
-  /** The time until the state machine's first timer is due. It is Infinity if none is set, and negative if it is overdue. */
-  private untilTimer(replicas: readonly Replica[]): number {
+  /** The time until the first machine timer is due. It is Infinity if none is set, and negative if it is overdue. */
+  private timeUntilMachineTimer(replicas: readonly Replica[]): number {
     const times = replicas.map(({ machine }) => machine.state.system.timers.pending.firstTime)
     return Math.min(...times) - this.parts.clusterTime()
   }
 
-  /** The scenario's time at which a sleep next ends, a call times out, or an effect is retried. Infinity if none will. */
-  private nextWakeUp(replicas: readonly Replica[]): number {
-    const hasEffects = replicas.some(
-      ({ machine, parts }) => parts.perform !== undefined && machine.state.effects.size > 0,
-    )
-    if (hasEffects) this.polls = 0
-
+  /**
+   * Returns the scenario's time at which the next sleep ends or the next alarm rings, or Infinity if there is none.
+   * Short alarms are ignored unless effects are pending, in which case they may be retries.
+   */
+  private nextSleepOrAlarm(hasEffects: boolean): number {
     const timers = [...this.parts.clock.timers]
-    const awaited = timers.filter(({ kind, delay }) => kind === 'sleep' || delay > pollMs || hasEffects)
+    const awaited = timers.filter(({ kind, delay }) => kind === 'sleep' || delay > pollingAlarmMsMax || hasEffects)
     return awaited.reduce((earliest, { due }) => Math.min(earliest, due), Infinity)
   }
 
   private throwIfScenarioIsStuck(): void {
     const { world, clock } = this.parts
-    if (this.polls > pollsMax && clock.now > pollingMs)
+    if (this.sleepsWithoutWork > sleepsWithoutWorkMax && clock.now > pollingSuspectedAfterMs)
       throw new Error(
-        `the scenario seems to poll for something that will not happen: it has slept ${pollsMax} times in a row while ` +
-          'no command was applied, and no timer or effect was pending',
+        `the scenario seems to poll for something that will not happen: it has slept ${sleepsWithoutWorkMax} times ` +
+          'in a row while no command was applied, and no timer or effect was pending',
       )
 
-    if (world.now - this.attendedAt < withoutCallMsMax) return
+    if (world.now - this.scenarioActiveAt < withoutCallMsMax) return
     const isSleeping = [...clock.timers].some(({ kind }) => kind === 'sleep')
     if (!isSleeping) throw hangError('has long made no call')
   }
 
   private throwIfNothingCanHappen(): void {
-    const quietMs = this.parts.world.now - Math.max(this.attendedAt, this.appliedAt)
+    const quietMs = this.parts.world.now - Math.max(this.scenarioActiveAt, this.appliedAt)
     if (quietMs >= quietMsMax) throw hangError('the cluster has nothing more that it can do')
   }
 }
 
-/** Whether no replica has work in progress. */
+/** Whether the state machine has requested effects (actions on the outside world) that the replica can perform. */
+function hasPendingEffects({ machine, parts }: Replica): boolean {
+  return parts.perform !== undefined && machine.state.effects.size > 0
+}
+
+/** Whether all replicas are serving, have no work or proposals in progress, and have applied the same commands. */
 function isAtRest(replicas: readonly Replica[]): boolean {
   const commands = replicas[0]?.machine.state.commands
   return replicas.every(
@@ -165,6 +198,9 @@ function isAtRest(replicas: readonly Replica[]): boolean {
   )
 }
 
+/**
+ * A call that has succeeded is counted in the histogram `durations`. The others were rejected, or have no known result.
+ */
 function countFinishedCalls({ durations, rejected, unknown }: CallStats): number {
   return sum(durations.counts) + sum(rejected.values()) + unknown
 }

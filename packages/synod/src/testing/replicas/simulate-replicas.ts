@@ -2,6 +2,7 @@ import { messageOf } from '../../core/index.ts'
 import type { Declares, MachineApi } from '../../machine/index.ts'
 import { SimulatedReplicas, type SimulatedReplicasOptions } from './simulated-replicas.ts'
 
+// Every runtime has this function, but the library is compiled without the type declarations of any runtime.
 declare function queueMicrotask(callback: () => void): void
 
 /** Options for `simulateReplicas`. */
@@ -34,6 +35,8 @@ export async function simulateReplicas<
   Api extends MachineApi = MachineApi,
 >(
   options: SimulateReplicasOptions<State, Command, Result, Piece, Effect> & {
+    // This lets TypeScript infer `Api` from a machine that declares one. Through `object`, any other machine passes
+    // too.
     readonly machine: Declares<Api> | object
   },
   scenario: (replicas: SimulatedReplicas<State, Command, Result, Piece, Effect, Api>) => Promise<void>,
@@ -54,10 +57,14 @@ export async function simulateReplicas<
   }
 }
 
-/** Jest's fake timers hold back `queueMicrotask`. Replicas need it, so the scenario would wait until its time is up. */
+/**
+ * Throws if `queueMicrotask` does not work, as under Jest's fake timers. Replicas depend on that function, so the
+ * scenario would otherwise wait until its time is up.
+ */
 async function refuseFakeMicrotasks(): Promise<void> {
   const probe = { hasRun: false }
 
+  // A real microtask runs before the code after the `await`, because it was queued first.
   queueMicrotask(() => {
     probe.hasRun = true
   })

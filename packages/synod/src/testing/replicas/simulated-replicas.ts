@@ -44,39 +44,51 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly members?: readonly string[]
   /** Set this to false to disable random crashes and partitions. Default: true. */
   readonly disturbances?: boolean
-  /** @internal The members that have the option `holdUpgrade` at their next start. */
+  /** @internal The members that start with the option `holdUpgrade`, which postpones the switch to a new version. */
   readonly holding?: ReadonlySet<string>
-  /** @internal The limits on keys, clients, timers and events. */
+  /** @internal The limits on the idempotency keys, clients, timers and events that the replicated state keeps. */
   readonly limits?: SystemLimits
 }
 
-type Deployed = Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
+/** Any state machine that a member can be started with. */
+type AnyMachineCode = Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
+
+/** The checksum of one member's state. */
+interface MemberDigest {
+  readonly member: NodeId
+  readonly digest: NonNullable<ReturnType<Replica['machine']['digests']['step']>>
+}
 
 /** The simulation starts on 1 January 2030. */
 const epoch = 1_893_456_000_000
 /** How often the simulation checks whether the members have reached the state that it waits for. */
 const pollEveryMs = 20
-/** Slow links and disks, so that most faults hit commands in flight. */
-const slow = {
+/**
+ * Slow links and disks, so that most faults hit commands in flight. Most delays are 1 to 10 ms, and a few much longer.
+ */
+const slowLinksAndDisks = {
   latency: { kind: 'stragglers', min: 1, max: 10, straggle: 100 },
   syncTime: { kind: 'uniform', min: 1, max: 10 },
 } as const
 /** A short wait (`patience`) before a proposal is repeated, so that retries overlap with their first attempts. */
-const shortTimeout = { proposals: { ...defaultMemberOptions.proposals, patience: 200 } }
+const quickRetries = { proposals: { ...defaultMemberOptions.proposals, patience: 200 } }
 /** How long the final comparison waits for lagging members. Without a quorum, they never catch up. */
 const catchUpMs = 10_000
-/** The limit on a scenario's duration. It is in the world's time, so it does not count the idle time that is skipped. */
-const longestScenario = 600_000
-/** The number of microtasks to run between events, so that code after an `await` continues immediately. */
-const ticksPerEvent = 20
-const timing = { electionTimeoutMin: 150, heartbeatInterval: 15, maxMessageBytes: 4096 }
 /**
- * Each seed makes some members slow. These are the limits on how long they take to apply a command or to sync, which are
- * low because a scenario needs progress throughout. Round trips get no further delay, since `slow` has that.
+ * The limit on a scenario's duration. It is in the world's time, so it does not count the idle time that is skipped.
+ */
+const scenarioMsMax = 600_000
+/** The number of microtasks to run between events, so that code after an `await` continues immediately. */
+const microtasksPerEvent = 20
+/** The engine's settings: short timeouts, and messages that fit into the small journal files of a simulation. */
+const crashFaultTiming = { electionTimeoutMin: 150, heartbeatInterval: 15, maxMessageBytes: 4096 }
+/** A Byzantine engine needs longer timeouts. It has more rounds, each as long as the slowest member of a quorum. */
+const byzantineTiming = { electionTimeoutMin: 800, heartbeatInterval: 100 }
+/**
+ * Each seed makes some members slower still. These limits, in milliseconds, are low because a scenario needs progress
+ * throughout. Round trips get no extra delay, since `slowLinksAndDisks` already delays every message.
  */
 const bottleneckLimits = { apply: 12, sync: 5, roundTrip: 0 }
-/** Byzantine agreement takes more rounds, each as long as the slowest member of a quorum. */
-const byzantineTiming = { electionTimeoutMin: 800, heartbeatInterval: 100 }
 
 /**
  * A simulated cluster that replicates a state machine, as passed to a `simulateReplicas` scenario. It runs the
@@ -94,7 +106,7 @@ export class SimulatedReplicas<
   Api extends MachineApi = MachineApi,
 > {
   readonly members: readonly NodeId[]
-  /** A description of the first error in a state machine or a member, if there was one. */
+  /** A description of the first bug that was found in the state machine or a member. It makes the run fail. */
   fault: string | undefined
   /** The exception from `apply`, kept for its stack trace. */
   private faultCause: Error | undefined
@@ -102,13 +114,15 @@ export class SimulatedReplicas<
   private readonly world: World<MachineMember>
   private readonly clock: ScenarioClock
   private readonly idleTime: IdleTime
-  /** Each member's latest incarnation: the handle that the scenario gets, and the replica behind it. */
-  private readonly handles = new Map<NodeId, Replicated<State, Command, Result, Api>>()
+  /** The replica of each member's latest incarnation. */
   private readonly replicas = new Map<NodeId, Replica>()
+  /** For each of those replicas, the public object through which the scenario uses it. */
+  private readonly handles = new Map<NodeId, Replicated<State, Command, Result, Api>>()
   /** The members that `deploy` has given other code. */
-  private readonly deployed = new Map<NodeId, Deployed>()
+  private readonly deployedMachines = new Map<NodeId, AnyMachineCode>()
   /** How far `skewClock` has set each member's wall clock ahead, in milliseconds. */
   private readonly clockErrors = new Map<NodeId, number>()
+  /** Set when a member logs that a migration has failed, so that `upgrade` can throw. */
   private failedMigration: Error | undefined
   private readonly disturbances: Disturbances<MachineMember> | undefined
   /** The source of the scenario's random choices. */
@@ -122,7 +136,7 @@ export class SimulatedReplicas<
     this.members = options.members ?? ['a', 'b', 'c']
 
     this.world = new World({
-      ...slow,
+      ...slowLinksAndDisks,
       bottlenecks: drawBottlenecks(new Draws(seed), this.members, { limits: bottleneckLimits }),
       seed,
       nodes: this.members,
@@ -134,7 +148,7 @@ export class SimulatedReplicas<
     this.idleTime = new IdleTime({
       clock: this.clock,
       world: this.world,
-      running: () => this.running().map(([, replica]) => replica),
+      running: () => this.runningReplicas().map(([, replica]) => replica),
       isDisturbed: () => this.disturbances?.isDisturbing === true,
       clusterTime: () => this.clusterTime(),
     })
@@ -147,25 +161,30 @@ export class SimulatedReplicas<
     for (const node of this.members) this.start(node)
   }
 
+  /** Builds a member each time that the world starts its process. `ports` are its simulated disk, network and clock. */
   private makeMember(self: NodeId, ports: Ports, diskId: string): MachineMember {
     const { engine = defaultEngine, perform, effectTimeout, keyRetention } = this.options
-    const machine = this.deployed.get(self) ?? this.options.upgradeFrom ?? this.options.machine
+    const machine = this.deployedMachines.get(self) ?? this.options.upgradeFrom ?? this.options.machine
 
-    const fault: Fault = (message, cause) => {
+    // Wrap the machine in checks that find nondeterminism and similar bugs.
+    const reportFault: Fault = (message, cause) => {
       if (this.fault !== undefined) return
       this.fault = `${self}: ${message}`
       this.faultCause = cause
     }
-    const strict = strictMachine(machine, fault, () => this.world.spendApplyTime(self))
+    const checkedMachine = strictMachine(machine, reportFault, () => this.world.spendApplyTime(self))
     const { isByzantine } = faultModels[engine]
 
     // Free the storage of the member's previous incarnation.
     this.replicas.get(self)?.machine.close()
+
+    // A contact normally holds a member's name and addresses. The simulated network needs no addresses.
     const contacts = this.members.map((name) => [name, writeContact({ name })])
     const membership = simpleMembership(this.members, Object.fromEntries(contacts) as Record<NodeId, string>)
     const identity = { self, cluster: '00000000000000c1', membership, diskId }
+
+    // Of all that a replica logs, only a failed migration matters here. No other error has a `version` field.
     const logError = (message: string, fields: object = {}): void => {
-      // Only the report of a failed migration has a version.
       if ('version' in fields && 'error' in fields)
         this.failedMigration = new Error(`${message}\n${String(fields.error)}`, { cause: fields.error })
     }
@@ -173,9 +192,9 @@ export class SimulatedReplicas<
     const replica = new Replica({
       engine,
       ports,
-      code: new MachineCode(strict),
-      settings: { ...smallMemberOptions, ...shortTimeout, ...identity },
-      timing: isByzantine ? byzantineTiming : timing,
+      code: new MachineCode(checkedMachine),
+      settings: { ...smallMemberOptions, ...quickRetries, ...identity },
+      timing: isByzantine ? byzantineTiming : crashFaultTiming,
       ...(isByzantine && { signatures: this.signatures.port(self), digests: { digest: sha256 } }),
       description: { name: self, clientUrls: [] },
       host: this.hostOf(self, ports),
@@ -193,13 +212,17 @@ export class SimulatedReplicas<
     return replica.member
   }
 
-  /** Connects a replica to its simulated machine. Calls reach only the incarnation in which the member was created. */
+  /**
+   * Returns the clocks, timers and random numbers of a replica's simulated machine. The host belongs to the member's
+   * current incarnation. Once that has ended, the host ignores calls into the member, and its timers do not ring.
+   */
   private hostOf(self: NodeId, ports: Ports): MemberHost {
     const { world, clock } = this
     const { life } = world.node(self)
     const seeds = world.draws.for(`seeds of ${self}`)
     return {
       runtime: 'the simulator',
+      // `world.act` runs the call as an event of the member's machine.
       enter: (call) => {
         if (world.node(self).lives(life)) world.act(self, call)
       },
@@ -224,10 +247,11 @@ export class SimulatedReplicas<
     return present(latestFirst[Math.floor(latestFirst.length / 2)], 'a cluster has members')
   }
 
-  private running(): [NodeId, Replica][] {
+  private runningReplicas(): [NodeId, Replica][] {
     return [...this.replicas].filter(([member]) => this.world.isUp(member))
   }
 
+  /** Wraps a replica in the object that `replicate` would return. A simulation has no server and no statistics. */
   private handleOf(self: NodeId, replica: Replica): Replicated<State, Command, Result, Api> {
     const { world } = this
     const { life } = world.node(self)
@@ -238,6 +262,7 @@ export class SimulatedReplicas<
         const stopped = new Promise((resolve) => world.act(self, () => replica.member.stopAndSave(graceMs, resolve)))
         // The member may crash meanwhile.
         await Promise.race([stopped, replica.closed])
+        // If the process is still alive, end it. Otherwise tell the replica why it has ended.
         if (world.node(self).lives(life)) world.kill(self)
         else replica.halted(world.node(self).halted)
       },
@@ -248,12 +273,15 @@ export class SimulatedReplicas<
   replica(member?: NodeId): Replicated<State, Command, Result, Api> {
     if (member !== undefined) this.checkMember(member)
 
-    // If no member is running, the first one is returned, and its calls fail.
-    const running = this.members.filter((each) => this.world.isUp(each))
-    const isFreeChoice = member === undefined && running.length > 0
-    const choices = isFreeChoice ? running : [member ?? this.members[0]]
-    const chosen = choices[choose(this.stream, choices.length)] ?? ''
+    const candidates = member === undefined ? this.defaultCandidates() : [member]
+    const chosen = candidates[choose(this.stream, candidates.length)] ?? ''
     return present(this.handles.get(chosen), `there is a member ${chosen}`)
+  }
+
+  /** Returns the running members. If there is none, it returns the first member, whose calls will fail. */
+  private defaultCandidates(): readonly (NodeId | undefined)[] {
+    const running = this.members.filter((member) => this.world.isUp(member))
+    return running.length > 0 ? running : [this.members[0]]
   }
 
   private checkMember(member: NodeId): void {
@@ -266,7 +294,10 @@ export class SimulatedReplicas<
     return choose(this.stream, alternatives)
   }
 
-  /** Waits in simulated time. The time in which the cluster is idle is skipped, so a month costs little more than a minute. */
+  /**
+   * Waits in simulated time. The time in which the cluster is idle is skipped, so a month costs little more than a
+   * minute.
+   */
   async sleep(milliseconds: number): Promise<void> {
     return new Promise((resolve) => {
       this.clock.start('sleep', milliseconds, () => {
@@ -294,6 +325,7 @@ export class SimulatedReplicas<
     if (!this.world.isUp(member)) return
     if (power) this.world.powerCut(member)
     else this.world.kill(member)
+    // Tell the replica, so that its pending calls fail. It has no reason to report, since it did not stop by itself.
     this.replicas.get(member)?.stopped(undefined)
   }
 
@@ -313,7 +345,7 @@ export class SimulatedReplicas<
     member: NodeId,
     machine: Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown> = this.options.machine,
   ): void {
-    this.deployed.set(member, machine)
+    this.deployedMachines.set(member, machine)
     this.crash(member, false)
     this.start(member)
   }
@@ -329,6 +361,7 @@ export class SimulatedReplicas<
       await this.sleep(200 + this.choose(800))
     }
 
+    // The last of the versions in a replica's code is the newest.
     const hasOldVersion = ({ machine, parts }: Replica): boolean => machine.state.version !== parts.code.versions.at(-1)
     while ([...this.replicas.values()].some(hasOldVersion)) {
       if (this.failedMigration !== undefined) throw this.failedMigration
@@ -336,7 +369,7 @@ export class SimulatedReplicas<
     }
   }
 
-  /** A member that has stopped by itself is a fault of the run. */
+  /** Looks for members that have stopped by themselves. Such a stop is a bug, and makes the run fail. */
   private noticeHalts(): void {
     for (const [member, replica] of this.replicas) {
       const { halted } = this.world.node(member)
@@ -352,43 +385,38 @@ export class SimulatedReplicas<
     this.disturbances?.end()
     for (const member of this.members) this.start(member)
 
-    const counts = (): number[] => [...this.replicas.values()].map(({ machine }) => machine.state.commands)
-    for (const replica of this.handles.values()) await replica.read()
-    while (new Set(counts()).size > 1) await this.sleep(pollEveryMs)
+    // A read returns only once its replica has caught up with the cluster.
+    for (const handle of this.handles.values()) await handle.read()
+
+    const commandCounts = (): number[] => [...this.replicas.values()].map(({ machine }) => machine.state.commands)
+    while (new Set(commandCounts()).size > 1) await this.sleep(pollEveryMs)
   }
 
   /** Runs the simulation until the scenario ends. Rejects with the scenario's error, or with the first `fault`. */
   async play(scenario: (replicas: this) => Promise<void>): Promise<void> {
     try {
       await this.run(scenario)
-      await this.run(async () => this.compareStates(), this.world.now + longestScenario)
+      // The final comparison also waits in simulated time, so it runs like a second scenario.
+      await this.run(async () => this.compareStates(), this.world.now + scenarioMsMax)
     } finally {
       for (const { machine } of this.replicas.values()) machine.close()
     }
   }
 
   /**
-   * Throws if two running members have different states after the same command. The members compare their states
-   * themselves, but the scenario may have ended before their next comparison. Members that it has stopped stay down.
+   * Throws if two running members have different states after the same command. Members also compare their states
+   * periodically, but the scenario may have ended before the next time. A member that the scenario stopped stays down.
    */
   private async compareStates(): Promise<void> {
     this.disturbances?.end()
-    const counts = (): number[] => this.running().map(([, { machine }]) => machine.state.commands)
 
+    // Let lagging members catch up. This wait bypasses `sleep`, so that it does not count as polling by the scenario.
+    const commandCounts = (): number[] => this.runningReplicas().map(([, { machine }]) => machine.state.commands)
     const until = this.world.now + catchUpMs
-    // Unlike `sleep`, this wait does not count as polling by the scenario.
-    while (this.world.now < until && new Set(counts()).size > 1)
+    while (this.world.now < until && new Set(commandCounts()).size > 1)
       await new Promise<void>((resolve) => this.clock.start('sleep', pollEveryMs, resolve))
 
-    // Compute a checksum of each member's state. Its log index does not matter here.
-    const digests = this.running().flatMap(([member, { machine }]) => {
-      if (machine.state.commands === 0) return []
-      machine.digests.begin(0)
-      let digest = machine.digests.step()
-      while (digest === undefined) digest = machine.digests.step()
-      return { member, digest }
-    })
-
+    const digests = this.computeDigests()
     for (const { member, digest } of digests) {
       const other = digests.find((each) => each.digest.commands === digest.commands && !isSame(each.digest, digest))
       if (other === undefined) continue
@@ -399,8 +427,23 @@ export class SimulatedReplicas<
     }
   }
 
+  /** Computes a checksum of the state of each running member that has applied a command. */
+  private computeDigests(): MemberDigest[] {
+    return this.runningReplicas().flatMap(([member, { machine }]) => {
+      if (machine.state.commands === 0) return []
+
+      // The argument is the log index with which the checksum is labeled. It does not matter here.
+      machine.digests.begin(0)
+      let digest = machine.digests.step()
+      while (digest === undefined) digest = machine.digests.step()
+      return { member, digest }
+    })
+  }
+
   /** Starts the scenario, and handles one simulated event after another until it has ended or there is a `fault`. */
-  private async run(scenario: (replicas: this) => Promise<void>, until = longestScenario): Promise<void> {
+  private async run(scenario: (replicas: this) => Promise<void>, until = scenarioMsMax): Promise<void> {
+    // The scenario cannot be awaited, because it makes progress only while the loop below runs events. Instead, it sets
+    // `outcome` when it ends: to an empty object if it has succeeded, or else to its error.
     let outcome: { readonly error?: unknown } | undefined
     scenario(this).then(
       () => (outcome = {}),
@@ -410,7 +453,7 @@ export class SimulatedReplicas<
     const { schedule } = this.world
     for (;;) {
       this.noticeHalts()
-      for (let turn = 0; turn < ticksPerEvent; turn++) await Promise.resolve()
+      for (let turn = 0; turn < microtasksPerEvent; turn++) await Promise.resolve()
       if (outcome !== undefined || this.fault !== undefined) break
 
       this.idleTime.review()

@@ -10,25 +10,27 @@ import { strictStorageMachine } from './strict-storage.ts'
 type Attempt = { readonly text: string } & ({ readonly result: unknown } | { readonly error: unknown })
 
 /**
- * Wraps the machine of a `simulateReplicas` test to report, through `fault`, bugs that members would notice only much
- * later. It calls `spendTime` once for each command, to charge its simulated duration. A machine with an immutable state
- * is checked in this file, and one with its own storage in strict-storage.ts.
+ * Wraps the state machine of a `simulateReplicas` test in checks. They find bugs, such as nondeterminism, that members
+ * would notice only much later, and report them through `fault`. The wrapper also calls `spendTime` once for each
+ * command, so that commands take simulated time.
  */
 export function strictMachine(
   given: AnyMachine<unknown, never, unknown, unknown, unknown>,
   fault: Fault,
   spendTime: () => void,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
+  // There are two kinds of machine. One kind has its own storage, such as SQLite, and has separate checks.
   const machine = storageMachineOf(given)
   if (!(machine instanceof PlainMachine)) return strictStorageMachine(machine, fault, spendTime)
 
+  // A plain machine has an immutable state, and consists of one definition for each of its versions.
   const definitions = machine.definitions.map((definition) => new StrictDefinition(definition, fault, spendTime))
   return new PlainMachine(definitions, machine.handlers)
 }
 
 /**
- * Freezes states so that mutation throws, runs each command and migration twice to compare the results, and checks that
- * each state survives a snapshot.
+ * Wraps one version of a plain machine. It freezes each state so that a mutation throws, runs each command and
+ * migration twice to compare the results, and checks that each state survives a snapshot.
  */
 class StrictDefinition implements Definition {
   readonly version: number
@@ -36,68 +38,76 @@ class StrictDefinition implements Definition {
   readonly migration: string
   readonly snapshot?: (state: unknown) => Iterable<unknown>
   readonly restore?: (pieces: readonly unknown[]) => unknown
-  private readonly machine: Definition
+  private readonly definition: Definition
   private readonly fault: Fault
   private readonly spendTime: () => void
 
-  constructor(machine: Definition, fault: Fault, spendTime: () => void) {
-    this.version = machine.version
-    this.source = machine.source
-    this.migration = machine.migration
-    this.machine = machine
+  constructor(definition: Definition, fault: Fault, spendTime: () => void) {
+    this.version = definition.version
+    this.source = definition.source
+    this.migration = definition.migration
+    this.definition = definition
     this.fault = fault
     this.spendTime = spendTime
 
-    if (machine.snapshot !== undefined) this.snapshot = (state) => machine.snapshot?.(state) ?? []
-    if (machine.restore !== undefined) this.restore = (pieces) => deepFreeze(machine.restore?.(pieces))
+    // These two methods are optional, and the wrapper must have them only if the original does.
+    if (definition.snapshot !== undefined) this.snapshot = (state) => definition.snapshot?.(state) ?? []
+    if (definition.restore !== undefined) this.restore = (pieces) => deepFreeze(definition.restore?.(pieces))
   }
 
   initial(): unknown {
-    return deepFreeze(this.machine.initial())
+    return deepFreeze(this.definition.initial())
   }
 
   apply(state: unknown, command: unknown, context: CommandContext<unknown>): unknown {
     this.spendTime()
-    const at = `at the command ${encodeValue(command, 'command')}`
-    return this.runTwice('apply', at, context, (given) => this.machine.apply(state, command, given))
+    const occasion = `at the command ${encodeValue(command, 'command')}`
+    return this.runTwice('apply', occasion, context, (runContext) => this.definition.apply(state, command, runContext))
   }
 
   migrate(state: unknown, context: CommandContext<unknown>): unknown {
-    const { machine } = this
-    if (machine.migrate === undefined) return state
+    const { definition } = this
+    if (definition.migrate === undefined) return state
 
-    const at = `in the migration to version ${this.version}`
-    return this.runTwice('migrate', at, context, (given) => machine.migrate?.(state, given))
+    const occasion = `in the migration to version ${this.version}`
+    return this.runTwice('migrate', occasion, context, (runContext) => definition.migrate?.(state, runContext))
   }
 
-  /** Reports a fault if two runs differ, or throw a TypeError. `at` describes the occasion for those reports. */
+  /**
+   * Runs the user's function `name` twice, and returns or throws what the first run did. Reports a fault if the runs
+   * differ. `occasion` is a phrase for such reports, as in "at the command 5".
+   */
   private runTwice(
     name: string,
-    at: string,
+    occasion: string,
     context: CommandContext<unknown>,
-    run: (given: CommandContext<unknown>) => unknown,
+    run: (runContext: CommandContext<unknown>) => unknown,
   ): unknown {
-    // Both contexts give the same random numbers, and note what their run requests. `rewindCommand` lets `Math.random()`
-    // and its like repeat their values too.
+    // Both contexts give the same random numbers, and record the effects, timers and events that their run requests.
+    // `rewindCommand` makes `Math.random()` and similar functions repeat their values too.
     const { real, realRequests, trial, trialRequests } = repeatable(context)
     const first = this.attempt(() => run(real))
     rewindCommand()
     const second = this.attempt(() => run(trial))
 
-    if (first.text !== second.text) this.fault(nondeterminism(name, at, `gives ${first.text}, and then ${second.text}`))
+    if (first.text !== second.text)
+      this.fault(nondeterminism(name, occasion, `gives ${first.text}, and then ${second.text}`))
+
     const requested = encodeValue(realRequests, 'the requests')
     const requestedAgain = encodeValue(trialRequests, 'the requests')
     if (requested !== requestedAgain)
-      this.fault(nondeterminism(name, at, `requests ${requested}, and then ${requestedAgain}`))
+      this.fault(nondeterminism(name, occasion, `requests ${requested}, and then ${requestedAgain}`))
 
     if ('error' in first) {
       const { error } = first
-      if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)
+      // A machine may throw to refuse a command. A TypeError is taken for a bug, such as a write to the frozen state.
+      if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${occasion}: ${error.message}`, error)
       throw error
     }
 
+    // The function returns either the new state, or a `Reply` that holds the new state, an answer and effects.
     const state = first.result instanceof Reply ? first.result.state : first.result
-    this.checkSnapshot(deepFreeze(state), at)
+    this.checkSnapshot(deepFreeze(state), occasion)
     return first.result
   }
 
@@ -112,25 +122,28 @@ class StrictDefinition implements Definition {
     }
   }
 
+  /** Returns a text that is equal for equal states. */
   private textOf(state: unknown): string {
     return this.piecesOf(state)
       .map((piece) => canonicalText(piece, 'the state'))
       .join(' ')
   }
 
+  /** Returns the pieces of the state's snapshot. Without a `snapshot` function, the whole state is the only piece. */
   private piecesOf(state: unknown): unknown[] {
-    return this.machine.snapshot === undefined ? [state] : [...this.machine.snapshot(state)]
+    return this.definition.snapshot === undefined ? [state] : [...this.definition.snapshot(state)]
   }
 
-  /** Checks the machine's own `snapshot` and `restore`, if it has them. */
-  private checkSnapshot(state: unknown, at: string): void {
-    const { machine } = this
-    if (machine.restore === undefined) return
+  /** If the user has written a `restore` function, checks that it rebuilds this state from the state's snapshot. */
+  private checkSnapshot(state: unknown, occasion: string): void {
+    const { definition } = this
+    if (definition.restore === undefined) return
 
+    // Convert each piece to JSON and back, as a real snapshot does.
     const pieces = this.piecesOf(state).map((piece) => JSON.parse(plainText(piece, 'a piece')) as unknown)
     const before = this.textOf(state)
-    const after = this.textOf(machine.restore(pieces))
-    if (before !== after) this.fault(`\`restore\` gives another state ${at}: ${after} instead of ${before}`)
+    const after = this.textOf(definition.restore(pieces))
+    if (before !== after) this.fault(`\`restore\` gives another state ${occasion}: ${after} instead of ${before}`)
   }
 }
 

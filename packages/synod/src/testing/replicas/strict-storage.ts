@@ -19,6 +19,9 @@ import { repeatable, type Fault } from './repeatable.ts'
 type AnyStorage = Storage<unknown, unknown, unknown, unknown>
 type AnyStorageMachine = StorageMachine<unknown, unknown, unknown, unknown>
 
+/** The result or the exception of one run of a change, with a text by which two runs are compared. */
+type Attempt = { readonly text: string } & ({ readonly result: unknown } | { readonly error: unknown })
+
 /**
  * Wraps a machine that has its own storage, such as SQLite, so that `simulateReplicas` checks it with `StrictStorage`.
  * `fault` reports a bug in the machine. `spendTime` is called before each command, to charge its simulated duration.
@@ -29,6 +32,7 @@ export function strictStorageMachine(
   spendTime: () => void,
 ): AnyStorageMachine {
   return {
+    // Everything but `open` is passed on to the original machine.
     ...('handlers' in machine && { handlers: machine.handlers }),
     versions: machine.versions,
     keepsAllMigrations: machine.keepsAllMigrations === true,
@@ -40,9 +44,15 @@ export function strictStorageMachine(
 }
 
 /**
- * Reports, through `fault`, bugs that members would notice only much later. It runs each command and migration twice,
- * with a rollback in between, and checks that the state survives a snapshot. With `execution: 'leader'`, a command need
- * not be deterministic, so it runs once, and only the replay and the undoing of its writes are checked.
+ * Wraps a storage in checks. They find bugs that members would notice only much later, and report them through `fault`.
+ *
+ * A _change_ is a command or a migration. The host runs a change, and then calls `commit` or `rollback`. This class
+ * runs each change twice, with a rollback in between, and compares the runs. It also checks that the state survives a
+ * snapshot.
+ *
+ * A machine with `execution: 'leader'` works differently, through `writeRecorder`. Only the leader runs a command. It
+ * records the command's writes and undoes them, and all members then replay those writes. Such a command need not be
+ * deterministic, so it runs once, and only the undoing and the replay are checked.
  */
 class StrictStorage implements AnyStorage, RecordingStorage {
   private readonly machine: AnyStorageMachine
@@ -50,14 +60,17 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   private readonly fault: Fault
   private readonly spendTime: () => void
   private readonly storage: AnyStorage
-  /** The state's version, and the version that it will have when the change in progress is committed. */
+  /** The version of the committed state. */
   private version: number
+  /**
+   * The version that the state will have once the change in progress is committed. Only a migration makes it differ.
+   */
   private nextVersion: number
-  private commits = 0
+  private committedCommands = 0
   /** Whether the storage is running commands whose writes will be undone. */
   private isSpeculating = false
   /** Describes the change in progress for an error message, as in "at the command …". */
-  private at = ''
+  private occasion = ''
 
   constructor(machine: AnyStorageMachine, options: StorageOptions, fault: Fault, spendTime: () => void) {
     this.machine = machine
@@ -84,6 +97,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     }
   }
 
+  /** Runs `work`, whose writes the recorder undoes afterward. Checks that the state is then as it was before. */
   private speculate(recorder: WriteRecorder, work: () => void): void {
     const before = checksumOf(this.storage.digest())
 
@@ -98,21 +112,24 @@ class StrictStorage implements AnyStorage, RecordingStorage {
       this.fault('writes that are not committed have stayed in the state')
   }
 
+  /** Runs a command on the leader, and collects its writes in `writes`. */
   private record(recorder: WriteRecorder, command: unknown, context: CommandContext<unknown>, writes: Writes): unknown {
     this.spendTime()
-    this.at = `at the command ${encodeValue(command, 'command')}`
+    this.occasion = `at the command ${encodeValue(command, 'command')}`
     this.nextVersion = this.version
 
     try {
       return recorder.record(command, context, writes)
     } catch (error) {
-      if (isInstance(error, TypeError)) this.fault(`a TypeError was thrown ${this.at}: ${error.message}`, error)
+      // A machine may throw to refuse a command, but a TypeError is taken for a bug.
+      if (isInstance(error, TypeError)) this.fault(`a TypeError was thrown ${this.occasion}: ${error.message}`, error)
       throw error
     }
   }
 
+  /** Applies the writes that the leader has recorded for a command. That must never fail. */
   private replay(recorder: WriteRecorder, writes: string, inputs: Pick<CommandContext, 'now' | 'random'>): void {
-    this.at = 'after the writes of a command'
+    this.occasion = 'after the writes of a command'
     this.nextVersion = this.version
 
     try {
@@ -125,53 +142,61 @@ class StrictStorage implements AnyStorage, RecordingStorage {
 
   apply(command: unknown, context: CommandContext<unknown>): unknown {
     this.spendTime()
-    this.at = `at the command ${encodeValue(command, 'command')}`
+    this.occasion = `at the command ${encodeValue(command, 'command')}`
     this.nextVersion = this.version
     // Each run gets its own copy, since a storage may keep or freeze the command.
-    return this.runTwice('apply', context, (given) => this.storage.apply(copyOf(command), given))
+    return this.runTwice('apply', context, (runContext) => this.storage.apply(copyOf(command), runContext))
   }
 
   migrate(version: number, context: CommandContext<unknown>): void {
-    this.at = `in the migration to version ${version}`
+    this.occasion = `in the migration to version ${version}`
     this.nextVersion = version
-    this.runTwice('migrate', context, (given) => this.storage.migrate(version, given))
+    this.runTwice('migrate', context, (runContext) => this.storage.migrate(version, runContext))
   }
 
-  /** Runs a change, rolls it back, and runs it again. Reports a fault if the two runs differ, or throw a TypeError. */
+  /**
+   * Runs a change, rolls it back, and runs it again. Returns or throws what the second run did. Reports a fault if the
+   * rollback is incomplete, if the runs differ, or if they throw a TypeError. `name` is the user's function.
+   */
   private runTwice(
     name: string,
     context: CommandContext<unknown>,
-    run: (given: CommandContext<unknown>) => unknown,
+    run: (runContext: CommandContext<unknown>) => unknown,
   ): unknown {
-    const { storage, at } = this
+    const { storage, occasion } = this
     const before = checksumOf(storage.digest())
+    // Both contexts give the same random numbers, and record the effects, timers and events that their run requests.
     const contexts = repeatable(context)
 
     const first = attempt(() => run(contexts.trial), contexts.trialRequests)
     storage.rollback()
-    if (checksumOf(storage.digest()) !== before) this.fault(`a rollback does not restore the state ${at}`)
+    if (checksumOf(storage.digest()) !== before) this.fault(`a rollback does not restore the state ${occasion}`)
 
     // Let `Math.random()` and its like return the same values again.
     rewindCommand()
     const second = attempt(() => run(contexts.real), contexts.realRequests)
-    if (first.text !== second.text) this.fault(nondeterminism(name, at, `gives ${first.text}, and then ${second.text}`))
+    if (first.text !== second.text)
+      this.fault(nondeterminism(name, occasion, `gives ${first.text}, and then ${second.text}`))
 
     if ('result' in second) return second.result
     const { error } = second
-    if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${at}: ${error.message}`, error)
+    if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${occasion}: ${error.message}`, error)
     throw error
   }
 
   commit(): boolean {
     const isChanged = this.storage.commit()
+    // A commit during speculation will be undone, so it is neither counted nor checked.
     if (this.isSpeculating) return isChanged
 
     const isMigration = this.nextVersion !== this.version
     this.version = this.nextVersion
 
-    // A snapshot costs as much as the whole state, so only the 1st, 2nd, 4th … command is followed by one.
-    if (!isMigration) this.commits++
-    if (isMigration || Number.isInteger(Math.log2(this.commits))) this.checkSnapshot()
+    // Check a snapshot after each migration. A snapshot costs as much as the whole state, so of the commands only the
+    // 1st, 2nd, 4th, 8th and so on are followed by one.
+    if (!isMigration) this.committedCommands++
+    const isPowerOfTwo = Number.isInteger(Math.log2(this.committedCommands))
+    if (isMigration || isPowerOfTwo) this.checkSnapshot()
     return isChanged
   }
 
@@ -179,16 +204,19 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   private checkSnapshot(): void {
     const copy = this.machine.open(this.options)
     const source = this.storage.snapshot()
+    // The second argument says how far the log has been applied. Only the states are compared, so it is left empty.
     const sink = copy.install(this.version, { index: 0, records: new Map() })
 
     for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sink.write(chunk)
     source.close()
+
+    // A sink may need several calls of `prepare` before it can finish.
     let hasMoreWork = true
     while (hasMoreWork) hasMoreWork = sink.prepare?.() === true
     sink.finish()
 
     if (checksumOf(copy.digest()) !== checksumOf(this.storage.digest()))
-      this.fault(`a snapshot changes the state ${this.at}`)
+      this.fault(`a snapshot changes the state ${this.occasion}`)
     copy.close()
   }
 
@@ -226,14 +254,12 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   }
 }
 
-/** The result or the exception of one run of a change, with a text by which two runs are compared. */
-type Attempt = { readonly text: string } & ({ readonly result: unknown } | { readonly error: unknown })
-
 function attempt(run: () => unknown, requests: readonly unknown[]): Attempt {
   try {
     const result = run()
     return { result, text: encodeValue([result ?? null, requests], 'the result') }
   } catch (error) {
+    // A failure of the storage itself is not an outcome of the change, and so is not compared.
     if (error instanceof StorageFailure) throw error
     return { error, text: String(error) }
   }
@@ -243,6 +269,7 @@ function copyOf(command: unknown): unknown {
   return decodeValue(encodeValue(command, 'command'))
 }
 
+/** Computes a state's checksum in one go. The source works in steps, and returns undefined until the last one. */
 function checksumOf(source: DigestSource): number {
   let digest = source.step()
   while (digest === undefined) digest = source.step()
