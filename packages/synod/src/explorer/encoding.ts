@@ -1,8 +1,8 @@
 import { assert, isInstance } from '../core/index.ts'
 
 /**
- * Returns a canonical text for plain data, which is equal only for equal values. The model checker interns and compares
- * values by this text. It resembles JSON, but keys are sorted and undefined fields are omitted.
+ * Returns a text for plain data, such that two values have the same text only if they are equal. The model checker
+ * compares values by this text. It resembles JSON, but keys are sorted and undefined fields are omitted.
  */
 export function encode(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value)
@@ -22,19 +22,19 @@ export function encode(value: unknown): string {
   return `{${parts.join(',')}}`
 }
 
-/** Returns a deep copy of plain data. Byte arrays are shared, because the protocol contract makes them immutable. */
+/** Returns a deep copy of plain data. Byte arrays are shared, because protocols are not allowed to modify them. */
 export function copy<T>(value: T): T {
-  return copied(value) as T
+  return deepCopy(value) as T
 }
 
-function copied(value: unknown): unknown {
+function deepCopy(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || isInstance(value, Uint8Array)) return value
-  if (Array.isArray(value)) return value.map(copied)
+  if (Array.isArray(value)) return value.map(deepCopy)
 
   const clone: Record<string, unknown> = { ...value }
   for (const key in clone) {
     const field = clone[key]
-    if (typeof field === 'object') clone[key] = copied(field)
+    if (typeof field === 'object') clone[key] = deepCopy(field)
   }
   return clone
 }

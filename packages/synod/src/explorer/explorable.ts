@@ -1,6 +1,9 @@
 import type { Space } from './space.ts'
 
-/** A bound of a model, which `synod explore` offers as a flag. */
+// The model checker can search only a finite number of states, so each model has "bounds", such as the number of nodes.
+// A model's author declares them with `integer` and `toggle`, and `describeModel` turns them into command-line flags.
+
+/** A bound of a model, as `synod explore` offers it on the command line. */
 export interface Parameter {
   readonly name: string
   readonly description: string
@@ -28,8 +31,9 @@ export function parameter(name: string, description: string, fallback: number, l
   return { name, description, fallback, least, most }
 }
 
-/** A parameter that is not named yet, and the conversion of its number to the value that the model gets. */
+/** A bound as a model declares it. It has no name yet, because `describeModel` derives that from its key. */
 export interface Bound<Value> extends Omit<Parameter, 'name'> {
+  /** Converts the number from the command line to the value that the model gets. */
   readonly read: (chosen: number) => Value
 }
 

@@ -13,7 +13,10 @@ export interface Exploration {
   readonly text: string
   /** The number of the initial state. */
   readonly start: number
-  /** The events as text. `alternative` selects among the results of an event whose handler makes random choices. */
+  /**
+   * The events that lead to the violation, as text. If an event's handler makes random choices, the event has several
+   * possible results, and `alternative` says which one to take.
+   */
   readonly path: readonly Pick<Step, 'event' | 'alternative'>[]
 }
 
@@ -23,14 +26,14 @@ export class ExplorationUnreadable extends Error {
 }
 
 /**
- * An event in the file: the index of its form, its alternative, and its numbers. This keeps the file small, because a
- * long run repeats a few events with different rounds and ballots. For example, the event "1 sends 2b in 7" has the
- * form `["", " sends ", "b in ", ""]` and the numbers 1, 2 and 7.
+ * The parts of an event's text between its numbers. For example, the event "1 sends 2b in 7" has the form
+ * `["", " sends ", "b in ", ""]`, and the numbers 1, 2 and 7. A long run repeats a few forms with different numbers, so
+ * the file stays small by listing each form only once.
  */
-type WrittenEvent = readonly [form: number, alternative: number, ...integerPattern: number[]]
-
-/** An event template: the parts of its text between the numbers. */
 type Form = readonly string[]
+
+/** An event as it is written in the file: the index of its form, its alternative, and its numbers. */
+type WrittenEvent = readonly [form: number, alternative: number, ...numbers: number[]]
 
 /** The JSON document in the file. */
 interface Written extends Omit<Exploration, 'path'> {
@@ -57,6 +60,7 @@ export function writeExploration({ path, ...rest }: Exploration): string {
     return [formIndex, alternative, ...values]
   })
 
+  // The document is assembled by hand, to control its line breaks. `slice` removes the braces around the first fields.
   const headerFields = JSON.stringify({ synod: 'exploration', version: explorationVersion, ...rest }).slice(1, -1)
   const lines = (items: readonly string[]): string => (items.length === 0 ? '[]' : `[\n  ${items.join(',\n  ')}\n ]`)
   const formLines = lines([...forms.keys()])
@@ -64,7 +68,7 @@ export function writeExploration({ path, ...rest }: Exploration): string {
   return `{${headerFields},\n "forms":${formLines},\n "path":${pathLines}\n}\n`
 }
 
-/** Whether the text looks like a model checker replay file, of any version. */
+/** Whether the text begins like a model checker replay file. Files of version 1 begin with a `format` field. */
 export function isExploration(text: string): boolean {
   return /^\s*\{\s*("synod"\s*:\s*"exploration"|"format"\s*:\s*"synod exploration 1")/.test(text)
 }

@@ -2,21 +2,29 @@ import type { Batch } from './batch.ts'
 import { zeros } from './memory.ts'
 
 /**
- * The set of visited states, stored as 64-bit fingerprints in an open-addressing hash table. JavaScript's `Set` is
- * limited to 16,777,216 elements, at 56 bytes each. Two states with the same fingerprint would count as one, and
- * `collisionBound` gives the probability of that.
+ * The set of states that a search has visited. Each gets an index, in the order in which it was added.
+ *
+ * JavaScript's `Set` is limited to 16,777,216 elements, at 56 bytes each. This class stores only a "fingerprint" of
+ * each state, a 64-bit hash, in an open-addressing hash table. Two states with the same fingerprint would count as one,
+ * and `collisionBound` gives the probability of that.
  */
 export class Fingerprints {
   private readonly seed: number
-  /** Triples of the fingerprint's two halves and the state's index plus 1, which is 0 in an empty slot. */
+  /**
+   * The table. Each slot takes three integers: the fingerprint's high half, its low half, and the state's index plus 1.
+   * Adding 1 leaves 0 to mark an empty slot.
+   */
   private slots = new Int32Array(3 * 1024)
-  /** The number of slots minus 1. That number is a power of two, so `& mask` turns a hash into a slot. */
+  /** The number of slots is a power of two, and this is one less. So `hash & mask` is the position of a slot. */
   private mask = 1023
   private count = 0
   /** The two halves of the fingerprint that `hash` computed last. Returning them would allocate. */
   private high = 0
   private low = 0
-  /** Stores the result of the prefetching reads, so that the JIT compiler cannot eliminate them. */
+  /**
+   * `addAll` reads memory only to bring it into the CPU cache. It stores what it has read here, because the JIT
+   * compiler would otherwise remove those reads.
+   */
   protected prefetched = 0
 
   /**
@@ -37,8 +45,8 @@ export class Fingerprints {
   }
 
   /**
-   * Returns the index of a new state, or the complement (`~`) of a known state's index. If it throws `OutOfMemory`, the
-   * set is unchanged.
+   * Adds a state. If the state is new, returns its index. If it was known, returns the complement (`~`) of its index,
+   * which is negative. If this method throws `OutOfMemory`, the set is unchanged.
    */
   add(state: Int32Array): number {
     this.reserve(1)
@@ -50,18 +58,18 @@ export class Fingerprints {
   find(state: Int32Array): number {
     this.hash(state, 0, state.length)
     const found = this.probe(this.high, this.low, false)
-    // `probe` returns a known index as its complement.
+    // `probe` returns a negative number, the complement of the index, only for a known state.
     return found < 0 ? ~found : -1
   }
 
   /**
-   * Calls `add` for each state of a batch, and writes the results to `batch.numbers`. Nearly every lookup misses the
-   * CPU cache, so all slots are read first, which lets the memory accesses overlap.
+   * Does what `add` does for each state of a batch, and writes the results to `batch.numbers`. Nearly every lookup
+   * misses the CPU cache. So this method first reads the slots of all states, which lets the memory accesses overlap.
    */
   addAll(batch: Batch): void {
     this.reserve(batch.count)
     const { slots, mask } = this
-    let read = 0
+    let touched = 0
 
     // Hash all states. `numbers` holds the low halves until the lookups replace them.
     for (let i = 0; i < batch.count; i++) {
@@ -72,14 +80,14 @@ export class Fingerprints {
     }
 
     // Prefetch the slots.
-    for (let i = 0; i < batch.count; i++) read |= slots[3 * ((batch.numbers[i] ?? 0) & mask) + 2] ?? 0
-    this.prefetched = read
+    for (let i = 0; i < batch.count; i++) touched |= slots[3 * ((batch.numbers[i] ?? 0) & mask) + 2] ?? 0
+    this.prefetched = touched
 
     for (let i = 0; i < batch.count; i++)
       batch.numbers[i] = this.probe(batch.highs[i] ?? 0, batch.numbers[i] ?? 0, true)
   }
 
-  /** Grows the table above a load factor of 5/8, where probing becomes slow. */
+  /** Makes room for `more` states. The table is kept at most 5/8 full, because probing is slow beyond that. */
   private reserve(more: number): void {
     while (8 * (this.count + more) > 5 * (this.mask + 1)) this.grow()
   }
@@ -92,6 +100,7 @@ export class Fingerprints {
     let end = to
     while (end > from && words[end - 1] === 0) end--
 
+    // Each half has its own mixing function. The constants are arbitrary, apart from having well-mixed bits.
     let high = this.seed ^ 0x243f6a88
     let low = this.seed ^ 0x13198a2e
     for (let i = from; i < end; i++) {
@@ -108,26 +117,27 @@ export class Fingerprints {
 
   /**
    * Looks for a fingerprint by linear probing. Returns the complement (`~`) of its index if it is known. Otherwise it
-   * returns the next free index, and inserts the fingerprint if `adds` is set.
+   * returns the next free index, and inserts the fingerprint if `insertsIfNew` is set.
    */
-  private probe(high: number, low: number, adds: boolean): number {
+  private probe(high: number, low: number, insertsIfNew: boolean): number {
     const { slots, mask } = this
-    let at = low & mask
+    let position = low & mask
     for (;;) {
-      const slot = 3 * at
+      const slot = 3 * position
       const indexPlusOne = slots[slot + 2] ?? 0
       if (indexPlusOne === 0) {
-        if (!adds) return this.count
+        if (!insertsIfNew) return this.count
         slots[slot] = high
         slots[slot + 1] = low
         slots[slot + 2] = ++this.count
         return this.count - 1
       }
       if (slots[slot] === high && slots[slot + 1] === low) return ~(indexPlusOne - 1)
-      at = (at + 1) & mask
+      position = (position + 1) & mask
     }
   }
 
+  /** Doubles the table, and moves each entry to the first free slot from its new position. */
   private grow(): void {
     const old = this.slots
     this.slots = zeros(2 * old.length)
@@ -136,11 +146,11 @@ export class Fingerprints {
     const { slots, mask } = this
     for (let i = 0; i < old.length; i += 3) {
       if (old[i + 2] === 0) continue
-      let at = (old[i + 1] ?? 0) & mask
-      while (slots[3 * at + 2] !== 0) at = (at + 1) & mask
-      slots[3 * at] = old[i] ?? 0
-      slots[3 * at + 1] = old[i + 1] ?? 0
-      slots[3 * at + 2] = old[i + 2] ?? 0
+      let position = (old[i + 1] ?? 0) & mask
+      while (slots[3 * position + 2] !== 0) position = (position + 1) & mask
+      slots[3 * position] = old[i] ?? 0
+      slots[3 * position + 1] = old[i + 1] ?? 0
+      slots[3 * position + 2] = old[i + 2] ?? 0
     }
   }
 }

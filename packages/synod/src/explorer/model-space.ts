@@ -9,7 +9,8 @@ import type { Happening, Scene, Shows } from './scene.ts'
 import { checkPropertyCount, type Property, type Space } from './space.ts'
 import { Symmetry, widened, type Renaming } from './symmetry.ts'
 
-const rules: Rules<Model<unknown, unknown, unknown>> = {
+/** The type that each field of a user's model must have. */
+const fieldRules: Rules<Model<unknown, unknown, unknown>> = {
   initial: anArray,
   names: anArray,
   liars: anArray,
@@ -21,31 +22,37 @@ const rules: Rules<Model<unknown, unknown, unknown>> = {
 /**
  * The state space of a `Model`. Pass it to `search` or `randomWalk`.
  *
- * A state is an array of integers: the ID of each process's interned value, the ID of the shared value, and then a bit
- * for each message that has been sent.
+ * A search holds millions of states, so it stores each as a short array of integers. Every distinct value gets an ID
+ * (is "interned"). A state consists of the ID of each process's value, the ID of the shared value, and then a bit for
+ * each message that has been sent. With two processes, `[4, 0, 7, 0b101]` means that they have the values 4 and 0, that
+ * the shared value is 7, and that the messages 0 and 2 have been sent.
  */
 export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   readonly properties: readonly Property[]
   private readonly model: Model<Process, Shared, Message>
-  private readonly tests: readonly ModelProperty<Process, Shared, Message>[]
+  /** The model's properties with their functions. The public `properties` has only their names and kinds. */
+  private readonly modelProperties: readonly ModelProperty<Process, Shared, Message>[]
   /** The number of integers before the bit set: one for each process, and one for the shared value. */
   private readonly slots: number
   private readonly processes = new Interner<Process>()
   private readonly shared = new Interner<Shared>()
   private readonly messages = new Interner<Message>()
   private readonly events = new Interner<string>()
+  /** Maps all states that are symmetric to each other to one of them. Undefined if the model has no symmetry. */
   readonly representative: ((state: Int32Array) => Int32Array) | undefined
   /** The state that is being built. The array is reused. */
   private next: Int32Array
 
   constructor(model: Model<Process, Shared, Message>) {
+    // A misspelled `properties` is an error, because the search would pass without checking anything. Any other unknown
+    // field only causes a warning, because earlier releases ignored it.
     checkSpelling('ModelSpace', model, ['properties'])
-    checkReleasedOptions('ModelSpace', model, rules)
+    checkReleasedOptions('ModelSpace', model, fieldRules)
     checkProperties(model.properties ?? [], { always: ['broken'], sometimes: ['seen'] })
 
     this.model = model
-    this.tests = model.properties ?? []
-    this.properties = checkPropertyCount(this.tests.map(({ name, kind }) => ({ name, kind })))
+    this.modelProperties = model.properties ?? []
+    this.properties = checkPropertyCount(this.modelProperties.map(({ name, kind }) => ({ name, kind })))
     this.slots = present(model.initial[0], 'a model must have an initial state').processes.length + 1
     this.next = new Int32Array(this.slots)
 
@@ -54,10 +61,12 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     this.representative = symmetry && ((state) => symmetry.canonical(state))
   }
 
+  /** The length of the longest state so far: the slots, and one integer for every 32 distinct messages. */
   get width(): number {
     return this.slots + ((this.messages.size + 31) >>> 5)
   }
 
+  /** Calls `visit` for each initial state. */
   starts(visit: (state: Int32Array) => void): void {
     for (const { processes, shared, messages } of this.model.initial) {
       this.next.fill(0)
@@ -68,15 +77,18 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     }
   }
 
+  /** Calls `visit` for each action that is enabled in a state, with the resulting state and the action's ID. */
   successors(state: Int32Array, visit: (next: Int32Array, event: number) => void): void {
     const result = this.model.actions(this.decoded(state), (action, change) => {
-      // A renaming may have created messages that were not sent so far.
+      // Symmetry reduction also interns messages, so `width` may have grown since `next` was last used.
       if (this.next.length < this.width) this.next = new Int32Array(this.width)
       this.next.set(state)
       this.next.fill(0, state.length)
       this.apply(change)
       visit(this.next, this.events.number(action, action))
     })
+
+    // An async `actions` function would report its actions too late, so it is refused.
     notPromise(result, 'the function', 'actions')
   }
 
@@ -85,17 +97,17 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
    * `sometimes` one. Both are bit masks, with bit i for property i.
    */
   judge(state: Int32Array, open: number): number {
-    if (this.tests.length === 0) return 0
+    if (this.modelProperties.length === 0) return 0
 
     const decoded = this.decoded(state)
     let decided = 0
-    for (const [i, test] of this.tests.entries()) {
+    for (const [i, modelProperty] of this.modelProperties.entries()) {
       if ((open & (1 << i)) === 0) continue
 
       const decides =
-        test.kind === 'always'
-          ? violationOf(test.broken(decoded), 'the property', test.name) !== undefined
-          : notPromise(test.seen(decoded), 'the property', test.name)
+        modelProperty.kind === 'always'
+          ? violationOf(modelProperty.broken(decoded), 'the property', modelProperty.name) !== undefined
+          : notPromise(modelProperty.seen(decoded), 'the property', modelProperty.name)
       if (decides) decided |= 1 << i
     }
     return decided
@@ -105,11 +117,12 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     return this.events.value(event)
   }
 
+  /** Describes how a state decides a property: the violation of an `always` property, or else the property's name. */
   finding(state: Int32Array, property: number): string {
-    const test = this.tests[property]
-    if (test === undefined) return ''
-    if (test.kind !== 'always') return test.name
-    return test.broken(this.decoded(state)) ?? ''
+    const modelProperty = this.modelProperties[property]
+    if (modelProperty === undefined) return ''
+    if (modelProperty.kind !== 'always') return modelProperty.name
+    return modelProperty.broken(this.decoded(state)) ?? ''
   }
 
   stateText(state: Int32Array): string {
@@ -121,7 +134,8 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   }
 
   /**
-   * Shows no messages, because those of a specification have no sender and no receiver. `liars` are Byzantine nodes.
+   * Returns a state for display. It shows no messages, because those of a model have no sender and no receiver. The
+   * Byzantine nodes (`liars`) are shown without a state.
    */
   scene(state: Int32Array): Scene {
     const { processes } = this.decoded(state)
@@ -148,6 +162,7 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
 
     const messages: Message[] = []
     for (let word = this.slots; word < state.length; word++) {
+      // Visit the set bits from the lowest. `bits &= bits - 1` clears the lowest one.
       for (let bits = state[word] ?? 0; bits !== 0; bits &= bits - 1) {
         const id = 32 * (word - this.slots) + lowestBit(bits)
         messages.push(this.messages.value(id))
@@ -177,7 +192,7 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     }
   }
 
-  /** Turns a renaming of values into a renaming of their IDs. */
+  /** Turns a permutation that works on the model's values into one that works on their IDs. */
   private renaming(renaming: ModelRenaming<Process, Shared, Message>): Renaming {
     const sharedSlot = this.slots - 1
     return {

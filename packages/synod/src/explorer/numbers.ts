@@ -5,9 +5,9 @@ const chunkBits = 16
 const chunkLength = 1 << chunkBits
 
 /**
- * A growing list of 32-bit integers, for the model checker's data on each of millions of states. It is stored in
- * chunks, so that it is never copied as a whole. An index's high bits select the chunk, and its low bits the place in
- * it.
+ * A growing list of 32-bit integers, in which the model checker keeps a number for each of millions of states. The list
+ * is stored in chunks, so that growing never copies it. The high bits of an index select the chunk, and the low bits
+ * select the element within that chunk.
  */
 export class Numbers {
   private readonly chunks: Int32Array[] = []

@@ -5,9 +5,9 @@ import { zeros } from './memory.ts'
  * times, so it is a hash table with linear probing in one typed array.
  */
 export class PairMap {
-  /** Triples of the two keys and the value plus 1, which is 0 in an empty slot. */
+  /** Each slot takes three integers: the two keys, and the value plus 1. Adding 1 leaves 0 to mark an empty slot. */
   private slots = new Int32Array(3 * 256)
-  /** The number of slots minus 1. That number is a power of two, so `& mask` turns a hash into a slot. */
+  /** The number of slots is a power of two, and this is one less. So `hash & mask` is the position of a slot. */
   private mask = 255
   private count = 0
 
@@ -21,6 +21,7 @@ export class PairMap {
     for (let at = hash(a, b) & mask; ; at = (at + 1) & mask) {
       const slot = 3 * at
       const valuePlusOne = slots[slot + 2] ?? 0
+      // The search ends at the entry or at an empty slot, for which the result is 0 - 1.
       if (valuePlusOne === 0 || (slots[slot] === a && slots[slot + 1] === b)) return valuePlusOne - 1
     }
   }

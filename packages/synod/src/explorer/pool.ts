@@ -2,41 +2,46 @@ import { isInstance } from '../core/index.ts'
 import { encode } from './encoding.ts'
 import { Interner } from './interner.ts'
 
-/** A value's canonical object, and a short string that identifies it. */
+/** A value in the pool. */
 interface Pooled {
+  /** The one object that stands for all equal values. */
   readonly value: unknown
+  /** A short string that identifies the value, such as `#12`. For a primitive value, it is the value's own text. */
   readonly text: string
 }
 
+/** A key of an object. */
 interface Field {
   readonly key: string
-  /** Stands for the key in a record's text, and is shorter. */
+  /** A short string, such as `,3:`, that replaces the key in the object's lookup text. */
   readonly label: string
 }
 
 /**
- * Stands for the objects that list the same keys in the same order, so that their keys are sorted only once. The shapes
- * form a trie, whose root is the empty object.
+ * A sequence of keys. Most objects list the same keys in the same order as many others, so the sorted keys are cached
+ * for each sequence. The shapes form a tree, in which the root has no keys, and each child has one more than its
+ * parent.
  */
 interface Shape {
-  /** The shapes with one more key. */
-  readonly longer: Map<string, Shape>
+  /** The children, by the key that they add. */
+  readonly children: Map<string, Shape>
   /** The sorted keys, once an object of this shape has been seen. */
   fields: readonly Field[] | undefined
 }
 
 /**
- * Interns values and everything nested in them, with equality as in `encode`. Node states differ little, so their
- * common parts are stored once, identified by a short string, and compared by identity.
+ * Keeps one copy of each distinct value, and of everything nested in it. The model checker sees many node states that
+ * differ little. With the pool, their common parts are stored once, and can be compared by identity.
  *
- * A value's text contains the short strings of its parts. If `[1,2]` is known as `#0`, then `[[1,2],3]` is looked up
- * under the text `[#0,3]`.
+ * A value is looked up by a text that is built from the short strings of its parts. If `[1,2]` is known as `#0`, then
+ * `[[1,2],3]` has the lookup text `[#0,3]`. As in `encode`, the order of keys and undefined fields make no difference.
  */
 export class Pool {
-  /** Maps the text under which a value is looked up to its canonical object and its short string. */
+  /** The values so far, by lookup text. */
   private readonly known = new Map<string, Pooled>()
+  /** Numbers the keys of all objects, for their labels. */
   private readonly keys = new Interner<string>()
-  private readonly shapes: Shape = { longer: new Map(), fields: undefined }
+  private readonly rootShape: Shape = { children: new Map(), fields: undefined }
 
   /** Returns the value's canonical object, and a string that is unique to it. */
   intern<T>(value: T): { readonly value: T; readonly text: string } {
@@ -46,55 +51,58 @@ export class Pool {
   private pooled(value: unknown): Pooled {
     if (typeof value !== 'object' || value === null) return { value, text: encode(value) }
     if (isInstance(value, Uint8Array)) return this.known.get(encode(value)) ?? this.enter(encode(value), value)
-    return Array.isArray(value) ? this.list(value) : this.record(value as Readonly<Record<string, unknown>>)
+    return Array.isArray(value)
+      ? this.pooledArray(value)
+      : this.pooledObject(value as Readonly<Record<string, unknown>>)
   }
 
-  private list(value: readonly unknown[]): Pooled {
+  private pooledArray(value: readonly unknown[]): Pooled {
     const items = value.map((item) => this.pooled(item))
-    const text = `[${items.map((item) => item.text).join(',')}]`
-    const known = this.known.get(text)
+    const lookupText = `[${items.map((item) => item.text).join(',')}]`
+    const known = this.known.get(lookupText)
     if (known !== undefined) return known
 
     const values = items.map((item) => item.value)
-    return this.enter(text, values)
+    return this.enter(lookupText, values)
   }
 
-  private record(value: Readonly<Record<string, unknown>>): Pooled {
+  private pooledObject(value: Readonly<Record<string, unknown>>): Pooled {
     const fields = this.sortedFields(Object.keys(value))
     const values: unknown[] = []
-    let text = '{'
+    let lookupText = '{'
     for (const { key, label } of fields) {
       const field = this.pooled(value[key])
       values.push(field.value)
-      if (field.value !== undefined) text += label + field.text
+      if (field.value !== undefined) lookupText += label + field.text
     }
 
-    const known = this.known.get(text)
+    const known = this.known.get(lookupText)
     if (known !== undefined) return known
 
     const entries = fields.map(({ key }, i) => [key, values[i]])
-    return this.enter(text, Object.fromEntries(entries))
+    return this.enter(lookupText, Object.fromEntries(entries))
   }
 
   /** Returns the keys sorted and labeled. The result is cached for each sequence of keys. */
   private sortedFields(keys: readonly string[]): readonly Field[] {
-    let shape = this.shapes
+    let shape = this.rootShape
     for (const key of keys) {
-      let longer = shape.longer.get(key)
-      if (longer === undefined) {
-        longer = { longer: new Map(), fields: undefined }
-        shape.longer.set(key, longer)
+      let child = shape.children.get(key)
+      if (child === undefined) {
+        child = { children: new Map(), fields: undefined }
+        shape.children.set(key, child)
       }
-      shape = longer
+      shape = child
     }
 
-    return (shape.fields ??= keys.toSorted().map((key) => ({ key, label: `,${this.keys.number(key)}:` })))
+    shape.fields ??= keys.toSorted().map((key) => ({ key, label: `,${this.keys.number(key)}:` }))
+    return shape.fields
   }
 
-  /** Makes a new value the canonical one for its text, and gives it the next short string. */
-  private enter(text: string, value: unknown): Pooled {
+  /** Adds a new value to the pool, and gives it the next short string. */
+  private enter(lookupText: string, value: unknown): Pooled {
     const pooled = { value, text: `#${this.known.size}` }
-    this.known.set(text, pooled)
+    this.known.set(lookupText, pooled)
     return pooled
   }
 }

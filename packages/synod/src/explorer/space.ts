@@ -1,10 +1,10 @@
 /**
  * A state space to search. `ActorSpace` and `ModelSpace` implement it.
  *
- * A state is an array of integers. It begins with _slots_, each holding the ID of an interned value such as one node's
- * state. Bit sets follow, with a bit for each interned item such as a message in flight. A state therefore takes about
- * ten integers, however large its values are. Comparisons ignore trailing zeros, because the bit sets grow during a
- * search.
+ * A state is an array of integers. To keep it short, each distinct value, such as one node's state, is stored once and
+ * given an ID. The array begins with _slots_, each of which holds such an ID. Bit sets follow, with a bit for each
+ * distinct item, such as a message in flight. A state therefore takes about ten integers, however large its values are.
+ * The bit sets grow as a search finds new items, so comparisons ignore trailing zeros.
  */
 export interface Space {
   readonly properties: readonly Property[]
@@ -17,8 +17,9 @@ export interface Space {
    */
   successors(state: Int32Array, visit: (next: Int32Array, event: number) => void): void
   /**
-   * Returns the properties that this state decides, by violating an `always` property or satisfying any other.
-   * Both `open`, the properties to check, and the result are bit masks.
+   * Returns the properties that this state decides. A state decides an `always` property by violating it, and any other
+   * property by satisfying it. `open` selects the properties to check. It and the result are bit masks, with bit i for
+   * `properties[i]`.
    */
   judge(state: Int32Array, open: number): number
   /**
@@ -41,7 +42,10 @@ export interface Space {
    * reduction. Initial states and successors keep their real names, so that every path is a real run.
    */
   readonly representative?: ((state: Int32Array) => Int32Array) | undefined
-  /** Tells which events commute, for sleep sets. Undefined if that is not known. */
+  /**
+   * Tells which events commute. The search then skips orders of events that lead to the same state, a technique known
+   * as sleep sets. Undefined if the space does not know.
+   */
   readonly independence?: Independence | undefined
 }
 

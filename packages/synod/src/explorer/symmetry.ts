@@ -2,11 +2,14 @@ import { lowestBit } from './bits.ts'
 import { PairMap } from './pair-map.ts'
 
 /**
- * A permutation of the nodes, applied to a model checker state. Such a state begins with _slots_, each holding the ID
- * of a value (a _component_), and ends with a bit set that has one bit for each _item_, such as a message in flight.
+ * A permutation of the nodes, applied to a state of the model checker.
+ *
+ * A state is an array of integers. It begins with _slots_. Each slot holds the ID of a _component_, such as one node's
+ * state. The rest is a bit set, with one bit for each _item_, such as a message in flight. Swapping the nodes a and b
+ * swaps their slots, and also changes every component and item that mentions either name.
  */
 export interface Renaming {
-  /** The new slot of a value. */
+  /** Returns the slot to which this slot's component moves. */
   slot(slot: number): number
   /** Returns the ID of a slot's value after renaming. */
   component(number: number, slot: number): number
@@ -23,11 +26,13 @@ export class Symmetry {
   /** The number of slots in a state. The bit set of items follows them. */
   private readonly slots: number
   private readonly renamings: readonly Renaming[]
-  /** Caches the IDs of renamed values, by renaming, slot and original ID. */
-  private readonly components = new PairMap()
-  private readonly items = new PairMap()
-  /** Reused buffers for the smallest renaming so far, and for the one that is compared with it. */
+  /** Caches the results of `Renaming.component`, by renaming, slot and original ID. */
+  private readonly componentCache = new PairMap()
+  /** Caches the results of `Renaming.item`, by renaming and original ID. */
+  private readonly itemCache = new PairMap()
+  /** A reused buffer for the smallest version of the state so far. */
   private least = new Int32Array(0)
+  /** A reused buffer for the version that is being built, and then compared with `least`. */
   private renamed = new Int32Array(0)
 
   constructor(slots: number, renamings: readonly Renaming[]) {
@@ -43,8 +48,9 @@ export class Symmetry {
 
     for (let i = 0; i < this.renamings.length; i++) {
       this.rename(state, i)
-      if (!this.isLess()) continue
+      if (!this.isRenamedSmaller()) continue
 
+      // Swap the buffers, which avoids a copy.
       const spare = this.least
       this.least = this.renamed
       this.renamed = spare
@@ -62,37 +68,40 @@ export class Symmetry {
     this.renamed.fill(0)
 
     for (let slot = 0; slot < slots; slot++)
-      this.renamed[renaming.slot(slot)] = this.component(renaming, renamingIndex, slot, state[slot] ?? 0)
+      this.renamed[renaming.slot(slot)] = this.renamedComponent(renaming, renamingIndex, slot, state[slot] ?? 0)
 
-    for (let word = slots; word < state.length; word++)
+    for (let word = slots; word < state.length; word++) {
+      // Visit the set bits from the lowest. `bits &= bits - 1` clears the lowest one.
       for (let bits = state[word] ?? 0; bits !== 0; bits &= bits - 1) {
         const item = 32 * (word - slots) + lowestBit(bits)
-        this.set(this.item(renaming, renamingIndex, item))
+        this.setItemBit(this.renamedItem(renaming, renamingIndex, item))
       }
+    }
   }
 
   /** Returns the renamed ID of a slot's value. The cache returns -1 if it has no entry yet. */
-  private component(renaming: Renaming, renamingIndex: number, slot: number, number: number): number {
+  private renamedComponent(renaming: Renaming, renamingIndex: number, slot: number, number: number): number {
+    // The cache takes two integers as its key, so the renaming and the slot are combined into one.
     const key = renamingIndex * this.slots + slot
-    const known = this.components.get(key, number)
+    const known = this.componentCache.get(key, number)
     if (known >= 0) return known
 
     const renamed = renaming.component(number, slot)
-    this.components.set(key, number, renamed)
+    this.componentCache.set(key, number, renamed)
     return renamed
   }
 
-  private item(renaming: Renaming, renamingIndex: number, item: number): number {
-    const known = this.items.get(renamingIndex, item)
+  private renamedItem(renaming: Renaming, renamingIndex: number, item: number): number {
+    const known = this.itemCache.get(renamingIndex, item)
     if (known >= 0) return known
 
     const renamed = renaming.item(item)
-    this.items.set(renamingIndex, item, renamed)
+    this.itemCache.set(renamingIndex, item, renamed)
     return renamed
   }
 
-  /** Sets an item's bit. Renaming can create a new item, so the arrays may have to grow. */
-  private set(item: number): void {
+  /** Sets an item's bit in `renamed`. Renaming can create a new item, so both buffers may have to grow. */
+  private setItemBit(item: number): void {
     const word = this.slots + (item >>> 5)
     if (word >= this.renamed.length) {
       this.renamed = widened(this.renamed, word + 1)
@@ -102,7 +111,7 @@ export class Symmetry {
   }
 
   /** Whether `renamed` is lexicographically smaller than `least`. */
-  private isLess(): boolean {
+  private isRenamedSmaller(): boolean {
     const { renamed, least } = this
     for (let i = 0; i < least.length; i++) {
       const difference = (renamed[i] ?? 0) - (least[i] ?? 0)

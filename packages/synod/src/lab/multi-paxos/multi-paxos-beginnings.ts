@@ -20,18 +20,31 @@ import {
 } from '../log-engine/model/beginning.ts'
 
 // Scripted runs after which a search of Multi-Paxos can start (`synod explore multi-paxos --begin N`). They let the
-// model checker reach states that are too far from the initial one. Each step selects an event by its text: see
-// log-engine/model/beginning.ts. The servers are a to e. A "canvass" asks for support before a ballot, like Raft's
-// Pre-Vote.
+// model checker reach states that are too far from the initial one. The servers are a to e.
 //
-// `fires('a')` is a's election timeout, and `gets('b', 'accept', 'a')` delivers an accept from a to b. A server also
-// sends messages to itself, such as its own promise. `excluded` lists the events that the search then leaves out, and
-// `links('a', 'b')` stands for all deliveries between a and b.
+// The model checker describes each event in a line of text. A step of a script is a list of substrings (`Words`) that
+// selects the event whose text has them all:
+//
+//   fires('a')                  a's election timer fires. A second argument names another timer.
+//   gets('b', 'accept', 'a')    b receives an accept from a. A server also sends messages to itself.
+//   asked('a', 'propose 1')     A client makes a request of a.
+//   exchange('a', 'b')          These servers exchange messages until none has an effect.
+//   losesNewest('b', 1)         b restarts without its newest record.
+//   { each: words }             Every event that matches happens.
+//
+// `excluded` lists the events that the search then leaves out, to stay small:
+//
+//   timeouts('learn')           This timer fires, on any server.
+//   links('a', 'b', 'c')        A message is delivered between a and b, or between a and c.
+//   silent('a')                 Anything happens at a.
 
 /** `receives`, restricted to the message types of Multi-Paxos. */
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
 
-/** The voters stop waiting for their leader, and give their support. The candidate then promises its own ballot. */
+/**
+ * The candidate starts a ballot. First the voters stop waiting for their leader (their `lease` timer fires). The
+ * candidate then asks for their support in a "canvass", which is like Raft's Pre-Vote, and promises its own ballot.
+ */
 function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
   return [
     ...voters.map((voter) => fires(voter, 'lease')),
@@ -72,16 +85,20 @@ const dRemoved = [
   gets('a', 'accepted', 'c'),
 ]
 
-/** b gets reports from all peers but d, and waits for d until it gives up. */
+/** b is repairing its damaged disk. It gets reports from all peers but d, and waits for d until it gives up. */
 const bGivesUpOnD = [
   exchange('a', 'b', 'c', 'e'),
   fires('b', 'repair'),
   exchange('a', 'b', 'c', 'e'),
   fires('b', 'repair'),
+  // This matches the message types whose names end in "Promise".
   { each: [' is lost', 'Promise"'] },
 ]
 
-/** The accepts without values that announce a new leader and its decisions. Those of reads have later rounds. */
+/**
+ * The deliveries of accepts without values in a leader's first heartbeat round, which only announce the leader and its
+ * decisions. The accepts that confirm a read have later rounds, and do not match.
+ */
 const announcements: Words = [' receives ', '"proposals":[],"round":1,']
 
 /**

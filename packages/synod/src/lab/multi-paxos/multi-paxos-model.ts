@@ -24,10 +24,12 @@ import { nodeNames } from '../simulation/node-names.ts'
 import { beginnings } from './multi-paxos-beginnings.ts'
 import { multiPaxosProperties, multiPaxosSteps } from './multi-paxos-properties.ts'
 
-/** The bounds for exploring Multi-Paxos. */
+/** The limits within which the model checker explores Multi-Paxos. */
 export interface MultiPaxosBounds extends EngineFeatures {
   readonly servers: number
-  /** The highest ballot round that a member may start or canvass for. */
+  /**
+   * The highest ballot number that a member may start, or canvass for. A "canvass" asks for support before a ballot.
+   */
   readonly ballots: number
   /**
    * Heartbeat rounds per leader, the first at the start of its ballot. With 0, accept messages without proposals are
@@ -45,16 +47,20 @@ export interface MultiPaxosBounds extends EngineFeatures {
   readonly duplicates: number
   /** The total number of election timeouts on all servers. */
   readonly elections: number
-  /** If false, every canvass succeeds immediately, so phase 1 starts in all cases where it could, and in more. */
+  /**
+   * Whether a canvass exchanges real messages. If false, every canvass succeeds at once. That saves states and hides
+   * none of the ballots, because a ballot then starts whenever a real canvass could have allowed it.
+   */
   readonly canvass: boolean
+  /** If true, a leader steps down when it no longer hears from a quorum. */
   readonly checkQuorum: boolean
   /** If true, a sync is a separate event. Otherwise records are durable immediately. */
   readonly lateDisk: boolean
   /** The number of reads at a leader. Each takes a round. Default: 0. */
   readonly reads?: number
-  /** The position of a membership change in `changes`, counting from 1. Default: 0, for none. */
+  /** Selects one of the predefined membership changes, counting from 1. Default: 0, for none. */
   readonly change?: number
-  /** The position of a prefix in `beginnings`, counting from 1. Default: 0, to start from the initial state. */
+  /** Selects the scripted run in `beginnings` that precedes the search, counting from 1. Default: 0, for none. */
   readonly begin?: number
 }
 
@@ -72,6 +78,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
   const membership = simpleMembership(nodes)
   // The scripted events that run before the search, and those that the search leaves out.
   const { events: before = [], excluded } = beginnings[begin - 1] ?? {}
+  // The ways in which a disk may lose records. Undefined if the bounds allow no damage.
   const damage = damageOf(nodes, bounds)
 
   const make = (env: MultiPaxosEnvironment): MultiPaxos => {
@@ -99,17 +106,21 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
       ...(excluded && { excluded }),
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
       inputs: engineInputs(nodes, bounds),
-      // `promised.round` numbers the ballots, while `round` counts a leader's heartbeats. A canvasser is about to start
-      // the ballot after the highest that it has seen.
-      within: ({ promised, round, role, highestRoundSeen, compacted, log }) =>
+      // The search stops at a server that is beyond the bounds.
+      within: ({ promised: { round: ballot }, round: heartbeatRound, role, highestRoundSeen, compacted, log }) =>
         isWithinEntries(compacted + log.length, bounds) &&
-        promised.round <= ballots &&
-        round <= Math.max(1, rounds) &&
+        ballot <= ballots &&
+        // A leader begins its first round with its ballot, even if all heartbeats are dropped.
+        heartbeatRound <= Math.max(1, rounds) &&
+        // A canvasser is about to start the ballot after the highest that it has seen.
         (role !== 'canvasser' || highestRoundSeen < ballots),
+      // `withinText` and `firesText` tell the user what `within` and `fires` have left out.
       withinText: `round ${ballots} of ballots or ${rounds} rounds of heartbeats${entriesText(bounds)}`,
-      // Timeouts that can have no effect within the bounds are left out.
+      // A timer fires only if that can have an effect within the bounds.
       fires: (timer, { role, promised }) => {
+        // When its lease on the leader ends, a member may support a later ballot. The last ballot has no later one.
         if (timer === 'lease') return promised.round < ballots
+        // A leader uses its election timer only to check that it still has a quorum.
         return timer !== 'election' || role !== 'leader' || checkQuorum
       },
       firesText: checkQuorum ? lastLeaseText : `${lastLeaseText}; a leader that looks whether it still has a quorum`,
@@ -123,7 +134,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
 /** Tells the user that the search leaves out the `lease` timeouts of the last ballot. */
 const lastLeaseText = 'a member that no longer hears the leader of the last ballot: nothing comes of it'
 
-/** Drops the accept messages that have no proposals. */
+/** Returns an environment that drops heartbeats, which are accept messages without proposals. */
 function withoutHeartbeats(env: MultiPaxosEnvironment): MultiPaxosEnvironment {
   const sendAhead = (to: NodeId, message: Message): void => {
     if (message.type !== 'accept' || message.proposals.length > 0) env.sendAhead(to, message)

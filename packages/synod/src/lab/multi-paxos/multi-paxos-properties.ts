@@ -20,27 +20,32 @@ type MultiPaxosSituation = Situation<MultiPaxosState, EnginePast>
 const stepInvariant = 'monotonicity'
 
 /**
- * These invariants demand that a quorum has something on disk. `onEitherDisk` lets a damaged server count for what its
- * disk held before the damage.
+ * The names of the invariants which demand that a quorum has something on disk. Damage to a disk would violate them
+ * through no fault of the protocol. They are therefore wrapped in `onEitherDisk`, which also counts a damaged server
+ * for what its disk held before the damage.
  */
-const countingDisks: ReadonlySet<string> = new Set(['durable quorum', 'promised by a quorum'])
+const quorumOnDiskInvariants: ReadonlySet<string> = new Set(['durable quorum', 'promised by a quorum'])
 
-/** Properties between the states before and after an event. */
+/**
+ * The properties that compare a server before and after an event. `alpha` (α) is the number of slots that a leader may
+ * have open at a time.
+ */
 export function multiPaxosSteps(alpha: number): StepProperty<MultiPaxosState>[] {
   return invariants(alpha)
     .filter(({ name }) => name === stepInvariant)
     .map(betweenTwo<MultiPaxosState>)
 }
 
-/** Invariants and reachability properties. */
+/** The properties that are checked on each global state. */
 export function multiPaxosProperties(alpha: number): SystemProperty<MultiPaxosState, Message, EnginePast>[] {
   return [
+    // The history of a state notes violations as they happen, and `violationOf` reads those of one kind.
     { kind: 'always', name: 'one leader a round, one value a slot', brokenHistory: violationOf('safety') },
     { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
     ...invariants(alpha)
       .filter(({ name }) => name !== stepInvariant)
       .map((invariant) => inOneSituation<MultiPaxosState, EnginePast>(invariant))
-      .map((property) => (countingDisks.has(property.name) ? onEitherDisk(property) : property)),
+      .map((property) => (quorumOnDiskInvariants.has(property.name) ? onEitherDisk(property) : property)),
     { kind: 'sometimes', name: 'a leader', seen: anyNode(({ role }) => role === 'leader') },
     { kind: 'sometimes', name: 'a slot is decided', seen: anyNode(({ decided }) => decided > 0) },
     { kind: 'sometimes', name: 'a command is decided', seen: ({ history }) => hasDecidedCommand(history) },
@@ -59,7 +64,7 @@ function invariants(alpha: number): Invariant<Omit<MultiPaxosNode, 'alpha'>>[] {
   return multiPaxosInvariants.map((invariant) => withAlpha(invariant, alpha))
 }
 
-/** The invariants expect each node to know α, the number of slots that may be open. The model's nodes do not. */
+/** The invariants read α from each node. The model checker's nodes lack that field, so this wrapper adds it. */
 function withAlpha(
   { name, watch }: Invariant<MultiPaxosNode>,
   alpha: number,

@@ -27,6 +27,7 @@ export interface MultiPaxosSettings extends StoreSettings {
   readonly multiPaxos: Partial<MultiPaxosOptions>
 }
 
+/** The engine with its invariants, and with its coverage goals (`situations`), which some run must reach. */
 const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
   engine: multiPaxosEngine,
   invariants: [
@@ -38,8 +39,9 @@ const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
   membershipSituations,
   // A read is confirmed by the voters of the next undecided slot.
   electorate: ({ state, alpha }) => electorateAt(state, state.decided + 1, alpha),
-  // At most α slots are open at a time.
+  // At most `alpha` slots are open at a time, so one disk sync can decide no more commands than that.
   commandsPerSync: (settings) => optionsOf(settings).alpha,
+  // Creates the object through which the invariants see one member.
   observe: (id, settings) => new ObservedMultiPaxos(id, failoverTiming(optionsOf(settings))),
 }
 
@@ -48,9 +50,11 @@ function optionsOf(settings: unknown): MultiPaxosOptions {
 }
 
 /**
- * The replicated store over Multi-Paxos, with the production classes from the journal to the store. The caller supplies
- * the history checker, and `ExtraClients` for plans with `watchesAndLocks`, so that the playground can load both on
- * demand.
+ * Returns the system that the simulator tests: the replicated store over Multi-Paxos, with the production classes from
+ * the journal to the store.
+ *
+ * `judge` checks the clients' history. `ExtraClients` is the class of the clients that watch keys and take locks, which
+ * only some plans have. Both are parameters, and not imports, so that the browser playground can load them on demand.
  */
 export function multiPaxosJudgedBy(
   judge: HistoryJudge,
@@ -58,6 +62,7 @@ export function multiPaxosJudgedBy(
 ): Subject<StoreMember<Message, Durable>, ObservedMultiPaxos> {
   return {
     name: 'multi-paxos',
+    // The cluster sizes, faults and client operations, which are the same as for Raft.
     ...crashTolerantStore,
     settings: drawSettings,
     // Creates the run for a plan.
@@ -82,6 +87,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxos
     },
     member: memberSettings({
       electionTimeoutMin,
+      // The number of entries between two snapshots, and the number that the log keeps after a snapshot.
       entries: drawOneOf([20, 50, 200, 100_000]),
       keepEntries: drawOneOf([5, 20, 1000]),
       segmentBytes,

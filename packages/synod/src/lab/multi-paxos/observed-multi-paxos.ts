@@ -15,7 +15,10 @@ import type { KnownMemberships } from '../log-engine/store/decided-membership.ts
 import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-observer.ts'
 import type { ObservedEngine } from '../log-engine/tested-engine.ts'
 
-/** Returns the membership that follows the joint phase. */
+/**
+ * While the voters change, a membership is "joint": it has both the new voters and the `outgoing` ones. Returns the
+ * membership as it will be when the change is complete.
+ */
 function withoutOutgoing(membership: Membership): Membership {
   if (!isJoint(membership)) return membership
   const learners = [...membership.learners, ...membership.learnersNext].toSorted()
@@ -23,15 +26,16 @@ function withoutOutgoing(membership: Membership): Membership {
 }
 
 /**
- * One member's Multi-Paxos in a simulated run, as the invariants see it: its live state and its durable state, across
- * restarts. `StoreRun` asks it for a new engine at each start. `ObservedEngine` documents the methods.
+ * One member's Multi-Paxos in a simulated run, as the invariants see it. The base class tracks two states across
+ * restarts: `state` is in memory, and `durable` is what a power failure would leave. It keeps `durable` up to date by
+ * passing each synced record to `restore`. The run calls `engine` each time that the member starts.
  */
 export class ObservedMultiPaxos
   extends EngineObserver<MultiPaxosState, Durable>
   implements MultiPaxosNode, ObservedEngine<Message, Durable, ObservedMultiPaxos>
 {
   private readonly options: MultiPaxosOptions
-  /** What `changed` found at its previous call. */
+  /** The fields that `changed` compares, as they were at its previous call. */
   private lastSeen: { readonly numbers: readonly number[]; readonly values: readonly unknown[] } = {
     numbers: [],
     values: [],
@@ -42,29 +46,32 @@ export class ObservedMultiPaxos
     this.options = options
   }
 
+  /** α: the number of slots that may be open at a time. A chosen membership takes effect α slots later. */
   get alpha(): number {
     return this.options.alpha
   }
 
   /**
-   * The memberships that this member knows, from which the liveness check works out whose quorums it may need.
-   *
-   * A chosen membership is reported as decided, although the previous voters are needed until it takes effect. Those
-   * voters are reported with the index Infinity, which marks a membership that never counts as decided, but whose
-   * voters may still be needed. A membership that is accepted but not yet chosen is reported with its slot.
+   * The memberships that this member knows, from which the liveness check works out whose quorums it may need. The
+   * check takes a membership as decided if its index is at most `commitIndex`. So the index Infinity lists voters that
+   * may still be needed, without ever making them the decided ones.
    */
   get known(): KnownMemberships {
     const { activeMembership, decided, log, compacted } = this.state
     const { index, membership } = activeMembership
+
+    // The newest chosen membership is decided. While it is joint, the previous voters are still needed as well.
     const memberships = [{ index, membership: withoutOutgoing(membership) }]
     if (isJoint(membership)) memberships.push({ index: Infinity, membership })
 
+    // Add the memberships that this member has accepted, but does not know to be chosen.
     for (let slot = decided + 1; slot <= compacted + log.length; slot++) {
       const accepted = log[slot - compacted - 1]?.value.membership
       if (accepted === undefined) continue
 
       memberships.push({ index: slot, membership: accepted })
-      // The only member that knew it to be chosen may have restarted. Then the present voters have to choose it again.
+      // The change may have been chosen, and the only member that knew may have restarted. The present voters then have
+      // to choose it again, so they are still needed.
       memberships.push({ index: Infinity, membership })
     }
 
@@ -86,6 +93,7 @@ export class ObservedMultiPaxos
     this.applyDurable()
     const { role, promised, decided, stable, activeMembership, nextSlot, repair, reads, transfer, leader, snapshot } =
       this.state
+    // The two lists are compared in the same way. The first has only numbers, and the second has mixed types.
     const numbers = [
       this.incarnation,
       this.persisted,
@@ -127,8 +135,9 @@ export class ObservedMultiPaxos
 
   /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
   engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): MultiPaxos {
-    const started = ({ state }: MultiPaxos): void => this.started(state, durablePart(state), durableCount)
-    return new StartedMultiPaxos(this.recording(env), this.options, started)
+    // Gives the recovered state to the base class, which then follows the records that `recording` passes to it.
+    const onStart = ({ state }: MultiPaxos): void => this.started(state, durablePart(state), durableCount)
+    return new StartedMultiPaxos(this.recording(env), this.options, onStart)
   }
 }
 
@@ -161,15 +170,15 @@ function describeState({ promised, compacted, log, snapshot, repair }: MultiPaxo
 
 /** The production class, with a callback that runs after its recovery and just before it starts. */
 class StartedMultiPaxos extends MultiPaxos {
-  private readonly started: (paxos: MultiPaxos) => void
+  private readonly onStart: (paxos: MultiPaxos) => void
 
-  constructor(env: MultiPaxosEnvironment, options: MultiPaxosOptions, started: (paxos: MultiPaxos) => void) {
+  constructor(env: MultiPaxosEnvironment, options: MultiPaxosOptions, onStart: (paxos: MultiPaxos) => void) {
     super(env, options)
-    this.started = started
+    this.onStart = onStart
   }
 
   override start(): void {
-    this.started(this)
+    this.onStart(this)
     super.start()
   }
 }

@@ -3,34 +3,36 @@ import type { MultiPaxosNode, MultiPaxosState } from '../../protocols/multi-paxo
 import type { Situation } from '../../simulator/index.ts'
 import { onChange, whenever } from '../simulation/situations.ts'
 
-// The coverage goals of simulated Multi-Paxos runs: situations that a campaign must reach at least once, or it would
-// prove little. `whenever` tests a node's state after an event, and `between` compares it with the state before the
-// event.
+// The coverage goals of simulated Multi-Paxos runs: situations that a series of runs must reach at least once, or it
+// would prove little. `whenever` makes a goal from a condition on a node's state after an event. `onTransition` makes
+// one from a condition on the states before and after the event.
 
-/** A node's state after its previous event. */
+/** What the goals remember of a node's state before an event. */
 interface Before {
+  /** How many times the node had started. */
   readonly incarnation: number
   readonly role: MultiPaxosState['role']
   /** The last slot in the log. */
   readonly last: Index
+  /** The last slot that has been removed from the log, because a snapshot covers it. */
   readonly compacted: Index
   readonly repairing: boolean
 }
 
-function beforeOf({ state, incarnation }: MultiPaxosNode): Before {
+function summarize({ state, incarnation }: MultiPaxosNode): Before {
   const { role, compacted, log, repair } = state
   const last = compacted + log.length
   return { incarnation, role, last, compacted, repairing: repair !== undefined }
 }
 
-/** A coverage goal that compares a node before and after an event, within one incarnation. */
-function between(
+/** A coverage goal that compares a node before and after an event. Restarts do not count as events. */
+function onTransition(
   name: string,
   happened: (before: Before, state: MultiPaxosState) => boolean,
 ): Situation<MultiPaxosNode> {
   return onChange(
     name,
-    beforeOf,
+    summarize,
     (before, after, { state }) => before.incarnation === after.incarnation && happened(before, state),
   )
 }
@@ -42,7 +44,7 @@ function undecidedSlots({ log, compacted, decided }: MultiPaxosState): MultiPaxo
 
 /** The coverage goals for Multi-Paxos. */
 export const multiPaxosSituations: readonly Situation<MultiPaxosNode>[] = [
-  between('a leader was deposed', ({ role }, { role: after }) => role === 'leader' && after !== 'leader'),
+  onTransition('a leader was deposed', ({ role }, { role: after }) => role === 'leader' && after !== 'leader'),
   whenever('two led at once, in different ballots', ({ state }, nodes) => {
     const { role, promised } = state
     return (
@@ -60,14 +62,14 @@ export const multiPaxosSituations: readonly Situation<MultiPaxosNode>[] = [
     const { role, promised } = state
     if (role !== 'leader') return false
 
-    // A value's `term` is the round in which it was first proposed.
+    // A value's `term` is the round in which it was first proposed. It is 0 for a no-op that fills a hole.
     const isOlder = (term: number): boolean => term > 0 && term < promised.round
     return undecidedSlots(state).some(
       (accepted) => accepted?.ballot.round === promised.round && isOlder(accepted.value.term),
     )
   }),
   whenever('a hole was filled with a no-op', ({ state }) => {
-    // The no-op that fills a hole has the term 0.
+    // The no-op that fills a hole has the term 0. A value with a membership is not a no-op.
     return undecidedSlots(state).some(
       (accepted) => accepted?.value.term === 0 && accepted.value.membership === undefined,
     )
@@ -75,18 +77,22 @@ export const multiPaxosSituations: readonly Situation<MultiPaxosNode>[] = [
   whenever('a candidate had to learn what others had decided', ({ state }) => {
     return state.role === 'candidate' && state.mustLearnThrough > state.decided
   }),
-  between('a snapshot replaced a log', ({ last }, { compacted }) => compacted > last),
-  between('a log was compacted', ({ compacted }, state) => state.compacted > compacted),
+  onTransition('a snapshot replaced a log', ({ last }, { compacted }) => compacted > last),
+  onTransition('a log was compacted', ({ compacted }, state) => state.compacted > compacted),
   whenever('a read waited for a quorum', ({ state }) => state.reads.length > 0),
   whenever('leadership was handed over', ({ state }) => state.transfer !== undefined),
   whenever('a part of a journal was lost', ({ state }) => state.repair !== undefined),
-  between('what was lost was made good by the peers', ({ repairing }, { repair }) => repairing && repair === undefined),
+  onTransition(
+    'what was lost was made good by the peers',
+    ({ repairing }, { repair }) => repairing && repair === undefined,
+  ),
   whenever('a restart found a log', ({ state, incarnation }) => incarnation > 1 && state.log.length > 0),
 ]
 
 /** Additional coverage goals for runs with membership changes. */
 export const membershipSituations: readonly Situation<MultiPaxosNode>[] = [
-  // A change of voters takes effect only α slots after the one in which it was chosen.
+  // A change of voters takes effect (is `settled`) only α slots after the one in which it was chosen, where α is the
+  // number of slots that may be open at a time. Until then the membership is joint: it has the old and the new voters.
   whenever(
     'a change of voters waited for α slots',
     ({ state }) => !state.activeMembership.settled && isJoint(state.activeMembership.membership),
@@ -94,5 +100,5 @@ export const membershipSituations: readonly Situation<MultiPaxosNode>[] = [
   whenever('a leader removed itself', ({ id, state }) => {
     return state.role === 'leader' && !state.activeMembership.membership.voters.includes(id)
   }),
-  between('a newcomer was caught up by a snapshot', ({ last }, { compacted }) => last === 0 && compacted > 0),
+  onTransition('a newcomer was caught up by a snapshot', ({ last }, { compacted }) => last === 0 && compacted > 0),
 ]

@@ -30,6 +30,7 @@ export interface PaxosBounds {
   readonly rounds: number
   /** The total number of retries by all proposers. */
   readonly retries: number
+  /** The total number of crashes. */
   readonly crashes: number
   /** The size of a phase 2 quorum. Phase 1 uses the smallest size that intersects every phase 2 quorum. */
   readonly acceptQuorum: number
@@ -39,10 +40,13 @@ export interface PaxosBounds {
   readonly lateDisk: boolean
 }
 
-/** All values that any participant has decided. */
+/** The history that is kept with each state: all values that any node has decided, each as the name of its proposer. */
 export interface PaxosPast {
   readonly decided: readonly string[]
 }
+
+/** The invariants that compare one node before and after an event. The others are checked on single states. */
+const stepInvariants: ReadonlySet<string> = new Set(['promises are kept', 'ballots are new'])
 
 /**
  * Describes single-decree Paxos to the model checker, which explores every order of the production class's events
@@ -67,6 +71,7 @@ export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment,
     history: decidedValues(({ origin }) => origin),
     properties: [
       { kind: 'always', name: 'agreement', brokenHistory: ({ decided }) => disagreement(decided) },
+      // The simulator's invariants, each adapted to check a single state.
       ...paxosInvariants
         .filter(({ name }) => !stepInvariants.has(name))
         .map((invariant) => inOneSituation<PaxosState, PaxosPast>(invariant)),
@@ -83,16 +88,18 @@ export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment,
     bounds: {
       crashes,
       timeouts: { retry: retries },
-      // A node's `wish` is the value that it was asked to propose. The search leaves out the timeouts of a node without
-      // one, which would start a ballot only to learn the chosen value.
+      // A timer fires only at a node that has been asked to propose a value (its `wish`). Any other node would start a
+      // ballot only to learn the chosen value. `firesText` tells the user that those ballots are left out.
       fires: (_, state) => state.wish !== undefined,
       firesText: 'ballots of those who want to know what was chosen, and wish for nothing',
+      // The search offers each input to every node, so the input itself makes sure that only its proposer acts on it.
       inputs: nodes.slice(0, proposers).map((id) => ({
         name: `propose, if it is ${id}`,
         call: (paxos: Paxos) => {
           if (paxos.env.self === id) paxos.propose(valueOf(id))
         },
       })),
+      // The search stops at a node that is beyond the last round.
       within: ({ round }) => round <= rounds,
       withinText: `round ${rounds}`,
     },
@@ -109,9 +116,6 @@ function valueOf(id: NodeId): Command {
 function disagreement(decided: readonly string[]): string | undefined {
   return decided.length > 1 ? `the values of ${decided.join(' and ')} are both decided` : undefined
 }
-
-/** The invariants that compare the states of one participant before and after an event. */
-const stepInvariants: ReadonlySet<string> = new Set(['promises are kept', 'ballots are new'])
 
 /** Whether two nodes are each running a ballot (`attempt`). */
 function twoBallots({ nodes }: Situation<PaxosState, PaxosPast>): boolean {

@@ -14,13 +14,17 @@ import type { Check } from '../../simulator/index.ts'
 import type { Referee } from '../simulation/referee.ts'
 
 /**
- * Checks one Paxos node in a simulated run, from the outside. Each record that it stores and each message that it
- * sends, as proposer, acceptor or learner, must follow from the messages that it has received. The `check…` methods
- * return the rule that was broken, or undefined.
+ * Checks one Paxos node in a simulated run, from the outside. The simulator tells the referee of each record that the
+ * node restores or persists, and of each message that it receives or sends. Each new record and each sent message must
+ * follow from what came before.
+ *
+ * The methods whose names begin with `check` return the rule that was broken, or undefined.
  */
 export class PaxosReferee implements Referee<Message, Durable> {
   private readonly id: NodeId
+  /** The quorum sizes of phase 1 (`prepare`) and phase 2 (`accept`). */
   private readonly quorums: Quorums
+  /** Where violations are reported. */
   private readonly check: Check
   /** What the node has stored, which is all that it may tell the others. */
   private readonly stored: Pick<PaxosState, 'round' | 'promised' | 'accepted'> = {
@@ -28,7 +32,7 @@ export class PaxosReferee implements Referee<Message, Durable> {
     promised: noBallot,
     accepted: undefined,
   }
-  /** The proposals that acceptors have reported in their promises, by ballot. */
+  /** By ballot, the acceptors that have promised, each with the last proposal that it had accepted, if any. */
   private readonly promises = new Map<string, Map<NodeId, Proposal | undefined>>()
   /** The acceptors that have accepted, by ballot. */
   private readonly acceptances = new Map<string, Set<NodeId>>()
@@ -49,13 +53,17 @@ export class PaxosReferee implements Referee<Message, Durable> {
     if (message.type === 'chosen') this.hasLearnedChosen = true
 
     if (message.type === 'promise') {
-      const promises = this.promises.get(nameOf(message.ballot)) ?? new Map<NodeId, Proposal | undefined>()
-      this.promises.set(nameOf(message.ballot), promises.set(from, message.accepted))
+      const ballot = nameOf(message.ballot)
+      const reports = this.promises.get(ballot) ?? new Map<NodeId, Proposal | undefined>()
+      reports.set(from, message.accepted)
+      this.promises.set(ballot, reports)
     }
 
     if (message.type === 'accepted') {
-      const acceptors = this.acceptances.get(nameOf(message.ballot)) ?? new Set<NodeId>()
-      this.acceptances.set(nameOf(message.ballot), acceptors.add(from))
+      const ballot = nameOf(message.ballot)
+      const acceptors = this.acceptances.get(ballot) ?? new Set<NodeId>()
+      acceptors.add(from)
+      this.acceptances.set(ballot, acceptors)
     }
   }
 
@@ -68,7 +76,7 @@ export class PaxosReferee implements Referee<Message, Durable> {
     this.report(`sends "${message.type}"`, this.checkMessage(message))
   }
 
-  /** Counts the check as put to the test, and fails it if a rule was broken. */
+  /** Notes that the check was exercised in this run, and fails it if a rule was broken. */
   private report(action: string, broken: string | undefined): void {
     this.check.markInForce()
     if (broken !== undefined) this.check.fail(`${this.id} ${action}, but ${broken}`)
@@ -86,6 +94,7 @@ export class PaxosReferee implements Referee<Message, Durable> {
     if (record.type === 'began')
       return record.round > this.stored.round ? undefined : `it has begun round ${this.stored.round} before`
 
+    // A node may store a value as chosen if a quorum has accepted it, or if another node has told it so.
     if (record.type === 'chosen') {
       const count = this.acceptances.get(nameOf(record.ballot))?.size ?? 0
       const isChosen = this.hasLearnedChosen || count >= this.quorums.accept
@@ -123,7 +132,10 @@ export class PaxosReferee implements Referee<Message, Durable> {
     if (reports.length < this.quorums.prepare) return `only ${reports.length} acceptors have promised ${nameOf(ballot)}`
 
     const earlier = reports.filter((report) => report !== undefined)
-    const highest = earlier.find((report) => !earlier.some((other) => isLower(report.ballot, other.ballot)))
+    const isHighest = (report: Proposal): boolean => !earlier.some((other) => isLower(report.ballot, other.ballot))
+    const highest = earlier.find(isHighest)
+
+    // If no acceptor has accepted anything, the proposer is free to choose the value.
     if (highest === undefined || isSameValue(highest.value, value)) return undefined
     return `an acceptor has reported another value from ${nameOf(highest.ballot)}`
   }

@@ -56,6 +56,7 @@ const description: ProtocolDescription<AskedPaxos, Message, Durable> = {
   // A cluster size is drawn as often as it is listed.
   sizes: [1, 2, 3, 3, 3, 4, 4, 5, 5, 5],
   pace,
+  // The protocol's work ends with one decision, so the simulator lets the clients begin close to a fault.
   decidesOnce: true,
   inputs: { ask: (stream) => pick(stream, ['red', 'green', 'blue']) },
   settings: drawSettings,
@@ -65,7 +66,8 @@ const description: ProtocolDescription<AskedPaxos, Message, Durable> = {
     const { prepare, accept } = quorumsOf(optionsOf(settings), nodes)
     return Math.max(prepare, accept)
   },
-  // The coverage goals, which a campaign must reach at least once.
+  // The coverage goals, which a series of runs must reach at least once. In a node's state, `attempt` is the ballot
+  // that it is running, and `wish` is the value that it was asked to propose.
   situations: [
     whenever('two ballots at once', (_, nodes) => nodes.filter(({ state }) => state.attempt).length > 1),
     whenever('a proposer is refused', ({ state }) => state.refusals > 0),
@@ -73,13 +75,15 @@ const description: ProtocolDescription<AskedPaxos, Message, Durable> = {
     whenever('promises report different values', ({ state }) => hasRivalReports(state)),
     { name: 'an acceptor accepts twice', watch: acceptsTwice },
     whenever('what was chosen is told again after a restart', isDecidedAgain),
-    whenever('a ballot of somebody without a wish', ({ state }) => isInquiry(state)),
+    whenever('a ballot of somebody without a wish', ({ state }) => runsBallotToLearn(state)),
   ],
 }
 
 /** The system under test for `synod simulate paxos`. */
 export const paxosSubject: Subject<Participant<AskedPaxos, Message, Durable>, ParticipantNode<PaxosState>> = {
+  // Each node is watched by referees, which check every record and message that it produces.
   ...describeWithReferees(description, prepareReferees),
+  // Adds message loss and crashes around the first proposal.
   aimFaults: (stream, plan) => withRoughStart(stream, plan, pace),
 }
 
@@ -94,11 +98,12 @@ function spreadsValue(message: Message): message is Extract<Message, { type: 'ac
   return message.type === 'accept' || (message.type === 'promise' && message.accepted !== undefined)
 }
 
+/** Declares the checks for one run, and returns a function that creates a node's referees at each of its starts. */
 function prepareReferees({ nodes, settings }: Plan, context: CheckContext): RefereesOf<Message, Durable> {
   const check = declareCheck(context, 'each message follows from the messages received')
   const decisions = new RememberedDecisions(context)
 
-  // The default is computed here, so that the referee does not depend on `quorumsOf`.
+  // The default quorums are computed again here, so that the referee would notice a bug in the protocol's `quorumsOf`.
   const majority = Math.floor(nodes.length / 2) + 1
   const { quorums = { prepare: majority, accept: majority } } = optionsOf(settings as Json)
   return (id) => [new PaxosReferee(id, quorums, check), decisions.refereeOf(id)]
@@ -109,8 +114,10 @@ function optionsOf(settings: Json): PaxosOptions {
 }
 
 /**
- * Some runs use flexible quorums, whose sizes differ between the two phases. Some have a distinguished proposer, and in
- * some the acceptors notify only the proposer.
+ * Draws the variant of Paxos for one run:
+ * - A third of the runs use flexible quorums, whose sizes differ between the phases and overlap in one acceptor.
+ * - A third have a distinguished proposer.
+ * - In half of them, an acceptor tells only the proposer that it has accepted.
  */
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   const accept = 1 + choose(stream, nodes.length)
@@ -142,7 +149,7 @@ function hasRivalReports({ attempt }: PaxosState): boolean {
 /**
  * Whether the node runs a ballot only to learn the chosen value. Its `wish` is the value that it was asked to propose.
  */
-function isInquiry({ attempt, wish }: PaxosState): boolean {
+function runsBallotToLearn({ attempt, wish }: PaxosState): boolean {
   return attempt !== undefined && wish === undefined
 }
 

@@ -29,8 +29,11 @@ import {
   viewChangeStatement,
 } from '../../protocols/pbft/statements.ts'
 
-// The behavior of Byzantine replicas in simulated runs. `LyingPbft` runs the production protocol, and passes each
-// message that it would send through `distorted`, which replaces it according to the replica's attack.
+// The behavior of Byzantine replicas in simulated runs. Such a replica runs the production protocol, but passes each
+// message that it would send through `distorted`, which replaces the message according to the replica's attack.
+//
+// In PBFT, the primary proposes a request for a sequence number (pre-prepare), and the replicas vote on it twice
+// (prepare and commit). `signedPhase` creates any of these three messages, with the attacker's signature.
 //
 // `env.choose(n)` draws a random integer below n, so `env.choose(8) === 0` holds one time in eight.
 
@@ -67,7 +70,7 @@ export interface Attacker {
   readonly options: PbftOptions
   /** The messages that the `replay` attack can send again. */
   readonly received: Message[]
-  /** The number of its own last request that was executed. */
+  /** The number of the attacker's own last request that was executed. Each member numbers its requests in order. */
   readonly lastExecuted: number
   /** Sends the message after a delay. */
   later(delay: Milliseconds, to: NodeId, message: Message): void
@@ -83,6 +86,7 @@ export function distorted(attacker: Attacker, attack: Attack, to: NodeId, messag
     case 'silent':
       return []
     case 'selective':
+      // Which half gets the message is drawn anew each time.
       return halfOf(attacker, to) === attacker.env.choose(2) ? [message] : []
     case 'slow':
       attacker.later(0.8 * attacker.options.viewChangeTimeout, to, message)
@@ -98,10 +102,10 @@ export function distorted(attacker: Attacker, attack: Attack, to: NodeId, messag
     case 'wrong-state':
       return [withWrongState(attacker, message)]
     case 'twins':
-      // The second instance does the damage: see twins.ts.
+      // This attack alters no message. The damage comes from running a second instance with the same key.
       return [message]
     case 'withhold':
-      // A replica sends its status periodically, which gives this attack its rhythm.
+      // A replica sends its status periodically, so the forged requests are sent along with it.
       return message.type === 'status' ? [message, ...requestsForOne(attacker, to, message)] : [message]
   }
 }
@@ -123,23 +127,27 @@ function otherProposal(attacker: Attacker, { view, sequence }: PrePrepare): read
   return [request, signedPhase(attacker, 'prePrepare', { view, sequence, digest })]
 }
 
-/** Forged requests are numbered from here on. The attacker's real requests never reach these numbers. */
-const forgedFrom = 2 ** 50
+/**
+ * The offset that is added to the number of a forged request. The member that runs the attacker also makes real
+ * requests, whose numbers never get this high.
+ */
+const forgedNumberOffset = 2 ** 50
 
 /** Returns a validly signed request in the attacker's own name, which the member that runs it never made. */
 function forgeRequest({ env, options }: Attacker, sequence: number, text = 'a lie'): Request {
   const bytes = encodeUtf8(JSON.stringify(text))
-  const command = { origin: env.self, sequence: forgedFrom + sequence, checksum: crc32(bytes), bytes }
+  const command = { origin: env.self, sequence: forgedNumberOffset + sequence, checksum: crc32(bytes), bytes }
   const signature = env.sign(requestStatement(options.instance, digestOf(env, command)))
   return { type: 'request', command, content: 'operations', signature }
 }
 
 /**
- * The `withhold` attack. Sometimes returns a forged request that only `to` gets, and otherwise none.
+ * The `withhold` attack, which tries to make a backup blame the primary for a request that the primary never got.
+ * Sometimes returns a forged request that only `to` gets, and otherwise none.
  *
- * The primary gets the attacker's next request number, which keeps it busy with this member. A backup gets any of the
- * next ten numbers. That may be a number that the primary got with other content, or may replace the request that the
- * backup is waiting for.
+ * The primary gets the attacker's next request number, so that it always has a request of this member to work on. A
+ * backup gets any of the next ten numbers. Its request may thus have the same number as a different one at the primary,
+ * or may replace the request that the backup is waiting for.
  */
 function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): readonly Request[] {
   const { env, lastExecuted } = attacker
@@ -147,10 +155,11 @@ function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): reado
   const sendsOnceIn = isPrimary ? 2 : 8
   if (env.choose(sendsOnceIn) > 0) return []
 
-  const lastForged = Math.max(0, lastExecuted - forgedFrom)
+  const lastForged = Math.max(0, lastExecuted - forgedNumberOffset)
   const sequence = lastForged + 1 + (isPrimary ? 0 : env.choose(10))
 
-  // Some requests are padded, because a backup with a busy link delays the forwarding of a large request.
+  // The content is the receiver's name, so it differs for each receiver. Some requests are padded, because a backup
+  // with a busy link delays forwarding a large request to the primary.
   const isLarge = !isPrimary && env.choose(8) === 0
   const request = forgeRequest(attacker, sequence, isLarge ? to.padEnd(smallResponseBytes) : to)
 
@@ -161,7 +170,7 @@ function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): reado
 
 const initialCheckpoint = initialState([]).stable
 
-/** The `stale` attack. */
+/** The `stale` attack: removes the attacker's evidence of earlier work from the messages of a view change. */
 function withoutCertificates(attacker: Attacker, message: SingleMessage): Message {
   if (message.type === 'viewChange') return forgetfulViewChange(attacker, message)
   return message.type === 'newView' ? forgetfulNewView(attacker, message) : message
@@ -180,6 +189,8 @@ function forgetfulNewView(attacker: Attacker, { view, viewChanges: original }: N
   const viewChanges = original.map((viewChange) =>
     viewChange.signer === env.self ? forgetfulViewChange(attacker, viewChange) : viewChange,
   )
+
+  // Receivers check that the proposals follow from the view-change messages, so derive them from the altered ones.
   const { stable, digests } = inheritanceOf(viewChanges)
   const prePrepares = digests.map((digest, i) =>
     signedPhase(attacker, 'prePrepare', { view, sequence: stable.sequence + 1 + i, digest }),
@@ -188,12 +199,15 @@ function forgetfulNewView(attacker: Attacker, { view, viewChanges: original }: N
   return { type: 'newView', view, viewChanges, prePrepares, signature }
 }
 
-/** Sends a view-change message in the name of `signer` too. The other kinds of message do not name their signer. */
+/**
+ * Returns the message, preceded by a copy in the name of `signer` if it is a view-change message. The other kinds of
+ * message do not name their signer.
+ */
 function withImpersonation(signer: NodeId, message: Message): readonly Message[] {
   return message.type === 'viewChange' ? [{ ...message, signer }, message] : [message]
 }
 
-/** The `huge` attack. */
+/** The `huge` attack: replaces a message's view or sequence number by a huge one, and signs it again if necessary. */
 function withHugeNumbers(attacker: Attacker, message: SingleMessage): Message {
   const hugeNumber = 2 ** 40 + attacker.env.choose(2 ** 20)
   switch (message.type) {
@@ -209,7 +223,8 @@ function withHugeNumbers(attacker: Attacker, message: SingleMessage): Message {
     case 'checkpoint':
       return signedCheckpoint(attacker, { ...message, sequence: hugeNumber * attacker.options.checkpointInterval })
     case 'viewChange':
-      // All replicas would ignore a view beyond the current configuration's range.
+      // Each set of voters has its own range of views, and replicas simply ignore a view beyond it. So the step is
+      // smaller here.
       return forgetfulViewChange(attacker, { ...message, view: message.view + 2 ** 20 })
     case 'status':
       return { ...message, view: hugeNumber, decided: hugeNumber, stable: hugeNumber }
@@ -235,13 +250,16 @@ function signedCheckpoint({ env, options }: Attacker, { sequence, digest }: Chec
   return { type: 'checkpoint', sequence, digest, signature }
 }
 
-/** Forges each signer's attestation with the attacker's own key. */
+/**
+ * A `vouch` message lists replicas that attest to a snapshot, with their signatures. This replaces each signature by
+ * one that is made with the attacker's own key.
+ */
 function signedVouch({ env, options }: Attacker, message: Vouch): Vouch {
   const signature = env.sign(snapshotStatement(options.instance, message))
   return { ...message, vouchers: message.vouchers.map(({ signer }) => ({ signer, signature })) }
 }
 
-/** The `wrong-state` attack. */
+/** The `wrong-state` attack: puts a false digest or a forged request into the messages that describe state. */
 function withWrongState(attacker: Attacker, message: SingleMessage): Message {
   // The digest of a state that does not exist.
   const digest = attacker.env.digest(Uint8Array.of(attacker.env.choose(256)))

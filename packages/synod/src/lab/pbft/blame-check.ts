@@ -16,18 +16,25 @@ type Environment = MemberEnvironment<Message, Durable>
 export const blameCheckName = 'a backup blames the primary only for a request that the primary was sent'
 
 /**
- * A check of simulated PBFT runs, for one incarnation of an honest replica. A backup "blames" the primary for a request
- * when it starts its view-change timer for it, or counts its wait as a sign of a slow primary. (`state.pace.waited`
- * grows by one for each request that is counted in a status interval.)
+ * A check of simulated PBFT runs, which watches an honest replica from one start to the next crash.
  *
- * It may do so only if the primary was "given" the request: the backup has sent it there, or has seen it ordered.
- * Otherwise a faulty member could depose an honest primary by withholding a request from it.
+ * A backup that waits too long for a request tries to replace the primary. That is fair only if the primary has the
+ * request. Otherwise a faulty member could depose an honest primary, by sending a request to the backups alone.
+ *
+ * The check takes a request as "given" to the primary if the backup has sent it there, or has seen the primary order
+ * it. A backup can blame the primary in two ways, and may do either only for a request that was given:
+ * - It starts its view-change timer for the request (`checkAwaited`).
+ * - It counts the request as a sign of a slow primary (`checkPace`). At each periodic status, the backup adds the
+ *   number of such requests to `state.pace.waited`.
  */
 export class BlameCheck {
   private readonly check: Check
   private pbft: Pbft | undefined
-  /** The highest request number that was given to a replica, keyed by that replica and the request's origin. */
-  private readonly given = new Map<string, number>()
+  /**
+   * The highest request number that was given to a replica, keyed by that replica and by the member that made the
+   * request (its `origin`). A member numbers its requests in order.
+   */
+  private readonly highestGiven = new Map<string, number>()
   /** The value of `pace.waited` after the previous status interval. */
   private waitedBefore = 0
 
@@ -64,6 +71,7 @@ export class BlameCheck {
   /** The primary evidently has every request that it has ordered in this view. */
   private noteOrdered(state: PbftState, primary: NodeId): void {
     for (const { proposed, accepted } of Object.values(state.slots)) {
+      // Either field holds the primary's proposal for this sequence number.
       const prePrepare = proposed ?? accepted
       if (prePrepare?.view !== state.view) continue
 
@@ -74,11 +82,11 @@ export class BlameCheck {
 
   private noteGiven(replica: NodeId, { command }: Request): void {
     const key = `${replica} ${command.origin}`
-    this.given.set(key, Math.max(this.given.get(key) ?? 0, command.sequence))
+    this.highestGiven.set(key, Math.max(this.highestGiven.get(key) ?? 0, command.sequence))
   }
 
   private wasGiven(replica: NodeId, { origin, sequence }: { origin: NodeId; sequence: number }): boolean {
-    return sequence <= (this.given.get(`${replica} ${origin}`) ?? 0)
+    return sequence <= (this.highestGiven.get(`${replica} ${origin}`) ?? 0)
   }
 
   /**
@@ -90,7 +98,8 @@ export class BlameCheck {
     const newWaits = state.pace.waited - this.waitedBefore
     if (timer === 'status') this.waitedBefore = state.pace.waited
 
-    // Nobody is blamed by the `commits` timer, while no request is waiting, or by the primary itself.
+    // There is nothing to check for the `commits` timer, which blames nobody, nor while no request is waiting. The
+    // primary does not blame itself.
     if (timer === 'commits' || Object.keys(state.waiting).length === 0) return
     const primary = primaryOf(state, state.view)
     if (primary === env.self) return
@@ -101,8 +110,9 @@ export class BlameCheck {
     else if (newWaits > 0) this.checkPace(env.self, state, primary, newWaits)
   }
 
-  /** Checks the request for which the view-change timer runs. The timer may also await something else. */
+  /** Checks the request for which the view-change timer runs. */
   private checkAwaited(self: NodeId, { awaited }: PbftState, primary: NodeId): void {
+    // The timer may also run for something other than a request, such as a new-view message.
     if (typeof awaited !== 'object' || !('origin' in awaited)) return
     this.check.markInForce()
 

@@ -24,9 +24,12 @@ import {
   viewChangeStatement,
 } from '../../protocols/pbft/statements.ts'
 
-// Connects the PBFT model (pbft-model.ts) to the production class. The model's states must be small, so it keeps only a
-// summary of each replica (`ExploredReplica`) and of each message (`SentMessage`). For each step, `stepped` expands the
-// summary into a real `PbftState`, runs real messages through `Pbft`, and summarizes the result again.
+// Connects the PBFT model (pbft-model.ts) to the production class. The model has four replicas, which agree on one
+// sequence number. Its states must be small, so it keeps only a summary of each replica (`ExploredReplica`) and of each
+// message (`SentMessage`). For each step, `runStep` expands the summary into a real `PbftState`, runs real messages
+// through `Pbft`, and summarizes the result again.
+//
+// This file defines the summaries, then builds real signed messages from them, and finally runs a step.
 
 export const replicas: readonly NodeId[] = ['a', 'b', 'c', 'd']
 const group = { replicas }
@@ -41,8 +44,9 @@ export interface Claim {
 }
 
 /**
- * An honest replica between two steps: everything that `Pbft` stores about sequence number 1. Messages that had no
- * effect are dropped, because they can be delivered again. A restart therefore changes nothing.
+ * An honest replica between two steps: everything that `Pbft` has on disk about sequence number 1. Votes that have not
+ * yet added up to a quorum are not kept, because the model can deliver them again. The summary thus has nothing that a
+ * restart would lose, and the model needs no crashes.
  */
 export interface ExploredReplica {
   readonly view: View
@@ -74,10 +78,11 @@ export function keyOf(summary: SentMessage): string {
   return key
 }
 
-/** The result of a step. `armed` is true if the timer for the new-view message is now running. */
+/** The result of a step. */
 export interface Outcome {
   readonly replica: ExploredReplica
   readonly sent: readonly SentMessage[]
+  /** Whether the step has set the view-change timer, with which a replica waits for a new-view message. */
   readonly armed: boolean
 }
 
@@ -128,14 +133,14 @@ function environment(self: NodeId): PbftEnvironment {
   }
 }
 
-/** An environment for each replica, including the faulty ones. */
-const signing = Object.fromEntries(replicas.map((id) => [id, { env: environment(id), options }]))
+/** What is needed to sign in the name of each replica, including the faulty ones. */
+const signers = Object.fromEntries(replicas.map((id) => [id, { env: environment(id), options }]))
 
 function signerOf(id: NodeId): { readonly env: PbftEnvironment; readonly options: typeof options } {
-  return signing[id] ?? { env: environment(id), options }
+  return signers[id] ?? { env: environment(id), options }
 }
 
-function requestNamed(origin: NodeId, text: string): Request {
+function signedRequest(origin: NodeId, text: string): Request {
   const bytes = encodeUtf8(text)
   const command = { origin, sequence: 1, checksum: crc32(bytes), bytes }
   const { env } = signerOf(origin)
@@ -145,11 +150,12 @@ function requestNamed(origin: NodeId, text: string): Request {
 
 /** The request behind each value. The null request has none. */
 export const requests: Readonly<Record<Value, Request | undefined>> = {
-  x: requestNamed('b', 'x'),
-  y: requestNamed('c', 'y'),
+  x: signedRequest('b', 'x'),
+  y: signedRequest('c', 'y'),
   null: undefined,
 }
 
+/** The digest by which PBFT's messages refer to each value. */
 const digests: Readonly<Record<Value, Digest>> = {
   x: requests.x === undefined ? nullRequest : digestOf({ digest: digestOfBytes }, requests.x.command),
   y: requests.y === undefined ? nullRequest : digestOf({ digest: digestOfBytes }, requests.y.command),
@@ -172,6 +178,7 @@ function claimOf({ view, digest }: { readonly view: View; readonly digest: Diges
 
 // Conversion from the model's messages to protocol messages
 
+/** The primary's proposal of a value. */
 export function prePrepareOf(claim: Claim): Message {
   return signedPhase(signerOf(primaryOf(group, claim.view)), 'prePrepare', proposalOf(claim))
 }
@@ -180,7 +187,10 @@ export function voteOf(type: 'prepare' | 'commit', by: NodeId, claim: Claim): Me
   return signedPhase(signerOf(by), type, proposalOf(claim))
 }
 
-/** Builds a valid certificate. The choice of signers makes no difference. */
+/**
+ * Builds a valid proof that a value was prepared: the primary's pre-prepare, and prepares from enough backups to
+ * complete a quorum. Receivers do not care which backups have signed, so it takes the first ones.
+ */
 function certificateOf(claim: Claim): PreparedCertificate {
   const primary = primaryOf(group, claim.view)
   const backups = replicas.filter((id) => id !== primary).slice(0, quorumOf(group) - 1)
@@ -196,23 +206,27 @@ function certificateOf(claim: Claim): PreparedCertificate {
 }
 
 /** A cache, because a search asks for the same few messages again and again. */
-const viewChanges = new Map<string, ViewChange>()
+const viewChangeCache = new Map<string, ViewChange>()
 
 /** Builds the view-change message in which a replica asks for `view`, and reports what it has prepared. */
 export function viewChangeOf(by: NodeId, view: View, prepared: Claim | null): ViewChange {
   const key = `${by} ${view} ${prepared?.view} ${prepared?.value}`
-  const known = viewChanges.get(key)
+  const known = viewChangeCache.get(key)
   if (known !== undefined) return known
 
   const { stable } = initialState(replicas)
   const claim = { view, stable, prepared: prepared === null ? [] : [certificateOf(prepared)] }
   const signature = signerOf(by).env.sign(viewChangeStatement(options.instance, claim))
   const viewChange: ViewChange = { type: 'viewChange', ...claim, signer: by, signature }
-  viewChanges.set(key, viewChange)
+  viewChangeCache.set(key, viewChange)
   return viewChange
 }
 
-/** Builds a new-view message with this value. The choice of view-change messages makes no difference to receivers. */
+/**
+ * Builds a new-view message that inherits `value`, or nothing if that is null. The message must include a quorum of
+ * view-change messages that lead to the value. Any such quorum has the same effect on a receiver, so this function
+ * makes one up, in which all have prepared the value in the previous view.
+ */
 export function newViewOf(view: View, value: Value | null): NewView {
   const prepared = value === null ? null : { view: view - 1, value }
   const quorumOfViewChanges = replicas.slice(0, quorumOf(group)).map((by) => viewChangeOf(by, view, prepared))
@@ -229,13 +243,15 @@ export function newViewOf(view: View, value: Value | null): NewView {
  * Puts a `Pbft` instance into the given state and runs `act`. Returns the new state and the messages sent. If an
  * assertion fails, the replica keeps its state, with the assertion's message in `failed`.
  */
-export function stepped(
+export function runStep(
   id: NodeId,
   before: ExploredReplica,
   act: (pbft: Pbft) => void,
 ): Outcome & { newView?: NewView } {
   const sent: SentMessage[] = []
   let armed = false
+
+  // A broadcast sends the same message to each peer, and is recorded only once.
   const capture = (_: NodeId, message: Message): void => {
     const parts = message.type === 'bundle' ? message.messages : [message]
     for (const part of parts) {
@@ -267,49 +283,52 @@ export function stepped(
 /** Expands a replica's summary into a state of the production class. */
 function stateOf(id: NodeId, { view, changing, accepted, prepared, decided }: ExploredReplica): PbftState {
   const state = initialState(replicas)
-  // A new primary may wait briefly for further view-change messages. The timer that ends this wait may fire at any
-  // time, so the model treats the wait as over in every view.
+  // A new primary may wait briefly for further view-change messages, and `waitedFor` is the last view for which it has
+  // done so. The timer that ends the wait may fire at any time, so the model treats the wait as over in every view.
   state.waitedFor = Infinity
   state.view = view
   if (changing) state.changing = viewChangeOf(id, view, prepared)
   if (accepted === null && prepared === null && decided === null) return state
 
-  // Fill the slot of sequence number 1, with the requests that its proposals refer to.
+  // A primary must know whether it has used sequence number 1 in this view.
   state.lastOrdered = accepted?.view === view ? 1 : 0
-  const held: Record<Digest, Request> = {}
+  state.slots[1] = slotOf(accepted, prepared)
+  if (decided !== null) addDecision(state, decided)
+  return state
+}
+
+/** Builds what a replica holds for sequence number 1, including the requests that the proposals refer to. */
+function slotOf(accepted: Claim | null, prepared: Claim | null): PbftState['slots'][number] {
+  const heldRequests: Record<Digest, Request> = {}
   for (const claim of [accepted, prepared]) {
     if (claim === null) continue
-    const heldRequest = requests[claim.value]
-    if (heldRequest !== undefined) held[digests[claim.value]] = heldRequest
+    const request = requests[claim.value]
+    if (request !== undefined) heldRequests[digests[claim.value]] = request
   }
 
-  state.slots[1] = {
+  return {
     accepted:
       accepted === null
         ? undefined
         : signedPhase(signerOf(primaryOf(group, accepted.view)), 'prePrepare', proposalOf(accepted)),
     prepared: prepared === null ? undefined : certificateOf(prepared),
-    requests: held,
+    requests: heldRequests,
     proposed: undefined,
     arrived: undefined,
     prepares: {},
     commits: {},
     committed: undefined,
   }
-  if (decided === null) return state
+}
 
-  // A decided value is the only entry of the log. Nothing in the model reads the commits of its certificate.
-  const request = requests[decided]
-  state.log = [
-    {
-      certificate: { ...proposalOf({ view: 0, value: decided }), commits: [] },
-      request,
-      executed: true,
-      membership: state.membership,
-    },
-  ]
+/** Makes a decided value the only entry of the log, and marks it as executed. */
+function addDecision(state: PbftState, value: Value): void {
+  const request = requests[value]
+  // Nothing in the model reads the view or the commits of this certificate, so they are placeholders.
+  const certificate = { ...proposalOf({ view: 0, value }), commits: [] }
+
+  state.log = [{ certificate, request, executed: true, membership: state.membership }]
   if (request !== undefined) state.lastExecuted = { [request.command.origin]: 1 }
-  return state
 }
 
 /** Summarizes a state of the production class. */

@@ -11,8 +11,11 @@ import type { ObservedPbft } from './observed-pbft.ts'
 import { checkStoredHandover } from './stored-handover.ts'
 
 // Membership changes in simulated PBFT runs. The primary is not trusted to change the membership, so an administrator
-// asks each member to publish its consent, and the change takes effect once enough have. A "configuration" is one set
-// of voters, and they are numbered in order. In a `PbftState`, `replicas` are the voters of the current configuration.
+// asks each member to publish its consent, and the change takes effect once enough have. Consent does not expire, so a
+// change may take effect long after it was requested.
+//
+// A "configuration" is one set of voters, and configurations are numbered in order. In a `PbftState`, the field
+// `replicas` lists the voters of the current configuration. PBFT tolerates f faulty voters out of 3f + 1.
 
 const addedNodesMax = 6
 
@@ -27,6 +30,7 @@ interface RequestedChange {
 
 /** Adds and removes members while other faults are being injected. */
 export const pbftAdministration: Administration = {
+  // Draws one change for each of the given times. `drawChange` appends the nodes that it adds to `known`.
   draw: (stream, times, { nodes }) => {
     const known = [...nodes]
     return times.map((at) => drawChange(stream, at, known, known.length - nodes.length))
@@ -46,7 +50,7 @@ function drawChange(stream: RandomState, at: number, known: NodeId[], added: num
   const nodes = [...known]
   const existing = present(known[choose(stream, known.length)], 'a cluster has nodes')
   // The delay before a new machine starts. One in ten never does.
-  const after = choose(stream, 10) === 0 ? null : choose(stream, pace)
+  const startDelay = choose(stream, 10) === 0 ? null : choose(stream, pace)
 
   if (added >= addedNodesMax || choose(stream, 2) === 0) {
     const removal = { type: 'remove', id: existing }
@@ -56,14 +60,15 @@ function drawChange(stream: RandomState, at: number, known: NodeId[], added: num
   const id = `n${added + 1}`
   known.push(id)
   const type = choose(stream, 4) === 0 ? 'addLearner' : 'addVoter'
+  // `contact` is a member's metadata. This one has only its format version.
   const change = { type, id, contact: '{"v":1}' }
-  return { at, nodes, type, newcomers: [{ id, after }], operation: { change, few } }
+  return { at, nodes, type, newcomers: [{ id, after: startDelay }], operation: { change, few } }
 }
 
-/** A run in which the membership changes by consent. */
+/** A simulated run of the store, extended by membership changes that need the members' consent. */
 export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
-  /** The observer of each honest replica. */
-  private readonly replicas: ReadonlyMap<NodeId, ObservedPbft>
+  /** For each honest member, the object through which the checks read its state. */
+  private readonly observers: ReadonlyMap<NodeId, ObservedPbft>
   private readonly faulty: readonly NodeId[]
   /** Members whose removal was requested. Consent can take effect at any later time. */
   private readonly leaving = new Set<NodeId>()
@@ -75,10 +80,10 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     context: RunContext<StoreMember<Message, Durable>>,
     judge: HistoryJudge,
     ExtraClients: typeof WatchesAndLocks | undefined,
-    replicas: ReadonlyMap<NodeId, ObservedPbft>,
+    observers: ReadonlyMap<NodeId, ObservedPbft>,
   ) {
     super(tested, plan, context, judge, ExtraClients)
-    this.replicas = replicas
+    this.observers = observers
     this.faulty = tested.liars ?? []
     this.context = context
   }
@@ -89,8 +94,9 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   override administer(_: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     const { world } = this.context
     const { change, few } = operation as RequestedChange
-    const { replicas: voters } = newestOf(this.replicas.values())
+    const { replicas: voters } = newestOf(this.observers.values())
 
+    // A careful administrator does not remove so many honest voters that the faulty ones become too strong.
     if (change.type === 'remove') {
       const staying = voters.filter((id) => id !== change.id && !this.leaving.has(id))
       if (!toleratesFaulty(staying, voters, this.faulty)) {
@@ -100,9 +106,11 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       this.leaving.add(change.id)
     }
 
-    // The quorum check is told of no response, because consent can take effect at any later time.
+    // `this.quorum` checks that no change leaves the cluster without a quorum. It learns of the request, but never of a
+    // response, because the change can still take effect afterwards.
     this.quorum?.requested([change])
-    // Faulty members consent to everything.
+
+    // Faulty members consent to everything, so they are asked even when only a few are.
     const asked = few ? voters.filter((id, i) => i === 0 || this.faulty.includes(id)) : voters
 
     let unanswered = asked.length
@@ -110,6 +118,8 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       unanswered--
       if (unanswered === 0) answer('ok')
     }
+
+    // If some member never responds, the administrator times out. The members are asked one millisecond apart.
     world.schedule.after(10 * pace, () => answer('unknown'))
     for (const [i, id] of asked.entries())
       world.schedule.after(i, () => this.askForConsent(id, change, voters, answered))
@@ -123,31 +133,36 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       return
     }
 
-    // An honest member consents to a removal only after it has surveyed the health of the remaining voters, so it gets
-    // the change itself. In all other cases the consent is written directly to the member's metadata. `this.quorum` is
-    // undefined in runs whose members do not share their health.
-    const surveys = change.type === 'remove' && this.quorum !== undefined && !this.faulty.includes(id)
-    const update = { type: 'update', id, contact: writeConsent(change) } as const
+    // There are two ways to consent. For a removal, an honest member is given the change itself, and consents only
+    // after it has checked the health of the remaining voters. That needs a run whose members share their health, and
+    // exactly those runs have `this.quorum`. In all other cases, the consent is written directly to the member's
+    // metadata.
+    const checksHealth = change.type === 'remove' && this.quorum !== undefined && !this.faulty.includes(id)
+    const directConsent = { type: 'update', id, contact: writeConsent(change) } as const
 
-    const removesVoter = surveys && voters.includes(change.id)
-    const responded: ChangeAnswer = (outcome) => {
-      // An outcome with a membership is an acknowledgement.
+    const removesVoter = checksHealth && voters.includes(change.id)
+    const onOutcome: ChangeAnswer = (outcome) => {
+      // An outcome with a membership acknowledges the removal. The administrator may now switch the removed voter off,
+      // so the others must have the new configuration on disk.
       if (removesVoter && 'membership' in outcome)
-        checkStoredHandover(this.context, this.replicas, this.faulty, { removed: change.id, acknowledgedBy: id })
+        checkStoredHandover(this.context, this.observers, this.faulty, { removed: change.id, acknowledgedBy: id })
       answered()
     }
-    world.act(id, () => world.node(id).member?.change([surveys ? change : update], responded))
+    world.act(id, () => world.node(id).member?.change([checksHealth ? change : directConsent], onOutcome))
   }
 
   /** An honest member may halt as removed only if the newest membership no longer lists it. */
   override mayHalt(id: NodeId, code: string): boolean {
     if (code !== 'removed' || this.faulty.includes(id)) return super.mayHalt(id, code)
-    return !membersOf(newestOf(this.replicas.values()).membership).includes(id)
+    return !membersOf(newestOf(this.observers.values()).membership).includes(id)
   }
 
-  /** A learner can be removed within a configuration, possibly after the core was chosen. */
+  /**
+   * Whether the `core`, the members that must make progress after the faults, has done so. A learner may be removed
+   * after the core was chosen, so members that have left since then are ignored.
+   */
   override settled(core: readonly NodeId[]): boolean {
-    const members = membersOf(newestOf(this.replicas.values()).membership)
+    const members = membersOf(newestOf(this.observers.values()).membership)
     return super.settled(core.filter((id) => members.includes(id)))
   }
 
@@ -156,8 +171,8 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
    * configuration that can take effect without further consent. Otherwise it returns undefined.
    */
   override core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
-    const { replicas: voters, next, membership, lastExecuted, configuration } = newestOf(this.replicas.values())
-    // The initial members have not connected yet.
+    const { replicas: voters, next, membership, lastExecuted, configuration } = newestOf(this.observers.values())
+    // There are no voters until the initial members have connected.
     if (voters.length === 0) return undefined
 
     // A joining member becomes a voter once a request of its own has been executed.
@@ -167,15 +182,17 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     const witnesses = running.filter((id) => !this.faulty.includes(id))
 
     // A member in an earlier configuration can catch up only if enough of the voters that it knows can attest to a
-    // snapshot. Faulty members have no observer, and are always included.
+    // snapshot. Faulty members have no observer, and so no state here. They are always included.
     const core = running.filter((id) => {
-      const state = this.replicas.get(id)?.state
+      const state = this.observers.get(id)?.state
       return state === undefined || state.configuration === configuration || canVerify(id, state.replicas, witnesses)
     })
 
     const honest = new Set(core.filter((id) => !this.faulty.includes(id)))
     const hasHonestQuorum = (voterSet: readonly NodeId[]): boolean =>
       voterSet.filter((id) => honest.has(id)).length >= quorumOf({ replicas: voterSet })
+
+    // `next` is a membership that has been agreed on, but is not in force yet.
     const nextVoters = next?.voters ?? voters
     const possibleVoterSets = [voters, nextVoters, [...nextVoters, ...readyToVote]]
     return possibleVoterSets.every(hasHonestQuorum) ? core : undefined
@@ -193,8 +210,9 @@ export function canVerify(self: NodeId, known: readonly NodeId[], witnesses: rea
 }
 
 /**
- * Whether enough honest voters remain to tolerate the current faulty ones. An administrator who removes more violates
- * PBFT's assumption. One faulty voter is always tolerated, because the engine keeps at least four voters.
+ * Whether enough honest voters are `staying` after a removal: more than twice as many as there are faulty ones among
+ * the present `voters`. An administrator who removes more violates PBFT's assumption. One faulty voter is always
+ * tolerated, because the engine keeps at least four voters.
  */
 export function toleratesFaulty(
   staying: readonly NodeId[],

@@ -19,8 +19,9 @@ import type { Attack } from './attacks.ts'
 import { LyingPbft, StartedPbft } from './simulated-pbft.ts'
 
 /**
- * One replica of a simulated run as the invariants see it: its live state and its durable state, across restarts. It
- * also creates the replica's engine for each start, which is a `LyingPbft` if the replica has an attack.
+ * One replica of a simulated run, as the invariants see it. The base class tracks two states across restarts: `state`
+ * is in memory, and `durable` is what a power failure would leave. It keeps `durable` up to date by passing each synced
+ * record to `restore`. The run calls `engine` each time that the replica starts.
  */
 export class ObservedPbft
   extends EngineObserver<PbftState, Durable>
@@ -30,13 +31,13 @@ export class ObservedPbft
   private readonly signatures: VirtualSignatures
   /** Undefined if the replica is honest. */
   private readonly attack: Attack | undefined
+  /** Returns the current voters, to which a replica that joins later is introduced when it starts. */
   private readonly votersNow: () => readonly NodeId[]
   /** What `changed` found at its previous call. */
   private readonly seen = { changes: -1, failedViews: 0, reads: 0 }
-  /** The highest configuration number so far on the disk. It increases with each change of the voters. */
+  /** The highest configuration number that has been on the disk. That number increases with each change of voters. */
   private newestStored = 0
 
-  /** `votersNow` returns the current voters, for a replica that is added later. */
   constructor(
     id: NodeId,
     options: PbftOptions,
@@ -51,7 +52,10 @@ export class ObservedPbft
     this.attack = attack
   }
 
-  /** A replica knows one membership: that of its configuration, which began at the checkpoint `since`. */
+  /**
+   * The memberships that this replica knows, for the liveness check. In PBFT that is only the current one, which took
+   * effect at the checkpoint `since`.
+   */
   get known(): KnownMemberships {
     const { since, membership } = this.state
     return { memberships: [{ index: since.sequence, membership }], commitIndex: decidedOf(this.state) }
@@ -99,16 +103,18 @@ export class ObservedPbft
   get unwritten(): string | undefined {
     if (!this.allDurable || this.state.unwritten.length > 0 || this.state.repair !== undefined) return undefined
     const { state, durable } = this
-    return isSame(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
+    return isSameOnDisk(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
   }
 
   protected restore(disk: PbftState, record: Durable): void {
+    // `fold` applies one record to a state, as a recovery does.
     fold({ state: disk, env: virtualDigests, options: this.options }, record)
     this.newestStored = Math.max(this.newestStored, disk.configuration)
   }
 
   /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
   engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): Pbft {
+    // The environment reports each record to the base class, and has simulated signatures and digests.
     const pbftEnv = Object.assign(this.recording(env), this.signatures.port(this.id), virtualDigests)
     const onStart = ({ state }: Pbft): void => {
       this.started(state, durablePart(state), durableCount)
@@ -122,7 +128,7 @@ export class ObservedPbft
 }
 
 /** Compares the state that a replica must never forget. */
-function isSame(a: PbftState, b: PbftState): boolean {
+function isSameOnDisk(a: PbftState, b: PbftState): boolean {
   return (
     a.view === b.view &&
     (a.changing === undefined) === (b.changing === undefined) &&

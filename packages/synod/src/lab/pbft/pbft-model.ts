@@ -23,7 +23,7 @@ import {
   prePrepareOf,
   replicas,
   requests,
-  stepped,
+  runStep,
   valueOf,
   viewChangeOf,
   voteOf,
@@ -36,11 +36,15 @@ import {
 
 // The model that `synod explore pbft` checks. It is the smallest case of PBFT: four replicas and one sequence number,
 // whose value is the request x, the request y, or the null request. Faulty replicas may send anything that they can
-// sign, to any replica, at any time. Sent messages can be delivered at any later time. A replica does nothing visible
-// until it has received enough messages, so the model delivers them in one step, in every possible combination.
+// sign, to any replica, at any time. A message that was sent can be delivered at any later time.
 //
-// `Deliverable` works out which messages are available in a state. `Steps` delivers them to the production class,
-// through explored-replica.ts.
+// A replica does nothing visible until it has a quorum of votes. Delivering votes one by one would only multiply the
+// states, so one step delivers a whole quorum.
+//
+// `Deliverable` works out which messages are available in a state. `Steps` delivers them to the production class.
+//
+// In a replica's summary, `changing` means that it has asked for `view`, and is waiting for that view to begin.
+// `accepted`, `prepared` and `decided` say how far the value has got, and are null until then.
 
 const group = { replicas }
 const quorum = quorumOf(group)
@@ -58,6 +62,12 @@ export interface PbftBounds {
 type State = ModelState<ExploredReplica, null, SentMessage>
 type TakeStep = Take<ExploredReplica, null, SentMessage>
 
+/** Runs `act` on the current replica, as the step that `text` describes. */
+type Step = (text: string, act: (pbft: Pbft) => void) => Outcome
+
+/** `action` is the step's description, and `changed` says whether it changed the replica. */
+type CachedOutcome = Outcome & { readonly action: string; readonly changed: boolean }
+
 const values: readonly Value[] = ['x', 'y', 'null']
 
 /** A model that runs the production class with every message that it can receive. */
@@ -67,8 +77,9 @@ export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Sent
   const honest = replicas.filter((id) => !faulty.includes(id))
   const steps = new Steps(honest, faulty, bounds.views)
 
-  // "One request is prepared" fails before agreement does, so it finds a bug sooner. With several faulty replicas both
-  // are expected to fail. It is then left out, because the path to two decisions is the more interesting one.
+  // A bug usually lets two requests be prepared in one view before it lets two be decided, so checking for that finds
+  // the bug sooner. With several faulty replicas, both are expected to happen. The check is then left out, so that the
+  // search goes on to the more interesting violation, two decisions.
   const onePrepared = { kind: 'always', name: 'one request is prepared for a view', broken: twoPrepared } as const
   const earlyWarnings = bounds.liars > 1 ? [] : [onePrepared]
 
@@ -142,7 +153,20 @@ function twoPrepared({ processes }: State): string | undefined {
   return undefined
 }
 
-/** Enumerates the possible next steps. Results are cached for each replica state and set of messages. */
+/** One honest replica whose possible steps are being listed. */
+interface Turn {
+  readonly id: NodeId
+  readonly replica: ExploredReplica
+  readonly deliverable: Deliverable
+  readonly step: Step
+}
+
+/** The lowest view that a replica can still enter: the one that it is waiting for, or else the next. */
+function lowestEnterableView({ view, changing }: ExploredReplica): View {
+  return changing ? view : view + 1
+}
+
+/** Enumerates the possible next steps. The outcome of a step is cached for each state of the replica. */
 class Steps {
   private readonly honest: readonly NodeId[]
   private readonly faulty: readonly NodeId[]
@@ -168,10 +192,12 @@ class Steps {
         return outcome
       }
 
-      this.order(id, replica, deliverable, step)
-      this.vote(id, replica, deliverable, step)
-      this.changeView(id, replica, deliverable, step)
-      this.enterViews(id, replica, deliverable, step)
+      const turn = { id, replica, deliverable, step }
+      this.propose(turn)
+      this.deliverPrepares(turn)
+      this.deliverCommits(turn)
+      this.leaveView(turn)
+      this.enterViews(turn)
     }
   }
 
@@ -182,9 +208,11 @@ class Steps {
     const known = outcomes.get(key)
     if (known !== undefined) return known
 
-    const outcome = stepped(id, replica, act)
+    const outcome = runStep(id, replica, act)
     const changed = JSON.stringify(outcome.replica) !== JSON.stringify(replica)
     const cached = { ...outcome, action: key, changed }
+
+    // The model checker recognizes a frozen object, and does not encode it again.
     for (const value of [outcome.replica, ...outcome.sent]) Object.freeze(value)
 
     outcomes.set(key, cached)
@@ -193,39 +221,40 @@ class Steps {
   }
 
   /** The primary orders either request. A backup accepts its primary's proposal. */
-  private order(id: NodeId, { view, changing, accepted }: ExploredReplica, deliverable: Deliverable, step: Step): void {
+  private propose({ id, replica: { view, changing, accepted }, deliverable, step }: Turn): void {
     if (changing || accepted?.view === view) return
 
     const primary = primaryOf(group, view)
     for (const value of values) {
       const request = requests[value]
-      if (id === primary && request !== undefined) step(`orders ${value}`, (pbft) => pbft.receive(request, id))
-      if (id === primary || !deliverable.isProposed({ view, value })) continue
-      step(`hears pre-prepare ${value} in view ${view}`, (pbft) => {
-        if (request !== undefined) pbft.receive(request, primary)
-        pbft.receive(prePrepareOf({ view, value }), primary)
-      })
+      if (id === primary) {
+        if (request !== undefined) step(`orders ${value}`, (pbft) => pbft.receive(request, id))
+      } else if (deliverable.isProposed({ view, value })) {
+        step(`hears pre-prepare ${value} in view ${view}`, (pbft) => {
+          if (request !== undefined) pbft.receive(request, primary)
+          pbft.receive(prePrepareOf({ view, value }), primary)
+        })
+      }
     }
   }
 
-  /** Delivers quorum − 1 prepares, or a quorum of commits, from one view. */
-  private vote(
-    id: NodeId,
-    { view, changing, accepted, prepared, decided }: ExploredReplica,
-    deliverable: Deliverable,
-    step: Step,
-  ): void {
-    // A replica that has accepted a proposal in its view prepares it.
-    if (!changing && accepted?.view === view && prepared?.view !== view) {
-      const backups = deliverable.signers('prepare', accepted).slice(0, quorum - 1)
-      if (backups.length === quorum - 1)
-        step(`hears prepare ${accepted.value} in view ${view}`, (pbft) => {
-          for (const by of backups) pbft.receive(voteOf('prepare', by, accepted), by)
-        })
-    }
+  /** A replica that has accepted a proposal in its current view receives enough prepares for it. */
+  private deliverPrepares({ replica: { view, changing, accepted, prepared }, deliverable, step }: Turn): void {
+    if (changing || accepted?.view !== view || prepared?.view === view) return
 
-    // Commits from any view can decide a value, whichever view the replica is in.
-    if (decided !== null) return
+    // The primary's pre-prepare counts as one vote, so one prepare less than a quorum is enough.
+    const backups = deliverable.signers('prepare', accepted).slice(0, quorum - 1)
+    if (backups.length < quorum - 1) return
+
+    step(`hears prepare ${accepted.value} in view ${view}`, (pbft) => {
+      for (const by of backups) pbft.receive(voteOf('prepare', by, accepted), by)
+    })
+  }
+
+  /** An undecided replica receives a quorum of commits. They may be from any view, whichever view the replica is in. */
+  private deliverCommits({ id, replica, deliverable, step }: Turn): void {
+    if (replica.decided !== null) return
+
     for (let commitView = 0; commitView <= this.views; commitView++) {
       for (const value of values) {
         const claim = { view: commitView, value }
@@ -242,61 +271,72 @@ class Steps {
     }
   }
 
-  /** The replica's timer fires, or other replicas ask for a view. */
-  private changeView(id: NodeId, { view, changing }: ExploredReplica, deliverable: Deliverable, step: Step): void {
-    // "Loses patience" means that the view-change timer fires.
-    if (!changing && view < this.views) step(`loses patience in view ${view}`, (pbft) => pbft.resign())
+  /** A replica leaves its view because its timer fires (it "loses patience"), or because others ask for a later one. */
+  private leaveView(turn: Turn): void {
+    const { view, changing } = turn.replica
+    if (!changing && view < this.views) turn.step(`loses patience in view ${view}`, (pbft) => pbft.resign())
 
-    for (let target = changing ? view : view + 1; target <= this.views; target++) {
-      const viewChanges = deliverable.askedFor(target).filter(({ signer }) => signer !== id)
-      if (viewChanges.length === 0) continue
+    for (let target = lowestEnterableView(turn.replica); target <= this.views; target++)
+      this.deliverViewChanges(turn, target)
+  }
 
-      const text = viewChanges.map(describeViewChange).join(', ')
-      const receiveAll = (pbft: Pbft): void => {
+  /** A replica receives the others' requests for the view `target`. It may then give up on that view too. */
+  private deliverViewChanges({ id, replica: { view, changing }, deliverable, step }: Turn, target: View): void {
+    const viewChanges = deliverable.viewChangesFrom(target).filter(({ signer }) => signer !== id)
+    if (viewChanges.length === 0) return
+    const text = viewChanges.map(describeViewChange).join(', ')
+
+    // A replica that would lead `target` and is already changing views does not get the messages here, because
+    // `beginView` gives it every possible quorum of them. Its timer is assumed to be running.
+    const isNewPrimary = changing && primaryOf(group, target) === id
+    let awaitsNewView = true
+    if (!isNewPrimary) {
+      const outcome = step(`hears view-changes of ${text}`, (pbft) => {
+        // The summary does not keep received messages, so the replica must also get its own view-change again.
         if (pbft.state.changing !== undefined) pbft.receive(pbft.state.changing, id)
         for (const viewChange of viewChanges) pbft.receive(viewChange, viewChange.signer)
-      }
+      })
+      awaitsNewView = outcome.armed && outcome.replica.view === target
+    }
 
-      // `beginView` covers a primary's handling of view-change messages for its own view, in all combinations.
-      const isNewPrimary = changing && primaryOf(group, target) === id
-      let awaitsNewView = true
-      if (!isNewPrimary) {
-        const { armed, replica } = step(`hears view-changes of ${text}`, receiveAll)
-        awaitsNewView = armed && replica.view === target
-      }
+    // Once a quorum has asked for the view that the replica is waiting for, its timer for the new-view message may
+    // fire. The replica then asks for the next view, which must be within the bounds.
+    const isChangingToTarget = changing && target === view
+    if (awaitsNewView && isChangingToTarget && view < this.views && deliverable.countAskingFor(target) >= quorum)
+      step(`hears view-changes of ${text}, and loses patience`, (pbft) => {
+        pbft.state.awaited = 'newView'
+        pbft.timeout('viewChange')
+      })
+  }
 
-      // Once a quorum has asked for the replica's view, its timer for the new-view message may fire.
-      const isChangingToTarget = changing && target === view
-      if (awaitsNewView && isChangingToTarget && view < this.views && deliverable.count(target) >= quorum)
-        step(`hears view-changes of ${text}, and loses patience`, (pbft) => {
-          pbft.state.awaited = 'newView'
-          pbft.timeout('viewChange')
-        })
+  /**
+   * A replica enters a later view: as a backup when it is told to, or as the primary once it has asked for the view.
+   */
+  private enterViews(turn: Turn): void {
+    const { id, replica } = turn
+    for (let next = lowestEnterableView(replica); next <= this.views; next++) {
+      if (primaryOf(group, next) !== id) this.deliverNewViews(turn, next)
+      else if (replica.changing && next === replica.view) this.beginView(turn, next)
     }
   }
 
-  /** The primary receives every possible quorum of view-change messages. The backups receive the resulting new view. */
-  private enterViews(id: NodeId, { view, changing }: ExploredReplica, deliverable: Deliverable, step: Step): void {
-    for (let next = changing ? view : view + 1; next <= this.views; next++) {
-      const primary = primaryOf(group, next)
-      if (primary === id) {
-        if (changing && next === view) this.beginView(id, next, deliverable, step)
-        continue
-      }
+  /** A backup receives any new-view message that the view's primary has sent or, if it is faulty, could send. */
+  private deliverNewViews({ deliverable, step }: Turn, view: View): void {
+    const primary = primaryOf(group, view)
+    const isFaulty = this.faulty.includes(primary)
+    const inheritedValues = isFaulty ? this.faultyNewViews(view, deliverable) : deliverable.sentNewViews(view)
 
-      const inherited = this.faulty.includes(primary) ? this.faultyNewViews(next, deliverable) : deliverable.begun(next)
-      for (const value of inherited) {
-        const request = value === null ? undefined : requests[value]
-        step(`hears new-view ${next}${value === null ? '' : ` with ${value}`}`, (pbft) => {
-          pbft.receive(newViewOf(next, value), primary)
-          if (request !== undefined) pbft.receive(request, primary)
-        })
-      }
+    for (const value of inheritedValues) {
+      const request = value === null ? undefined : requests[value]
+      step(`hears new-view ${view}${value === null ? '' : ` with ${value}`}`, (pbft) => {
+        pbft.receive(newViewOf(view, value), primary)
+        if (request !== undefined) pbft.receive(request, primary)
+      })
     }
   }
 
   /** The primary of `view` receives a quorum of view-change messages, and any request that it then lacks. */
-  private beginView(id: NodeId, view: View, deliverable: Deliverable, step: Step): void {
+  private beginView({ id, deliverable, step }: Turn, view: View): void {
     for (const chosen of deliverable.quorums(view)) {
       const text = chosen.map(describeViewChange).join(', ')
       step(`begins view ${view}: hears view-changes of ${text}`, (pbft) => {
@@ -320,18 +360,12 @@ function describeViewChange({ signer, view, prepared: [first] }: ViewChange): st
   return `${signer} for ${view}${claim}`
 }
 
-/** `action` is the step's description, and `changed` says whether it changed the replica. */
-type CachedOutcome = Outcome & { readonly action: string; readonly changed: boolean }
-
-/** Runs `act` on the current replica, as the step that `text` describes. */
-type Step = (text: string, act: (pbft: Pbft) => void) => Outcome
-
 /** All messages that a replica can receive in a state: those already sent, and any that faulty replicas can sign. */
 class Deliverable {
   private readonly sent: readonly SentMessage[]
   private readonly faulty: readonly NodeId[]
-  /** The results of `askedFor`, by view. */
-  private readonly asked: (readonly ViewChange[])[] = []
+  /** The results of `viewChangesFrom`, by view. */
+  private readonly viewChangesCache: (readonly ViewChange[])[] = []
 
   constructor(sent: readonly SentMessage[], faulty: readonly NodeId[]) {
     this.sent = sent
@@ -371,10 +405,13 @@ class Deliverable {
     return this.isProposed(claim) && this.signers('prepare', claim).length >= quorum - 1
   }
 
-  /** For each replica, its view-change for the lowest view that is not below this one. */
-  askedFor(view: View): readonly ViewChange[] {
-    this.asked[view] ??= this.lowestViewChanges(view)
-    return this.asked[view]
+  /**
+   * For each replica that has asked for this view or a later one, its view-change message for the lowest such view. A
+   * faulty replica asks for exactly this view, and reports nothing as prepared.
+   */
+  viewChangesFrom(view: View): readonly ViewChange[] {
+    this.viewChangesCache[view] ??= this.lowestViewChanges(view)
+    return this.viewChangesCache[view]
   }
 
   private lowestViewChanges(view: View): readonly ViewChange[] {
@@ -388,17 +425,18 @@ class Deliverable {
   }
 
   /** The number of replicas that have asked for this view or a later one. */
-  count(view: View): number {
-    return this.askedFor(view).length
+  countAskingFor(view: View): number {
+    return this.viewChangesFrom(view).length
   }
 
   /** The inherited value of each new-view message that has been sent for this view. */
-  begun(view: View): readonly (Value | null)[] {
+  sentNewViews(view: View): readonly (Value | null)[] {
     return this.sent.flatMap((message) => (message.type === 'newView' && message.view === view ? [message.value] : []))
   }
 
   /** All quorums of view-changes for exactly this view. */
   quorums(view: View): readonly (readonly ViewChange[])[] {
+    // Each replica gets a list of the messages that it can contribute. An honest one has only the message that it sent.
     const honest = this.sent.flatMap((message) =>
       message.type === 'viewChange' && message.view === view
         ? [[viewChangeOf(message.by, view, message.prepared)]]
@@ -418,7 +456,10 @@ class Deliverable {
   }
 }
 
-/** All ways to choose one item from each of `count` of the lists. */
+/**
+ * All ways to choose `count` of the lists, and one item from each of them. Choosing two of `[[a], [b, c], [d]]` gives
+ * ab, ac, ad, bd and cd.
+ */
 function choices<T>(lists: readonly (readonly T[])[], count: number): readonly (readonly T[])[] {
   if (count === 0) return [[]]
   const [first, ...rest] = lists

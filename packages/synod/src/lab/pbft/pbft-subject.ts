@@ -14,7 +14,7 @@ import { memberSettings, withHostOptions } from '../log-engine/store/member-sett
 import type { WatchesAndLocks } from '../log-engine/watches-and-locks/watches-and-locks.ts'
 import { StoreRun } from '../log-engine/store/store-run.ts'
 import { drawOperation, pace } from '../log-engine/store/store-workload.ts'
-import type { StoreMember, StoreSettings, TestedEngine } from '../log-engine/tested-engine.ts'
+import type { ObservedEngine, StoreMember, StoreSettings, TestedEngine } from '../log-engine/tested-engine.ts'
 import { attacks, liarsMax, type Attack } from './attacks.ts'
 import { BlameCheck, blameCheckName } from './blame-check.ts'
 import { ConsentRun, newestOf, pbftAdministration } from './member-changes.ts'
@@ -22,7 +22,8 @@ import { ObservedPbft } from './observed-pbft.ts'
 import { reportCoversCommits } from './read-invariants.ts'
 import { pbftSituations } from './situations.ts'
 
-// PBFT as a `Subject`: the description from which the simulator draws a plan for each seed, and runs it.
+// PBFT as a `Subject`: the description from which the simulator draws a plan for each seed, and runs it. PBFT tolerates
+// f faulty replicas, here called "liars", out of 3f + 1.
 
 /** The randomly generated settings for PBFT and its members, which are stored in the plan. */
 export interface PbftSettings extends StoreSettings {
@@ -32,12 +33,14 @@ export interface PbftSettings extends StoreSettings {
 }
 
 /**
- * Describes PBFT for one run, with its own table of simulated signatures. As the run creates each honest replica's
- * observer, it is added to `replicas`. `blame` is the check that `BlameCheck` reports to.
+ * Returns the engine with its invariants and coverage goals (`situations`), for one run.
+ *
+ * The checks see each replica through an observer, which the run creates by calling `observe`. The observers of honest
+ * replicas are collected in `honestReplicas`. `blame` receives the violations that `BlameCheck` finds.
  */
 function testedPbft(
   plan: Plan,
-  replicas: Map<NodeId, ObservedPbft>,
+  honestReplicas: Map<NodeId, ObservedPbft>,
   blame: Check,
 ): TestedEngine<Message, Durable, ObservedPbft> {
   const signatures = new VirtualSignatures()
@@ -51,41 +54,62 @@ function testedPbft(
     invariants: hasTooManyLiars ? [viewsStayTogether] : [...pbftInvariants, reportCoversCommits],
     situations: pbftSituations,
     membershipSituations: [],
+    // The voters whose quorum confirms a read.
     electorate: ({ state }) => ({ voters: state.replicas, outgoing: [] }),
     liars: Object.keys(liars),
     observe: (id, settings) => {
-      const { member, pbft } = settings as PbftSettings
-      const { fastFailover } = { ...defaultMemberOptions, ...member }
-      // The releases that wrote replay files of versions 2 and 3 (`fromVersion`) blamed the primary even for requests
-      // that it was never sent. Those files need that behavior, so `BlameCheck` does not apply to them.
-      const blamesUnforwarded = plan.fromVersion !== undefined
-      const options = { ...memberPbftOptions, fastFailover: fastFailover === true, blamesUnforwarded, ...pbft }
-
-      // Returns the voters that a joining replica is told about. An initial member needs none.
-      const votersNow = (): readonly NodeId[] => {
-        if (plan.nodes.includes(id)) return []
-        const { replicas: voters } = newestOf(replicas.values())
-        // The initial members may not have connected yet.
-        return voters.length === 0 ? plan.nodes : voters
-      }
-
+      const options = replicaOptions(plan, settings as PbftSettings)
+      const votersNow = (): readonly NodeId[] => votersToIntroduce(id, plan, honestReplicas)
       const replica = new ObservedPbft(id, options, signatures, liars[id], votersNow)
       if (liars[id] !== undefined) return replica
 
-      replicas.set(id, replica)
-      if (blamesUnforwarded) return replica
-
-      // Wrap each engine that the replica creates in a new check.
-      const engine: ObservedPbft['engine'] = (env, count) =>
-        new BlameCheck(blame).watch(env, (watched) => replica.engine(watched, count))
-      return overlay(replica, { engine })
+      honestReplicas.set(id, replica)
+      return needsOldBlaming(plan) ? replica : withBlameCheck(replica, blame)
     },
   }
 }
 
 /**
- * The replicated store over PBFT, with the production classes from the journal to the store. The caller supplies the
- * history checker, and `ExtraClients` for plans with `watchesAndLocks`, so that the playground can load both on demand.
+ * A backup should blame the primary only for a request that the primary was sent, which `BlameCheck` verifies. Older
+ * releases also blamed it for other requests. A plan with `fromVersion` comes from a replay file of such a release
+ * (version 2 or 3). It replays only with the old behavior, and so without that check.
+ */
+function needsOldBlaming(plan: Plan): boolean {
+  return plan.fromVersion !== undefined
+}
+
+function replicaOptions(plan: Plan, { member, pbft }: PbftSettings): PbftOptions {
+  const { fastFailover } = { ...defaultMemberOptions, ...member }
+  const blamesUnforwarded = needsOldBlaming(plan)
+  return { ...memberPbftOptions, fastFailover: fastFailover === true, blamesUnforwarded, ...pbft }
+}
+
+/** Returns the voters that a joining replica is told about when it starts. An initial member needs none. */
+function votersToIntroduce(
+  id: NodeId,
+  plan: Plan,
+  honestReplicas: ReadonlyMap<NodeId, ObservedPbft>,
+): readonly NodeId[] {
+  if (plan.nodes.includes(id)) return []
+
+  // The replica that has got furthest knows the current voters. It has none until the initial members have connected.
+  const { replicas: voters } = newestOf(honestReplicas.values())
+  return voters.length === 0 ? plan.nodes : voters
+}
+
+/** Returns an observer like `replica`, except that a new `BlameCheck` watches each engine that it creates. */
+function withBlameCheck(replica: ObservedPbft, blame: Check): ObservedEngine<Message, Durable, ObservedPbft> {
+  const engine: ObservedPbft['engine'] = (env, durableCount) =>
+    new BlameCheck(blame).watch(env, (watched) => replica.engine(watched, durableCount))
+  return overlay(replica, { engine })
+}
+
+/**
+ * Returns the system that the simulator tests: the replicated store over PBFT, with the production classes from the
+ * journal to the store.
+ *
+ * `judge` checks the clients' history. `ExtraClients` is the class of the clients that watch keys and take locks, which
+ * only some plans have. Both are parameters, and not imports, so that the browser playground can load them on demand.
  */
 export function pbftJudgedBy(
   judge: HistoryJudge,
@@ -97,26 +121,29 @@ export function pbftJudgedBy(
     sizes: [4, 4, 4, 5, 6, 7],
     pace,
     durable: true,
-    // One disk may lose data. A damaged replica abstains until it is repaired. Together with f faulty replicas that is
-    // safe, but may block progress.
+    // The number of disks that may lose synced data. A damaged replica abstains until it is repaired, so one such
+    // replica is safe even beside f faulty ones, although it may block progress.
     frail: () => 1,
     settings: drawSettings,
+    // The nodes are production members, so plans also have faults such as truncated files.
     runsMembers: true,
     operation: drawOperation,
     administration: pbftAdministration,
+    // Some plans end with an outage of a minority, or with a slowdown of all disks.
     outages: true,
-    // The primary must survive a slowdown of all disks only in runs without Byzantine replicas and admin operations
-    // (`errands`). Those runs therefore always get a slowdown.
+    // A slowdown of all disks must not depose the primary. That can be checked only in the few runs that have neither
+    // faulty replicas nor admin operations (`errands`), so those runs always get a slowdown.
     needsSlowdown: ({ settings, errands }) =>
       errands.length === 0 && Object.keys((settings as PbftSettings).liars).length === 0,
+    // Some plans have scripted faults, which are triggered by events.
     strikes: true,
     // Creates the run for a plan. Admin operations need `ConsentRun`, because PBFT changes its members by consent.
     play: (plan, stage) => {
-      const replicas = new Map<NodeId, ObservedPbft>()
-      const tested = testedPbft(plan, replicas, declareCheck(stage, blameCheckName))
+      const honestReplicas = new Map<NodeId, ObservedPbft>()
+      const tested = testedPbft(plan, honestReplicas, declareCheck(stage, blameCheckName))
       return plan.errands.length === 0
         ? new StoreRun(tested, plan, stage, judge, ExtraClients)
-        : new ConsentRun(tested, plan, stage, judge, ExtraClients, replicas)
+        : new ConsentRun(tested, plan, stage, judge, ExtraClients, honestReplicas)
     },
   }
 }

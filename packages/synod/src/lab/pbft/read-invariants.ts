@@ -8,22 +8,25 @@ interface Preparation {
 }
 
 /**
- * An invariant of simulated PBFT runs. A linearizable read relies on each replica's report of how far it has voted to
- * commit (`committedOf`).
+ * An invariant of simulated PBFT runs. A linearizable read asks the replicas how far they have voted to commit
+ * (`committedOf`), and waits until that much is executed. A report that is too low could make a read miss a write.
  *
- * Once a quorum less f of honest replicas have prepared a request, the f faulty ones can complete its quorum, and any
- * replica may decide it at any time. Those honest replicas have then "helped to commit" it. From then on, the report of
- * each of them must cover the request, in all later views.
+ * Take four replicas, of which one may be faulty, so that a quorum is three. Once two honest replicas have prepared a
+ * request, the faulty one can complete the quorum, and the request may be decided at any time. In general, that takes
+ * a quorum minus f honest replicas, where f may be faulty. These replicas have "helped to commit" the request. From
+ * then on, the report of each must cover the request, in all later views.
  */
 export const reportCoversCommits: Invariant<PbftNode> = {
   name: 'a replica reports what it has helped to commit',
+  // A run counts as a test of this invariant only once something is decided.
   precondition: ({ state }) => decidedOf(state) > 0,
   watch: () => {
+    /** By view and sequence number. */
     const preparations = new Map<string, Preparation>()
     /** The prepared certificates that have already been recorded. */
     const seen = new WeakSet<object>()
     /** The highest sequence number that each replica has helped to commit. */
-    const helped = new Map<NodeId, number>()
+    const helpedThrough = new Map<NodeId, number>()
 
     const recordPreparations = ({ id, durable }: PbftNode): void => {
       for (const { prepared } of Object.values(durable.slots)) {
@@ -37,7 +40,7 @@ export const reportCoversCommits: Invariant<PbftNode> = {
         if (preparation.replicas.size < quorumOf(durable) - faultsOf(durable)) continue
 
         for (const replica of preparation.replicas)
-          helped.set(replica, Math.max(preparation.sequence, helped.get(replica) ?? 0))
+          helpedThrough.set(replica, Math.max(preparation.sequence, helpedThrough.get(replica) ?? 0))
       }
     }
 
@@ -46,7 +49,7 @@ export const reportCoversCommits: Invariant<PbftNode> = {
 
       // A replica under repair reports nothing, and a report always covers what the replica has decided itself.
       const { id, state } = node
-      const sequence = helped.get(id) ?? 0
+      const sequence = helpedThrough.get(id) ?? 0
       if (state.repair !== undefined || sequence <= decidedOf(state)) return undefined
 
       const reported = committedOf(state)

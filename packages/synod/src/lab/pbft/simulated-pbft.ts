@@ -15,15 +15,15 @@ import { Twin } from './twins.ts'
  * replica's observer uses that to see the recovered state.
  */
 export class StartedPbft extends Pbft {
-  private readonly started: (pbft: Pbft) => void
+  private readonly onStart: (pbft: Pbft) => void
 
-  constructor(env: PbftEnvironment, options: PbftOptions, started: (pbft: Pbft) => void) {
+  constructor(env: PbftEnvironment, options: PbftOptions, onStart: (pbft: Pbft) => void) {
     super(env, options)
-    this.started = started
+    this.onStart = onStart
   }
 
   override start(): void {
-    this.started(this)
+    this.onStart(this)
     super.start()
   }
 }
@@ -34,8 +34,14 @@ const receivedMax = 100
 const answeredMax = 1000
 
 /**
- * A Byzantine replica for simulated runs. It follows the protocol internally, but alters the messages that it sends
- * according to its attack (see attacks.ts). It has only its own key, so it cannot sign for others.
+ * A Byzantine replica for simulated runs. It follows the protocol internally, but passes each message that it sends
+ * through `distorted`, which alters it according to the attack. It has only its own key, so it cannot sign for others.
+ *
+ * Four attacks need more than that:
+ * - `slow` holds messages back, until a timer fires.
+ * - `replay` keeps received messages, in order to send them again.
+ * - `equivocate` agrees with every vote that it receives.
+ * - `twins` runs a second instance with the same key, which talks to half of the peers.
  */
 export class LyingPbft extends StartedPbft {
   private readonly attacker: Attacker
@@ -44,11 +50,12 @@ export class LyingPbft extends StartedPbft {
   private readonly twin: Twin | undefined
   /** The latest votes to which the `equivocate` attack has responded. */
   private readonly answered: string[] = []
-  /** The messages that the `slow` attack holds back until the `liar` timer fires. */
+  /** The messages that the `slow` attack holds back. They are all sent when the timer named `liar` fires. */
   private readonly held: { readonly to: NodeId; readonly message: Message }[]
 
-  constructor(env: PbftEnvironment, options: PbftOptions, started: (pbft: Pbft) => void, attack: Attack) {
-    // `super` needs the wrapped environment, so everything that it uses is built before `this` exists.
+  constructor(env: PbftEnvironment, options: PbftOptions, onStart: (pbft: Pbft) => void, attack: Attack) {
+    // `super` needs the distorting environment, and `this` cannot be used before that call. So the parts are built as
+    // local variables first. The two functions that read `this.state` are called only after the constructor.
     const held: { readonly to: NodeId; readonly message: Message }[] = []
     const later = (delay: Milliseconds, to: NodeId, message: Message): void => {
       held.push({ to, message })
@@ -69,8 +76,8 @@ export class LyingPbft extends StartedPbft {
       later,
     }
 
-    // Every message to a peer is distorted, and sent without waiting for the disk (`sendAhead`). Peers that the twin
-    // talks to hear nothing from this instance.
+    // Every message to a peer is distorted, and sent without waiting for the disk (`sendAhead`). A peer that the twin
+    // talks to gets nothing from this instance.
     const twin = attack === 'twins' ? new Twin(env, options) : undefined
     const sendDistorted = (to: NodeId, message: Message): void => {
       if (message.type === 'bundle') {
@@ -82,14 +89,17 @@ export class LyingPbft extends StartedPbft {
       }
     }
 
-    super(overlay(env, { send: sendDistorted, sendAhead: sendDistorted }), options, started)
+    super(overlay(env, { send: sendDistorted, sendAhead: sendDistorted }), options, onStart)
     this.twin = twin
     this.attacker = attacker
     this.attack = attack
     this.held = held
   }
 
-  /** Returns false, which rejects the command, if a forged request has already used up its number. */
+  /**
+   * Submits a real command of this member. An attack may have forged a request with a higher number, and had it
+   * executed. The command's number is then used up, and the result is false, which rejects the command.
+   */
   protected override request(command: Command, content: Content): boolean {
     const isUnused = command.sequence > (this.state.lastExecuted[command.origin] ?? 0)
     return isUnused && super.request(command, content)
@@ -115,7 +125,7 @@ export class LyingPbft extends StartedPbft {
    * Remembers a peer's vote, and returns whether it is new. The `equivocate` attack responds only to new votes, because
    * two equivocators that responded to every vote would never stop.
    */
-  private isNew({ view, sequence, digest }: Proposal, from: NodeId): boolean {
+  private rememberIfNew({ view, sequence, digest }: Proposal, from: NodeId): boolean {
     const vote = `${from} ${view} ${sequence} ${digest}`
     if (from === this.attacker.env.self || this.answered.includes(vote)) return false
 
@@ -132,12 +142,13 @@ export class LyingPbft extends StartedPbft {
 
     const { env, received } = this.attacker
     if (this.attack === 'replay') {
+      // When the list is full, a random message is dropped, so that some old ones remain.
       received.push(message)
       if (received.length > receivedMax) received.splice(env.choose(receivedMax), 1)
     }
 
     const isVote = message.type === 'prePrepare' || message.type === 'prepare' || message.type === 'commit'
-    if (this.attack === 'equivocate' && isVote && this.isNew(message, from))
+    if (this.attack === 'equivocate' && isVote && this.rememberIfNew(message, from))
       for (const vote of agreedTo(this.attacker, message)) env.sendAhead(from, vote)
 
     if (this.twin?.speaksTo(from) === true) this.twin.receive(message, from)

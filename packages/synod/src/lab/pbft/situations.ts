@@ -2,6 +2,7 @@ import { decidedOf, nullRequest, type PbftNode, type PbftState } from '../../pro
 import type { Situation } from '../../simulator/index.ts'
 import { whenever } from '../simulation/situations.ts'
 
+/** A replica. `incarnation` is the number of times that it has started. */
 type Node = PbftNode & { readonly incarnation: number }
 
 /**
@@ -9,7 +10,9 @@ type Node = PbftNode & { readonly incarnation: number }
  * little. `whenever` makes a goal that is reached as soon as its condition holds at a replica.
  */
 export const pbftSituations: readonly Situation<Node>[] = [
+  // `newView` is the message with which the replica's current view began. The first view has none.
   whenever('a view after the first', ({ state }) => state.newView !== undefined),
+  // `failedViews` counts the view changes since the replica last made progress.
   whenever('a view that was skipped', ({ state }) => (state.newView?.view ?? 0) > 1 && state.failedViews > 1),
   whenever('a new view with requests of the old one', ({ state }) => (state.newView?.prePrepares.length ?? 0) > 0),
   whenever(

@@ -11,30 +11,32 @@ interface Removal {
 }
 
 /**
- * Checks that a removed voter is no longer needed, even if all members lose power now. A simulated PBFT run calls it
- * when an honest member acknowledges a removal. A quorum of the new voters must have the new configuration on disk.
- * Faulty voters count toward it, because they can claim anything.
+ * A simulated PBFT run calls this check when an honest member acknowledges the removal of a voter. The administrator
+ * may then switch that voter off, so the cluster must not need it again, even if all members lose power now.
  *
- * A "configuration" is one set of voters (`state.replicas`), and configurations are numbered in order. `replicas` has
- * the observer of each honest member.
+ * The voters (`state.replicas`) form a numbered "configuration". The check demands that a quorum of the new voters has
+ * the new configuration on disk. Faulty voters count toward that quorum, because they can claim anything.
+ *
+ * `observers` gives access to the state of each honest member.
  */
 export function checkStoredHandover(
   context: CheckContext,
-  replicas: ReadonlyMap<NodeId, ObservedPbft>,
+  observers: ReadonlyMap<NodeId, ObservedPbft>,
   faulty: readonly NodeId[],
   { removed, acknowledgedBy }: Removal,
 ): void {
   const check = declareCheck(context, checkNames.releasedVoters)
+  // Note that this run has exercised the check.
   check.markInForce()
 
-  const { state } = present(replicas.get(acknowledgedBy), 'a member that responds must have a replica')
+  const { state } = present(observers.get(acknowledgedBy), 'a member that responds must have a replica')
   const acknowledgement = `${acknowledgedBy} acknowledged the removal of ${removed}`
   if (state.replicas.includes(removed)) {
     check.fail(`${acknowledgement}, which is still a voter`)
     return
   }
 
-  const hasStored = (id: NodeId): boolean => (replicas.get(id)?.storedConfiguration ?? 0) >= state.configuration
+  const hasStored = (id: NodeId): boolean => (observers.get(id)?.storedConfiguration ?? 0) >= state.configuration
   const lacking = state.replicas.filter((id) => !faulty.includes(id) && !hasStored(id))
   if (state.replicas.length - lacking.length >= quorumOf(state)) return
 

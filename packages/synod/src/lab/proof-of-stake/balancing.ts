@@ -16,8 +16,11 @@ export interface Balancing {
 }
 
 const slotsPerEpoch = 8
-/** In each slot, seven honest validators from each half vote, and two of the attacker's: an eighth of the total. */
-const honestOfHalf = 7
+/**
+ * The number of honest validators from each half that vote in a slot. The attacker has one more validator for each
+ * half, and so has an eighth of the votes.
+ */
+const honestVotersPerHalf = 7
 
 const genesis = { epoch: 0, root: 'g' }
 
@@ -31,23 +34,29 @@ interface View {
 type CastVote = readonly [validator: NodeId, vote: LatestVote]
 
 /**
- * The balancing attack (Neu, Tas and Tse, "Ebb-and-flow protocols", 2021, appendix A). Two branches begin with the
- * attacker's blocks. Before each vote, it shows each half of the honest validators a vote for a different branch, so
- * each half believes that its branch is ahead. By the next slot everyone has all votes, and the branches are tied
- * again. Returns the number of slots until the halves agree, or undefined if they never do.
+ * The balancing attack (Neu, Tas and Tse, "Ebb-and-flow protocols", 2021, appendix A), which keeps the honest
+ * validators from agreeing on a branch.
+ *
+ * A left and a right branch begin with blocks of the attacker, and have equal weight. Just before the honest validators
+ * vote, the attacker shows one half of them a vote for the left branch, and the other half a vote for the right. Each
+ * half believes that its branch is ahead, and votes for it. By the next slot everyone has all votes, and the branches
+ * are tied again.
+ *
+ * Returns the number of slots until the halves agree, or undefined if they do not within `slotsMax`.
  */
 export function balance({ boost, slotsMax }: Balancing): number | undefined {
   const views: readonly [View, View] = [initialView(), initialView()]
-  // A validator gets its stake when it first votes.
+  // Every validator has a stake of 1, which is entered here when it first votes.
   const stakes: Record<NodeId, number> = {}
-  const votersPerSlot = 2 * (honestOfHalf + 1)
+  const votersPerSlot = 2 * (honestVotersPerHalf + 1)
 
   for (let slot = 1; slot <= slotsMax; slot++) {
     const epoch = 1 + Math.floor(slot / slotsPerEpoch)
 
-    // An honest leader builds on the head that its half sees, and its block reaches all in time.
+    // The leaders come from the two halves in turn. A leader builds on the head that its half sees, and its block
+    // reaches everyone in time.
     const leadersView = slot % 2 === 0 ? views[0] : views[1]
-    const parent = heaviestHead(choiceOf(leadersView, stakes))
+    const parent = heaviestHead(forkChoiceInput(leadersView, stakes))
     const block = { id: `${branchOf(parent)}${slot}`, parent, finalized: genesis }
     for (const { blocks } of views) blocks.push(block)
     const boosted = { root: block.id, weight: boost * votersPerSlot }
@@ -55,7 +64,8 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
     const votes: CastVote[] = []
     const chosenBranches = new Set<string>()
     for (const [side, view] of views.entries()) {
-      // Each attacking validator switches sides every epoch, because repeating its vote would shift no weight.
+      // Only a validator's latest vote counts, so repeating a vote would shift no weight. The two attackers of this
+      // slot therefore swap sides every epoch. Validators are named after their slot within the epoch.
       const attacker = `attacker ${slot % slotsPerEpoch} ${(side + epoch) % 2}`
       const attackersVote = { root: tipOf(view, side === 0 ? 'l' : 'r'), targetEpoch: epoch }
       stakes[attacker] = 1
@@ -63,8 +73,8 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
       receive(view, attacker, attackersVote)
 
       // This half votes after it has seen that vote, but not the one that the other half is shown.
-      const head = heaviestHead({ ...choiceOf(view, stakes), boost: boosted })
-      for (let i = 0; i < honestOfHalf; i++) {
+      const head = heaviestHead({ ...forkChoiceInput(view, stakes), boost: boosted })
+      for (let i = 0; i < honestVotersPerHalf; i++) {
         const validator = `honest ${slot % slotsPerEpoch} ${side} ${i}`
         stakes[validator] = 1
         votes.push([validator, { root: head, targetEpoch: epoch }])
@@ -72,6 +82,7 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
       chosenBranches.add(branchOf(head))
     }
 
+    // Before the next slot, both halves receive all votes.
     for (const view of views) {
       for (const [validator, vote] of votes) receive(view, validator, vote)
     }
@@ -84,7 +95,7 @@ function initialView(): View {
   return { blocks: ['l0', 'r0'].map((id) => ({ id, parent: genesis.root, finalized: genesis })), votes: {} }
 }
 
-function choiceOf({ blocks, votes }: View, stakes: Readonly<Record<NodeId, number>>): ForkChoice {
+function forkChoiceInput({ blocks, votes }: View, stakes: Readonly<Record<NodeId, number>>): ForkChoice {
   return { blocks, votes, stakes, justified: genesis, finalized: genesis }
 }
 
@@ -98,6 +109,7 @@ function tipOf({ blocks }: View, branch: string): BlockId {
   return blocks.findLast(({ id }) => id.startsWith(branch))?.id ?? genesis.root
 }
 
+/** Adds a vote to a view, which keeps only the latest vote of each validator. */
 function receive({ votes }: View, validator: NodeId, vote: LatestVote): void {
   votes[validator] = laterVote(votes[validator], vote)
 }

@@ -1,15 +1,23 @@
-// A model of Casper FFG finality for `synod explore`. Two branches, a and b, have a checkpoint in each of two epochs. A
-// vote is a link from a source checkpoint to a later target. If two thirds of the validators vote for a link from a
-// justified checkpoint, its target is justified too, and its source is final if the target is in the next epoch.
+// A model of Casper FFG finality for `synod explore`. Two branches, a and b, each have a checkpoint in two epochs:
+//
+//   genesis ── a1 ── a2
+//          └── b1 ── b2
+//
+// A vote is a link from a source checkpoint to a later target. The genesis block is "justified" from the start. If two
+// thirds of the validators vote for a link from a justified source, its target is justified too. If that target is in
+// the very next epoch, the source also becomes final.
+//
+// A validator is "slashable" if it casts two votes for the same target epoch, or one whose link surrounds another.
 
 import { finalityOf, judgeVote, offenceOf, type Checkpoint, type Link, type Span } from '../../chain/index.ts'
 import { present } from '../../core/index.ts'
 import { describeModel, integer, ModelSpace, type Explorable, type Model } from '../../explorer/index.ts'
 
-/** A validator and its votes, as a bit mask over `casperLinks`. */
+/** One process of the model. */
 interface Validator {
   /** Whether the validator is Byzantine. */
   readonly lies: boolean
+  /** A bit mask, in which bit i is set if the validator has voted for `casperLinks[i]`. */
   readonly votes: number
 }
 
@@ -36,6 +44,7 @@ const spans: readonly Span[] = casperLinks.map(({ source, target }) => ({
   root: target.root,
 }))
 
+/** Whether two checkpoints, of which the first is the earlier, are on one branch. A name begins with its branch. */
 function isAncestor(ancestor: string, descendant: string): boolean {
   return ancestor === genesis.root || ancestor.charAt(0) === descendant.charAt(0)
 }
@@ -44,7 +53,7 @@ function hasVotedFor(votes: number, link: number): boolean {
   return ((votes >>> link) & 1) === 1
 }
 
-/** Returns the branches with a finalized checkpoint, given the number of votes for each link. */
+/** Returns the branches with a final checkpoint. `support[i]` is the number of votes for `casperLinks[i]`. */
 export function finalBranches(support: readonly number[], validators: number): readonly string[] {
   const links = casperLinks.map((link, i) => ({ ...link, stake: support[i] ?? 0 }))
   const { finalized } = finalityOf(genesis, links, validators, isAncestor)
@@ -59,8 +68,8 @@ export function isSlashable(votes: number): boolean {
 }
 
 /**
- * Casper FFG: validators vote for links between checkpoints, in any order. Byzantine validators cast any vote, and
- * honest ones only those that their slashing guard allows.
+ * Returns the model, in which validators vote in any order. The first `liars` of them are Byzantine, and cast any vote.
+ * The honest ones cast only votes that do not make them slashable.
  */
 export function casperModel(validators: number, liars: number): Model<Validator, null, never> {
   const processes = Array.from({ length: validators }, (_, i) => ({ lies: i < liars, votes: 0 }))
@@ -96,6 +105,7 @@ export function casperModel(validators: number, liars: number): Model<Validator,
       },
       {
         kind: 'always',
+        // If both branches are final, at least a third of the validators must be provably at fault.
         name: 'accountable safety',
         broken: (state) => {
           if (finalBranchesOf(state.processes).length < 2) return undefined

@@ -1,6 +1,8 @@
-// A model of proof of stake's voting and finality rules, for `synod explore`. An epoch has two slots here, and its
-// first block is the checkpoint that validators vote for. Each block is also applied to a reference implementation of
-// the rules, and the results are compared.
+// A model of proof of stake's voting and finality rules, for `synod explore`. Two branches compete, and the model
+// checker tries every way in which the validators can divide their votes between them.
+//
+// An epoch has two slots here, and its first block is the checkpoint that validators vote for. Each block is applied
+// both to the protocol's rules and to an independent "reference" implementation of them, and the results are compared.
 
 import type { TreeEntry } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
@@ -29,18 +31,21 @@ import {
 /** One of the two branches, at the first block of an epoch. Its block IDs are its name followed by the slot. */
 interface Side {
   readonly name: string
+  /** The newest block, with the stakes and checkpoints that the protocol's rules compute for it. */
   readonly head: TreeEntry<Block, Branch>
+  /** The same branch, as the reference computes it. */
   readonly reference: ReferenceBranch
   /** How the protocol's rules have differed from the reference, if they have. */
   readonly mistake: string | undefined
 }
 
+/** The whole state of the model. The model checker keeps it as shared state, and has no processes or messages. */
 interface World {
   readonly sides: readonly Side[]
   readonly epoch: number
   /** The last vote of each honest validator. */
   readonly lastVotes: readonly (Vote | undefined)[]
-  /** Whether an honest validator has cast a slashable vote. */
+  /** Whether an honest validator has cast a vote that contradicts its previous one, for which it could be slashed. */
   readonly offended: boolean
 }
 
@@ -54,6 +59,7 @@ export interface EpochBounds {
   readonly epochs: number
 }
 
+/** The rules that this model runs do not verify signatures, so all votes have this empty one. */
 const signature = new Uint8Array()
 
 /**
@@ -75,9 +81,9 @@ export function epochsModel({ participants, liars, epochs }: EpochBounds): Model
     actions({ shared: world }, take) {
       if (world.epoch > epochs) return
 
-      // Bit i of `choices` selects the branch that honest validator i follows.
-      for (let choices = 0; choices < 2 ** roles.honest.length; choices++) {
-        const followed = roles.honest.map((_, i) => ((choices >>> i) & 1 ? 'b' : 'a'))
+      // Bit i of `branchBits` selects the branch that honest validator i follows.
+      for (let branchBits = 0; branchBits < 2 ** roles.honest.length; branchBits++) {
+        const followed = roles.honest.map((_, i) => ((branchBits >>> i) & 1 ? 'b' : 'a'))
         for (const timing of timings) {
           const action = `in epoch ${world.epoch}, the honest follow ${followed.join(', ')}, and the votes are ${timing}`
           take(action, { shared: afterEpoch(world, { ...roles, followed, timing }, options) })
@@ -110,7 +116,7 @@ function isFinal({ head }: Side): boolean {
 }
 
 /** The model checker's choices for one epoch. */
-interface Step {
+interface EpochChoices {
   readonly byzantine: readonly NodeId[]
   readonly honest: readonly NodeId[]
   /** The name of the branch that each honest validator follows. */
@@ -119,7 +125,7 @@ interface Step {
 }
 
 /** Lets the validators vote, and adds two blocks to each branch: one in this epoch, and the first of the next. */
-function afterEpoch(world: World, step: Step, options: ProofOfStakeOptions): World {
+function afterEpoch(world: World, choices: EpochChoices, options: ProofOfStakeOptions): World {
   const { epoch } = world
   const lastVotes = [...world.lastVotes]
   let { offended } = world
@@ -129,18 +135,22 @@ function afterEpoch(world: World, step: Step, options: ProofOfStakeOptions): Wor
       const content = voteFor(side.head, { validator, epoch, last }, options)
       return content && { ...content, signature }
     }
-    const votes = step.byzantine.flatMap((validator) => cast(validator, undefined) ?? [])
 
-    for (const [i, validator] of step.honest.entries()) {
+    // A Byzantine validator votes on each branch as if it had never voted before.
+    const votes = choices.byzantine.flatMap((validator) => cast(validator, undefined) ?? [])
+
+    // An honest validator votes only on the branch that it follows, and the rules may tell it not to vote at all.
+    for (const [i, validator] of choices.honest.entries()) {
       const last = lastVotes[i]
-      const vote = step.followed[i] === side.name ? cast(validator, last) : undefined
+      const vote = choices.followed[i] === side.name ? cast(validator, last) : undefined
       if (vote === undefined) continue
       offended ||= last !== undefined && contradict(last, vote)
       lastVotes[i] = vote
       votes.push(vote)
     }
 
-    const isLate = step.timing === 'an epoch late'
+    // The votes go into the second block of this epoch, or else into the first block of the next.
+    const isLate = choices.timing === 'an epoch late'
     const middle = addBlock(side, isLate ? [] : votes, options)
     return addBlock(middle, isLate ? votes : [], options)
   })
@@ -160,11 +170,15 @@ function firstSide(name: string, options: ProofOfStakeOptions): Side {
 function addBlock(side: Side, votes: readonly Vote[], options: ProofOfStakeOptions): Side {
   const { name, head } = side
   const slot = head.block.slot + 1
+  // A block is a copy of its parent, with a new position. The branch keeps the version without votes as its head, so
+  // the next block does not inherit them.
   const empty = { ...head.block, id: `${name}${slot}`, parent: head.block.id, producer: 'v0', slot }
   const block = { ...empty, votes }
 
   const branch = branchAfter(head, block, options)
   const reference = referenceAfter(side.reference, block, options)
+
+  // The reference returns a string if the block breaks a rule, and the protocol returns undefined.
   if (typeof reference === 'string') return { ...side, mistake: `block ${block.id} is invalid: ${reference}` }
   if (branch === undefined) return { ...side, mistake: `block ${block.id} is valid, but was rejected` }
 

@@ -1,6 +1,6 @@
-// Simulates validators whose clocks are wrong by hours (the plan's `farOff` nodes), and checks that this does no
-// lasting harm. A validator that voted for an epoch far in the future could not vote again until then without being
-// slashable.
+// Simulates validators whose clocks are wrong by hours, and checks that this does no lasting harm. The plan lists those
+// nodes as `farOff`. The danger is a vote for an epoch far in the future: until that epoch, any further vote of the
+// same validator would conflict with it, and cost the validator its stake.
 
 import type { Invariant, Milliseconds, NodeId } from '../../core/index.ts'
 import type { ProofOfStakeOptions, ProofOfStakeState } from '../../protocols/proof-of-stake/index.ts'
@@ -10,21 +10,29 @@ import type { ClockSettings } from '../chains/wall-clock.ts'
 import { entryIn } from './reference-tree.ts'
 import { settingsOf } from './settings.ts'
 
-/** Small clock errors, which all nodes may have together, add up to fewer slots than this. */
+/** All nodes may have small clock errors at the same time. Those put a node fewer than this many slots ahead. */
 const commonErrorMax = 100
 
-/** A clock that stays ahead is believed at twice the speed of time, and may also drift. */
+/**
+ * How many times faster than real time a node's slots may advance. A node whose clock stays ahead comes to believe it
+ * gradually, at twice the speed of time. The rest is a margin for drift.
+ */
 const speedMax = 3
 
-/** The size and duration of a leap, in slots. With the default options, they are four hours and two minutes. */
-const leap = { by: 1200, for: 10 }
+/** In a "leap", the far-off clocks jump ahead together, and then return. */
+const leap = {
+  /** How many slots they jump: four hours with the default options. */
+  by: 1200,
+  /** How many slots pass until they return: two minutes with the default options. */
+  for: 10,
+}
 
 function farOffOf(settings: Json): readonly NodeId[] {
   const { clocks } = (settings ?? {}) as { readonly clocks?: ClockSettings }
   return clocks?.farOff ?? []
 }
 
-/** The error of a node's clock that comes from a faulty time server, which several nodes share. */
+/** Returns how far a node's clock is ahead because of a leap, as if the far-off nodes shared a faulty time server. */
 export function leapOf(
   id: NodeId,
   plan: Plan,
@@ -32,12 +40,16 @@ export function leapOf(
   now: Milliseconds,
 ): Milliseconds {
   const settings = plan.settings as Json
-  const elapsed = now / blockInterval - (settingsOf(settings).leapSlot ?? Infinity)
-  const isLeaping = elapsed >= 0 && elapsed < leap.for && now < plan.duration
+  // A plan without a `leapSlot` never leaps. Like all faults, a leap ends with the plan's duration.
+  const slotsSinceLeap = now / blockInterval - (settingsOf(settings).leapSlot ?? Infinity)
+  const isLeaping = slotsSinceLeap >= 0 && slotsSinceLeap < leap.for && now < plan.duration
   return isLeaping && farOffOf(settings).includes(id) ? leap.by * blockInterval : 0
 }
 
-/** A clock that is hours ahead causes no vote for that time, unless such clocks hold two thirds of the stake. */
+/**
+ * The invariant that a node whose clock is hours ahead does not vote for that time. It is excused once the far-off and
+ * the Byzantine nodes together have held two thirds of the stake, because that share defines the time.
+ */
 export function noDistantVote(
   settings: Json,
   options: ProofOfStakeOptions,
@@ -48,6 +60,7 @@ export function noDistantVote(
 
   // Whether the unreliable nodes hold two thirds of the stake. A leak or a slashing can raise their share.
   const unreliableHaveSupermajority = (state: ProofOfStakeState): boolean => {
+    // The stakes as of the last final block. Before there is one, they are those of the genesis block (`ledger.chain`).
     const { stakes } = entryIn(state, state.decided.at(-1) ?? state.ledger.chain)
     const stakeOf = (ids: readonly NodeId[]): number => ids.reduce((sum, id) => sum + (stakes[id] ?? 0), 0)
     return 3 * stakeOf([...unreliable]) >= 2 * stakeOf(Object.keys(stakes))
@@ -56,6 +69,7 @@ export function noDistantVote(
 
   return {
     name: 'no vote for a distant epoch',
+    // A run counts as a test of this invariant only if some node believes in an implausible time.
     precondition: ({ state }) => state.slot > latestPlausibleSlot(),
     watch: () => {
       let isExcused = false
@@ -63,6 +77,7 @@ export function noDistantVote(
         if (!farOff.includes(id)) return undefined
         isExcused ||= unreliableHaveSupermajority(state)
 
+        // `signed` lists the node's own votes.
         const epoch = state.signed.at(-1)?.target.epoch ?? 0
         if (isExcused || epoch * options.slotsPerEpoch <= latestPlausibleSlot()) return undefined
         return `${id} has voted for epoch ${epoch}, and must stay silent until then`

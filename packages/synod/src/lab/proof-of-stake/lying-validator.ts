@@ -1,6 +1,10 @@
-// The Byzantine validators of simulated proof-of-stake runs. Each extends the honest class: `take` sees every block
-// before it is added, including the validator's own, and `timeout` sees the timers that begin a slot and trigger a
-// vote.
+// The Byzantine validators of simulated proof-of-stake runs. Each extends the honest class, and overrides two methods:
+// - `take` gets every block, including the validator's own, and returns whether it was added to the tree.
+// - `timeout` gets the timer `slot`, which begins a slot, and the timer `vote`, at which an honest validator votes.
+//
+// In a validator's state, `open` lists the blocks that are not final yet, and `signed` its own votes. `ledger.chain` is
+// the ID of the genesis block, which also identifies the chain in signatures. A validator loses stake (is "slashed") if
+// a block includes evidence against it: two conflicting votes (`proofs`), or two blocks for one slot (`equivocations`).
 
 import { tellOthers } from '../../chain/index.ts'
 import { present, type TimerName } from '../../core/index.ts'
@@ -35,6 +39,8 @@ export class LyingValidator extends SimulatedValidator {
   private equivocate(block: Block): void {
     const empty = { ...block, payments: [], votes: [], proofs: [], equivocations: [] }
     const other = proofOfStakeBlocks.sign(this.state.ledger.chain, empty, this.env)
+
+    // If the first block was empty too, the two are identical.
     if (other.id === block.id || !super.take(other)) return
     tellOthers(this, { type: 'blocks', blocks: [other], wanted: other.id })
   }
@@ -59,9 +65,11 @@ export class LyingValidator extends SimulatedValidator {
     const parents = new Set(state.open.map((id) => chain.tree.get(id)?.block.parent))
 
     for (const head of state.open) {
+      // A tip is a block that is not the parent of another.
       const entry = chain.tree.get(head)
       if (entry === undefined || parents.has(head)) continue
 
+      // As in an honest vote, link the branch's latest justified checkpoint to the checkpoint of the current epoch.
       const { checkpoints, justified, finalized } = branchIn(epoch, entry, head, options)
       const [, target] = checkpoints
       const source = justified.at(-1) ?? finalized
@@ -74,14 +82,15 @@ export class LyingValidator extends SimulatedValidator {
 }
 
 /**
- * A Byzantine validator that sends a block which breaks one rule, in place of most of its blocks and in other slots. It
- * also forges votes.
+ * A Byzantine validator that tests whether the others enforce the rules. It replaces three in four of its blocks by one
+ * that breaks a single rule. Now and then it also forges a vote, and produces blocks in another leader's slot.
  */
 export class ForgingValidator extends SimulatedValidator {
   override take(block: Block): boolean {
     const isOwnAndNew = block.producer === this.env.self && block.slot === this.state.slot
     if (!isOwnAndNew || block.parent !== this.chain.head || this.env.choose(4) === 0) return super.take(block)
 
+    // The valid block is dropped, and the others get a forgery in its place.
     const forgeries = this.forgeriesOf(block)
     this.publish(present(forgeries[this.env.choose(forgeries.length)], 'there is a forgery'))
     return false
@@ -96,13 +105,14 @@ export class ForgingValidator extends SimulatedValidator {
     this.produceOutOfTurn()
   }
 
-  /** Sends a block in its own name, and one in the leader's. */
+  /** In another leader's slot, sends one block in its own name, and one in the leader's with a forged signature. */
   private produceOutOfTurn(): void {
     const { state, chain, options, env } = this
     const leader = leaderAt(state.slot, state.ledger.chain, options)
     if (leader === undefined || leader === env.self) return
 
     const empty = { parent: chain.head, slot: state.slot, payments: [], votes: [], proofs: [], equivocations: [] }
+    // The blocks either extend the head or compete with it.
     const parent = env.choose(2) === 0 ? chain.head : (chain.at(chain.ledger.height - 1) ?? chain.head)
     this.publish(this.signBlock({ ...empty, parent, producer: env.self }))
     this.publish({ ...this.signBlock({ ...empty, parent, producer: leader }), signature: forgedSignature })
@@ -112,12 +122,16 @@ export class ForgingValidator extends SimulatedValidator {
   private forgeriesOf(block: Block): Block[] {
     const { state, env } = this
     const payment = paymentOf(this, env, { to: 0, amount: 1 })
+
+    // A seal is a block's ID and signature. Evidence of equivocation needs two different, genuine seals.
     const seal = { id: block.id, signature: block.signature }
     const forgedSeal = { id: block.parent, signature: forgedSignature }
     const offender = { producer: env.self, slot: block.slot }
 
     const changes: Partial<Block>[] = [
+      // The only payment has a forged signature.
       { payments: [...block.payments, { ...payment, signature: forgedSignature }].slice(-1) },
+      // The evidence shows the same block twice, or a second block that was never signed.
       { equivocations: [{ ...offender, blocks: [seal, seal] }], votes: [] },
       { equivocations: [{ ...offender, blocks: [seal, forgedSeal] }], votes: [] },
     ]
@@ -126,9 +140,11 @@ export class ForgingValidator extends SimulatedValidator {
     if (vote !== undefined) {
       const elsewhere = state.ledger.chain
       changes.push(
+        // The block has a vote twice, a vote with a forged signature, or a vote for the wrong checkpoints.
         { votes: [vote, vote] },
         { votes: [{ ...vote, signature: forgedSignature }] },
         ...this.misdirectedVotes(vote).map((misdirected) => ({ votes: [misdirected] })),
+        // The evidence shows the same vote twice, or a second vote that was never signed.
         { proofs: [[vote, vote]], votes: [] },
         { proofs: [[vote, { ...vote, head: elsewhere, signature: forgedSignature }]], votes: [] },
       )
@@ -136,7 +152,10 @@ export class ForgingValidator extends SimulatedValidator {
     return changes.map((change) => this.signBlock({ ...block, ...change }))
   }
 
-  /** Genuine votes that the branch must not contain. They are also double votes. */
+  /**
+   * Returns correctly signed votes that the branch must not contain: one with a wrong target, and one with a wrong
+   * source. Each is also a second vote in its epoch, for which this validator can be slashed.
+   */
   protected misdirectedVotes(vote: Vote): Vote[] {
     const { chain } = this.state.ledger
     const ownVote = { ...vote, validator: this.env.self }
@@ -160,10 +179,13 @@ export class ForgingValidator extends SimulatedValidator {
   }
 }
 
-/** A surround vote gets its signer slashed, which ends its forgeries. So it comes late. */
+/** The first epoch with a surround vote. It is late, because the validator is then slashed, and can forge no more. */
 const surroundEpoch = 20
 
-/** A forger whose only slashable votes surround its earlier ones. */
+/**
+ * A forger that casts surround votes. Such a vote links the genesis block to the current epoch, and so encloses the
+ * validator's earlier links, which is a slashable offense.
+ */
 export class SurroundingValidator extends ForgingValidator {
   override timeout(timer: TimerName): void {
     const last = this.state.signed.at(-1)
@@ -174,6 +196,7 @@ export class SurroundingValidator extends ForgingValidator {
     else super.timeout(timer)
   }
 
+  /** Casts none, because they would get this validator slashed before its first surround vote. */
   protected override misdirectedVotes(): Vote[] {
     return []
   }

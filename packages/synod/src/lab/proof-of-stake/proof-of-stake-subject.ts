@@ -1,6 +1,8 @@
 // Describes proof of stake to the simulator. Its safety is "accountable": two nodes may finalize conflicting blocks,
-// but only if enough stake is slashable, or has leaked away from absent validators. Situations are coverage goals, and
-// the core is the set of nodes that must make progress once the faults have ended.
+// but only for one of two reasons. Either enough validators have cast conflicting votes, for which they can be slashed
+// (lose their stake). Or enough stake has "leaked": the protocol slowly takes it from validators that seem absent.
+//
+// In a node's state, `applied` is its chain up to the head, and `decided` lists the final blocks.
 
 import { overlay, type Milliseconds, type NodeId } from '../../core/index.ts'
 import {
@@ -30,16 +32,19 @@ import { SimulatedValidator } from './simulated-validator.ts'
 type Node = ParticipantNode<ProofOfStakeState>
 type StakeSubject = Subject<Participant<SimulatedValidator, Message, Durable>, Node>
 
+/** The class of the Byzantine validators, for each attack that a plan can name. */
 const attackers = { equivocate: LyingValidator, forge: ForgingValidator, surround: SurroundingValidator }
 
 function headOf({ tree, applied }: ProofOfStakeState): ProofOfStakeState['tree']['entries'][string] | undefined {
   return tree.entries[applied.at(-1)?.id ?? '']
 }
 
+/** The coverage goals: situations that a series of runs must reach at least once. */
 const situations: readonly Situation<Node>[] = [
   reorganization,
   whenever('no finality for four epochs', ({ state }) => {
     const head = headOf(state)
+    // `checkpoints[1]` is the checkpoint of the current epoch.
     return head !== undefined && head.checkpoints[1].epoch - head.finalized.epoch > 5
   }),
   paymentInBlock,
@@ -48,7 +53,7 @@ const situations: readonly Situation<Node>[] = [
   whenever('a node needs a trusted checkpoint', ({ state }) => state.awaitsCheckpoint),
 ]
 
-/** Counts the runs in which accountable safety excuses a conflict. */
+/** Two more coverage goals, one for each reason for which a conflict between final blocks can be excused. */
 function excusedConflicts(options: ProofOfStakeOptions): readonly Situation<Node>[] {
   const excuse = (name: string, applies: (conflict: Conflict) => boolean): Situation<Node> => ({
     name,
@@ -57,6 +62,8 @@ function excusedConflicts(options: ProofOfStakeOptions): readonly Situation<Node
       return (node) => conflictsOf(node).some(applies)
     },
   })
+
+  // The validators' guilt is enough if the conflict would be explained even without any leaked stake.
   const isDueToGuilt = (conflict: Conflict): boolean => isExplained({ ...conflict, leaked: 0 })
 
   return [
@@ -67,12 +74,16 @@ function excusedConflicts(options: ProofOfStakeOptions): readonly Situation<Node
 
 /** Whether two nodes have decided different blocks. No rule can bring them together again. */
 function haveSplit(states: readonly ProofOfStakeState[]): boolean {
+  // A block's ID depends on its ancestors, so it is enough to compare the last block of the shorter list.
   const disagrees = ({ decided }: ProofOfStakeState, longer: ProofOfStakeState): boolean =>
     decided.length <= longer.decided.length && longer.decided[decided.length - 1] !== decided.at(-1)
   return states.some((state) => states.some((other) => disagrees(state, other)))
 }
 
-/** Whether nobody may produce a block any more. That takes more than `leakQuotient` epochs without finality. */
+/**
+ * Whether all stake has leaked away, so that nobody may produce a block any more. That takes more than `leakQuotient`
+ * epochs without finality, which is tested first because it is cheaper.
+ */
 function hasLeakedAll(state: ProofOfStakeState, options: ProofOfStakeOptions): boolean {
   const head = headOf(state)
   const epoch = epochOf(state.slot, options)
@@ -82,9 +93,12 @@ function hasLeakedAll(state: ProofOfStakeState, options: ProofOfStakeOptions): b
   return Object.values(stakes).every((stake) => stake === 0)
 }
 
-/** `watch` is called with each honest node that starts. `clockError` is added to its time of day. */
+/**
+ * Builds the basic system under test. `addChecks` is called with each honest node that starts, and `clockError` returns
+ * how far that node's time of day is ahead.
+ */
 function validatorSubject(
-  watch: (node: SimulatedValidator) => void,
+  addChecks: (node: SimulatedValidator) => void,
   clockError: (id: NodeId) => Milliseconds,
 ): StakeSubject {
   return chainSubject({
@@ -95,7 +109,7 @@ function validatorSubject(
 
       const date = (): Milliseconds => env.date() + clockError(env.self)
       const node = new SimulatedValidator(overlay(env, { date }), nodes, options)
-      watch(node)
+      addChecks(node)
       return node
     },
     codec: proofOfStakeCodec,
@@ -111,7 +125,8 @@ function validatorSubject(
 
 /** The system under test for `synod simulate proof-of-stake`. */
 export const proofOfStakeSubject: StakeSubject = {
-  // Only generating plans uses this instance. Each run builds its own, with the checks and clock errors.
+  // The simulator generates plans from this part, which needs neither checks nor clock errors. Both depend on the plan,
+  // so `play`, which creates the run for a plan, builds the system again with them.
   ...validatorSubject(
     () => undefined,
     () => 0,
@@ -120,33 +135,40 @@ export const proofOfStakeSubject: StakeSubject = {
     const settings = plan.settings as Json
     const options = optionsOf(settings, plan.nodes)
     const clockError = (id: NodeId): Milliseconds => leapOf(id, plan, options, stage.now())
-    const play = validatorSubject(ruleChecks(options, stage), clockError).play(plan, stage)
-    const statesOf = (ids: readonly NodeId[]): ProofOfStakeState[] => ids.flatMap((id) => play.node(id)?.state ?? [])
+    const run = validatorSubject(ruleChecks(options, stage), clockError).play(plan, stage)
+    const statesOf = (ids: readonly NodeId[]): ProofOfStakeState[] => ids.flatMap((id) => run.node(id)?.state ?? [])
 
+    // A node that has been away for more than `absenceMax` epochs needs an operator to give it a checkpoint.
     if (settingsOf(settings).proofOfStake.absenceMax !== undefined) startOperator(stage, 2 * options.blockInterval)
 
-    const settled = play.settled.bind(play)
-    return Object.assign(play, {
-      invariants: [...play.invariants, durableFirst(liarsOf(settings)), noDistantVote(settings, options, stage.now)],
+    // Extend the run in place. The new `settled` calls the original one.
+    const hasCoreProgressed = run.settled.bind(run)
+    return Object.assign(run, {
+      invariants: [...run.invariants, durableFirst(liarsOf(settings)), noDistantVote(settings, options, stage.now)],
       situations: [...situations, ...excusedConflicts(options)],
+      // Chooses the "core": the nodes that must make progress once the faults have ended.
       core: (candidates: readonly NodeId[]) => {
-        const honest = candidates.filter((id) => play.takesPart(id) && !liarsOf(settings).includes(id))
+        const honest = candidates.filter((id) => run.takesPart(id) && !liarsOf(settings).includes(id))
         // Rotate the candidates, so that different seeds get different cores.
         const first = plan.seed % Math.max(1, honest.length)
         const rotated = [...honest.slice(first), ...honest.slice(0, first)]
         return supermajorityOf(rotated, statesOf(plan.nodes), options)
       },
+      // Whether the run may end: the core has made progress, or progress has become impossible.
       settled: (core: readonly NodeId[]) => {
         const states = statesOf(core)
-        // Accountable safety has examined a split, and would have ended the run if nothing explained it.
-        const isLost = haveSplit(statesOf(plan.nodes)) || states.some((state) => hasLeakedAll(state, options))
-        return isLost || settled(core)
+        // A split is not reported here. The safety invariant has examined it, and has failed unless it is excused.
+        const isHopeless = haveSplit(statesOf(plan.nodes)) || states.some((state) => hasLeakedAll(state, options))
+        return isHopeless || hasCoreProgressed(core)
       },
     })
   },
 }
 
-/** The fewest first candidates that hold two thirds of the stake, at genesis and at the head of each node. */
+/**
+ * Returns the shortest prefix of `candidates` that holds two thirds of the stake, or undefined if there is none. Stakes
+ * change, and differ between branches. The prefix must therefore be enough both at genesis and at every node's head.
+ */
 function supermajorityOf(
   candidates: readonly NodeId[],
   states: readonly ProofOfStakeState[],

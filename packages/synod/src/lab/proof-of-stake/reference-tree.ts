@@ -13,18 +13,25 @@ import {
 type Entry = TreeEntry<Block, Branch>
 
 /**
- * A second statement of proof of stake's rules for a tree of blocks: who leads each slot, and which block is the head.
- * The simulator's checks compare the protocol with it. An instance serves one run, and caches each block's branch.
+ * An independent, simple implementation of proof of stake's rules for a tree of blocks: who leads each slot, and which
+ * block is the head. The simulator's checks compare the protocol with it. An instance serves one run.
+ *
+ * A block's "branch" is the state that results from the block and its ancestors: the stakes, and the justified and
+ * finalized checkpoints. In a node's state, `ledger.chain` is the ID of the genesis block.
  */
 export class ReferenceTree {
   private readonly options: ProofOfStakeOptions
+  /** The cached results of `branchOf`. */
   private readonly branches = new Map<BlockId, ReferenceBranch | string>()
 
   constructor(options: ProofOfStakeOptions) {
     this.options = options
   }
 
-  /** The branch that ends in this block, or the rule that it breaks. Ask for parents first, to keep the stack small. */
+  /**
+   * Returns the branch that ends in this block, or a description of the rule that it breaks. It recurses through the
+   * ancestors that are not cached yet, so callers should ask for parents before their children.
+   */
   branchOf(state: ProofOfStakeState, id: BlockId): ReferenceBranch | string {
     const branch = this.branches.get(id) ?? this.derive(state, id)
     this.branches.set(id, branch)
@@ -44,69 +51,64 @@ export class ReferenceTree {
     return typeof parent === 'string' ? parent : referenceAfter(parent, block, options)
   }
 
-  /** Draws a ticket from a hash of the slot. Validators hold one ticket per unit of stake, in order of name. */
+  /**
+   * The leader is chosen by a lottery, in which the hash of the slot draws a ticket. Validators hold one ticket for
+   * each unit of their initial stake, in the order of their names.
+   */
   private leaderAt(slot: number, chain: BlockId): NodeId | undefined {
     const { stakes } = this.options.genesis
     const total = Object.values(stakes).reduce((sum, stake) => sum + stake, 0)
-    const range = total > 2 ** 48 ? 2 ** 53 : 2 ** 48
-
-    // A ticket has 48 bits, or five more for a large total. One beyond the last multiple of the total is drawn again.
-    let ticket = Infinity
-    for (let attempt = 0; ticket >= Math.floor(range / total) * total; attempt++) {
-      const digest = sha256(encodeUtf8(`${chain} ${slot} ${attempt}`))
-      ticket = Number(`0x${digest.slice(0, 12)}`)
-      if (range > 2 ** 48) ticket = 32 * ticket + (Number(`0x${digest.slice(12, 14)}`) % 32)
-    }
+    const ticket = drawTicket(chain, slot, total)
 
     let ticketsSoFar = 0
     for (const id of Object.keys(stakes).toSorted()) {
       ticketsSoFar += stakes[id] ?? 0
-      if (ticket % total < ticketsSoFar) return id
+      if (ticket < ticketsSoFar) return id
     }
     return undefined
   }
 
-  /** The block's branch in a later epoch. */
+  /** The block's branch as it would be in a later epoch, if no further block were added. */
   branchIn(epoch: number, state: ProofOfStakeState, id: BlockId): ReferenceBranch {
     const branch = this.branchOf(state, id)
     if (typeof branch === 'string') throw new Error(`block ${id} is invalid: ${branch}`)
     return referenceIn(epoch, branch, this.options)
   }
 
-  /** The block's branch once the votes of all ended epochs are counted. */
-  counted(state: ProofOfStakeState, id: BlockId): ReferenceBranch {
+  /**
+   * The block's branch in the node's current epoch, in which the votes of all ended epochs are counted. Two epochs
+   * after the block, all of its votes are counted, so there is no need to advance further.
+   */
+  countedBranch(state: ProofOfStakeState, id: BlockId): ReferenceBranch {
     const { slotsPerEpoch } = this.options
     const slot = Math.min(state.slot, entryIn(state, id).block.slot + 2 * slotsPerEpoch)
     return this.branchIn(Math.floor(slot / slotsPerEpoch), state, id)
   }
 
-  /** The head that the fork choice rule selects, by a search of all open blocks. */
+  /**
+   * Returns the head that the fork choice rule selects. From the finalized block, it descends to the child whose
+   * subtree has the most votes, among those that lead to the latest justified checkpoint.
+   */
   head(state: ProofOfStakeState): BlockId {
     const root = state.finalized.root
-
-    // The tree of the finalized block's descendants. `open` lists the blocks that are not final yet, parents first.
-    const children = new Map<BlockId, BlockId[]>([[root, []]])
-    for (const id of new Set(state.open)) {
-      const siblings = children.get(state.tree.entries[id]?.block.parent ?? '')
-      if (siblings === undefined) continue
-      siblings.push(id)
-      children.set(id, [])
-    }
+    const children = childrenBelow(root, state)
 
     // Only the tips with the latest justified checkpoint, and their ancestors, are viable.
-    const tips = [...children].flatMap(([id, next]) => (next.length === 0 ? [id] : []))
-    const justifiedBy = (tip: BlockId): Checkpoint => justifiedOf(this.counted(state, tip))
+    const tips = [...children].flatMap(([id, childIds]) => (childIds.length === 0 ? [id] : []))
+    const justifiedBy = (tip: BlockId): Checkpoint => justifiedOf(this.countedBranch(state, tip))
     const ranked = tips.map(justifiedBy).toSorted((a, b) => a.epoch - b.epoch || (a.root < b.root ? -1 : 1))
     const justified = present(ranked.at(-1), 'a tree has a tip')
 
     const viable = new Set(tips.filter((tip) => textOf(justifiedBy(tip)) === textOf(justified)))
+
     const weights = this.directWeights(state, justified)
     const weightOf = (id: BlockId): number => weights.get(id) ?? 0
 
-    // Children come first in this order, so weights and viability pass up to the root.
-    for (const [id, next] of [...children].toReversed()) {
-      for (const child of next) weights.set(id, weightOf(id) + weightOf(child))
-      if (next.some((child) => viable.has(child))) viable.add(id)
+    // In reverse order, each block comes after its children. So one pass adds up the weight of each subtree, and marks
+    // the ancestors of the viable tips.
+    for (const [id, childIds] of [...children].toReversed()) {
+      for (const child of childIds) weights.set(id, weightOf(id) + weightOf(child))
+      if (childIds.some((child) => viable.has(child))) viable.add(id)
     }
 
     // Descend to the heaviest viable child. The larger ID wins a tie.
@@ -119,7 +121,10 @@ export class ReferenceTree {
     }
   }
 
-  /** The weight of the latest votes for each block, and of the proposer boost. */
+  /**
+   * The weight that each block has by itself, without its descendants. That is the stake of the validators whose latest
+   * vote is for the block, plus a bonus for a timely new block (the "proposer boost").
+   */
   private directWeights(state: ProofOfStakeState, justified: Checkpoint): Map<BlockId, number> {
     const weights = new Map<BlockId, number>()
     const add = (id: BlockId, weight: number): void => {
@@ -131,14 +136,46 @@ export class ReferenceTree {
       // A validator with slashing evidence against it has no weight.
       if (id in state.proofs) continue
       total += stake
+      // The stake of a validator that has not voted goes to the empty ID, which no block has.
       add(state.latest[id]?.root ?? '', stake)
     }
 
-    // The block that arrived in time in the current slot gets the boost.
+    // The block that arrived in time in the current slot gets the boost, which is a fraction of one slot's stake.
     if (state.timely?.slot === state.slot)
       add(state.timely.root, (total / this.options.slotsPerEpoch) * this.options.boost)
     return weights
   }
+}
+
+/** Derives a number below `total` from the hash of a slot, such that all numbers are equally likely. */
+function drawTicket(chain: BlockId, slot: number, total: number): number {
+  // A draw has 48 bits (12 hex digits), or five more if the total needs them.
+  const range = total > 2 ** 48 ? 2 ** 53 : 2 ** 48
+  // A draw beyond the last multiple of the total would favor the low tickets, so it is repeated.
+  const fairLimit = Math.floor(range / total) * total
+
+  let draw = Infinity
+  for (let attempt = 0; draw >= fairLimit; attempt++) {
+    const digest = sha256(encodeUtf8(`${chain} ${slot} ${attempt}`))
+    draw = Number(`0x${digest.slice(0, 12)}`)
+    if (range > 2 ** 48) draw = 32 * draw + (Number(`0x${digest.slice(12, 14)}`) % 32)
+  }
+  return draw % total
+}
+
+/** Maps `root` and each of its descendants to their children. Parents come before their children in the map. */
+function childrenBelow(root: BlockId, state: ProofOfStakeState): Map<BlockId, BlockId[]> {
+  const children = new Map<BlockId, BlockId[]>([[root, []]])
+
+  // `open` lists the blocks that are not final yet, parents first. So if a block's parent is not in the map by now, the
+  // block does not descend from the root.
+  for (const id of new Set(state.open)) {
+    const siblings = children.get(state.tree.entries[id]?.block.parent ?? '')
+    if (siblings === undefined) continue
+    siblings.push(id)
+    children.set(id, [])
+  }
+  return children
 }
 
 export function entryIn({ tree }: ProofOfStakeState, id: BlockId): Entry {

@@ -1,11 +1,19 @@
-// The simulator's checks of an honest proof-of-stake validator. Conflicting finality needs a rare run, so each rule is
-// also checked on every step, against a second statement of it (`ReferenceTree`). In a node's state, `decided` lists
-// the final blocks, `open` the others, `signed` its own votes, `latest` each validator's newest vote, and `proofs`
-// slashing evidence.
+// The simulator's checks of an honest proof-of-stake validator. A bug rarely goes as far as finalizing conflicting
+// blocks. So each rule is also checked at every step, against an independent implementation (`ReferenceTree`).
+//
+// The checks read these fields of a node's state:
+//   applied    its chain, up to the head
+//   decided    the final blocks
+//   open       the blocks that are not final yet
+//   signed     its own votes
+//   votes      the votes that it has received, by validator
+//   latest     each validator's newest vote, as the fork choice counts it
+//   proofs     its evidence that a validator has cast conflicting votes, and can be "slashed"
 
 import type { BlockId } from '../../chain/index.ts'
 import type { Invariant, NodeId } from '../../core/index.ts'
 import type {
+  Block,
   ProofOfStake,
   ProofOfStakeOptions,
   ProofOfStakeState,
@@ -21,8 +29,8 @@ import { entryIn, ReferenceTree } from './reference-tree.ts'
 type Rule = (state: ProofOfStakeState) => string | undefined
 
 /**
- * Returns a function that adds the checks to an honest node of this run. They are not invariants, because they must run
- * right after a step, and one event of the simulator may consist of several.
+ * Returns a function that adds the checks to an honest node of this run, by wrapping the node's methods. Ordinary
+ * invariants would come too late: they run after an event of the simulator, in which a node may take several steps.
  */
 export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: ProofOfStake) => void {
   const reference = new ReferenceTree(options)
@@ -49,17 +57,19 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
       }
     }
 
-    // The node's own list would hide a vote that it fails to restore.
-    const signed: Vote[] = []
+    // The checks keep their own list of the node's votes. The node's list would hide a vote that it fails to restore.
+    const ownVotes: Vote[] = []
     const restore = node.restore.bind(node)
     node.restore = (record) => {
-      if (record.type === 'signed') signed.push(record.vote)
+      if (record.type === 'signed') ownVotes.push(record.vote)
       restore(record)
     }
 
+    // `take` adds a block to the tree, and returns whether it did.
     const take = node.take.bind(node)
     node.take = (block) => {
       const { tree, decided } = node.state
+      // The final blocks have the heights from 1 to `decided.length`. A parent below the last of them means a fork.
       const forksBelowFinal = (tree.entries[block.parent]?.height ?? Infinity) < decided.length
       if (!take(block)) return false
 
@@ -68,6 +78,7 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
       return true
     }
 
+    // A timer may begin a slot, or make the node vote.
     const timeout = node.timeout.bind(node)
     node.timeout = (timer) => {
       const before = node.state.signed.at(-1)
@@ -76,14 +87,17 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
 
       const vote = node.state.signed.at(-1)
       if (vote === undefined || vote === before) return
-      const isSlashable = signed.some((other) => contradict(vote, other))
+      const isSlashable = ownVotes.some((other) => contradict(vote, other))
       report(honestVotes, isSlashable ? 'signed a slashable vote' : checkOwnVote(node, vote, reference))
-      signed.push(vote)
+      ownVotes.push(vote)
     }
   }
 }
 
-/** Nobody knows of an honest validator's vote or block that the validator would forget in a crash. */
+/**
+ * The invariant that an honest validator stores its votes and blocks before it sends them. Otherwise it could forget
+ * one in a crash, and sign a conflicting one. It compares what a node has received with what each sender has on disk.
+ */
 export function durableFirst(liars: readonly NodeId[]): Invariant<ParticipantNode<ProofOfStakeState>> {
   return {
     name: 'votes and blocks are stored before they are sent',
@@ -95,6 +109,7 @@ export function durableFirst(liars: readonly NodeId[]): Invariant<ParticipantNod
         if (epoch > (durable.signed.at(-1)?.target.epoch ?? 0))
           return `${node.id} has the vote of ${id} for epoch ${epoch}, which ${id} has not stored`
 
+        // The slot of the newest block that the node has seen from this validator.
         const slot = node.state.time?.blockSlots[id]
         if (slot !== undefined && durable.producedSlots?.[slot] !== true)
           return `${node.id} has the block of ${id} for slot ${slot}, which ${id} has not stored`
@@ -109,6 +124,7 @@ function isTakingPart({ awaitsCheckpoint, tree, finalized }: ProofOfStakeState):
   return !awaitsCheckpoint && finalized.root in tree.entries
 }
 
+/** While the chain is empty, the head is the genesis block, whose ID is `ledger.chain`. */
 function headOf({ applied, ledger }: ProofOfStakeState): BlockId {
   return applied.at(-1)?.id ?? ledger.chain
 }
@@ -118,6 +134,7 @@ function blockRule(reference: ReferenceTree): Rule {
   const checked = new Set<BlockId>()
 
   return (state) => {
+    // Skip the final blocks that were checked before.
     const firstNew = state.decided.findLastIndex((id) => checked.has(id)) + 1
     for (const id of [...state.decided.slice(firstNew), ...state.open]) {
       const entry = state.tree.entries[id]
@@ -125,10 +142,8 @@ function blockRule(reference: ReferenceTree): Rule {
       checked.add(id)
 
       const { block } = entry
-      const seals = block.equivocations.flatMap(({ blocks }) => blocks)
-      const signed = [block, ...block.payments, ...block.votes, ...block.proofs.flat(), ...seals]
-      const isForged = signed.some(({ signature }) => signature.length === forgedSignature.length)
-      const expected = isForged ? 'it has a forged signature' : reference.branchOf(state, id)
+      const expected = hasForgedSignature(block) ? 'it has a forged signature' : reference.branchOf(state, id)
+      // A string describes the rule that the block breaks.
       if (typeof expected === 'string') return `accepted a block for slot ${block.slot}, although ${expected}`
 
       const difference = differenceOf(entry, expected)
@@ -138,6 +153,15 @@ function blockRule(reference: ReferenceTree): Rule {
   }
 }
 
+/** Whether the block or anything in it has the signature that the simulated attackers use for forgeries. */
+function hasForgedSignature(block: Block): boolean {
+  // The evidence that a leader has produced two blocks for one slot consists of their IDs and signatures.
+  const seals = block.equivocations.flatMap(({ blocks }) => blocks)
+  const signedParts = [block, ...block.payments, ...block.votes, ...block.proofs.flat(), ...seals]
+  return signedParts.some(({ signature }) => signature.length === forgedSignature.length)
+}
+
+/** The node's head is the one that the reference selects. */
 function checkHead(state: ProofOfStakeState, reference: ReferenceTree): string | undefined {
   if (!isTakingPart(state)) return undefined
   const actual = entryIn(state, headOf(state))
@@ -146,25 +170,29 @@ function checkHead(state: ProofOfStakeState, reference: ReferenceTree): string |
   return `follows the block for slot ${actual.block.slot} instead of the one for slot ${expected.block.slot}`
 }
 
-/** A node decides what its head's votes finalize, and nothing that no branch has finalized. */
+/**
+ * A node must have decided every block that the votes on its own chain finalize. And whatever it has decided must be
+ * finalized by the votes on some branch that it knows.
+ */
 function finalityRule(reference: ReferenceTree): Rule {
+  // The decided blocks that have passed the second test, which is not repeated for them.
   const verifiedFinal = new Set<BlockId>()
 
   return (state) => {
     if (!isTakingPart(state)) return undefined
-    const finalizedBy = (id: BlockId): number => {
-      const branch = reference.counted(state, id)
+    const heightFinalizedBy = (id: BlockId): number => {
+      const branch = reference.countedBranch(state, id)
       return entryIn(state, checkpointOf(branch, branch.finalized).root).height
     }
 
     const { decided } = state
-    const finalizedHeight = finalizedBy(headOf(state))
+    const finalizedHeight = heightFinalizedBy(headOf(state))
     if (decided.length < finalizedHeight)
       return `has decided ${decided.length} blocks, although its head finalizes ${finalizedHeight}`
 
     const last = decided.at(-1)
     if (last === undefined || verifiedFinal.has(last)) return undefined
-    const isSupported = state.open.some((id) => id in state.tree.entries && finalizedBy(id) >= decided.length)
+    const isSupported = state.open.some((id) => id in state.tree.entries && heightFinalizedBy(id) >= decided.length)
     if (!isSupported) return `has decided block ${decided.length}, which no votes finalize`
     for (const id of decided) verifiedFinal.add(id)
     return undefined
@@ -174,6 +202,7 @@ function finalityRule(reference: ReferenceTree): Rule {
 /** The votes that a node holds are genuine, count in the fork choice, and yield evidence if they conflict. */
 function checkKnownVotes({ votes, latest, proofs }: ProofOfStakeState): string | undefined {
   for (const [validator, all] of Object.entries(votes)) {
+    // The comparison is quadratic and runs at every step, so it covers only the newest votes.
     const recent = all.slice(-8)
     if (recent.some(({ signature }) => signature.length === forgedSignature.length))
       return `has accepted a forged vote in the name of ${validator}`
@@ -182,6 +211,7 @@ function checkKnownVotes({ votes, latest, proofs }: ProofOfStakeState): string |
     if (recent.some((one) => recent.some((other) => contradict(one, other))))
       return `has conflicting votes by ${validator}, but no evidence`
 
+    // The fork choice must count the newest of these votes, unless it knows one of a later epoch.
     const newest = recent.at(-1)
     const counted = latest[validator]
     if (newest === undefined || (counted?.targetEpoch ?? -1) > newest.target.epoch) continue

@@ -58,7 +58,10 @@ export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Jso
   }
 }
 
-/** Small multiples of one unit make sums of exactly two thirds common. One more coin makes them just miss. */
+/**
+ * Draws stakes that test the threshold of two thirds. Stakes that are small multiples of one unit often add up to
+ * exactly two thirds. In some runs, a stake may also get one extra coin, so that a sum just misses the threshold.
+ */
 function drawStakes(stream: RandomState, count: number): number[] {
   const unit = pick(stream, [1000, 32_000_000_000, 10 ** 14])
   const weightMax = pick(stream, [1, 2, 3])
@@ -71,11 +74,16 @@ function drawStakes(stream: RandomState, count: number): number[] {
   // The first validators are the Byzantine ones, so small stakes there let more of them stay below a third.
   stakes.sort((a, b) => a - b)
 
+  // In some larger networks, the last node has no stake, and only observes.
   const hasObserver = count > 3 && choose(stream, 4) === 0
   return hasObserver ? stakes.with(count - 1, 0) : stakes
 }
 
-/** Often as many as the bound allows. With one more, conflicting blocks may become final, and must be accountable. */
+/**
+ * Draws the number of Byzantine validators. Most often it is the largest number whose stake stays below a third. With
+ * one more, conflicting blocks may become final, and the run checks that the culprits can be identified. At least two
+ * validators stay honest.
+ */
 function drawLiarCount(stream: RandomState, stakes: readonly number[]): number {
   const tolerated = countBelow(1 / 3, stakes, sum(stakes))
   const count = pick(stream, [0, tolerated, tolerated, tolerated, tolerated + 1])
@@ -83,12 +91,15 @@ function drawLiarCount(stream: RandomState, stakes: readonly number[]): number {
 }
 
 /**
- * The number of last nodes whose clocks may be hours off. Together with the Byzantine validators they hold less than
- * two thirds of the stake, because that share defines the time.
+ * Returns how many nodes, counted from the last, may have clocks that are hours off. Validators believe a time that two
+ * thirds of the stake agree on. So those nodes and the Byzantine ones together must hold less than two thirds.
  */
 export function farOffMax(_nodes: number, settings: Json): number {
   const { stakes = [] } = settingsOf(settings)
   const liars = liarsOf(settings).length
+
+  // Order the stakes as their owners become unreliable: first the Byzantine nodes, then the others from the last one
+  // on.
   const unreliableFirst = [...stakes.slice(0, liars), ...stakes.slice(liars).toReversed()]
   return Math.max(0, countBelow(2 / 3, unreliableFirst, sum(stakes)) - liars)
 }

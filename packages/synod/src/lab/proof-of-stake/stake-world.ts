@@ -35,19 +35,23 @@ export function rulesFor(validators: readonly NodeId[], rules: Partial<ProofOfSt
 }
 
 /**
- * A network of validators for tests and scripted attacks. They run in lockstep: each slot's block arrives before its
- * votes, which arrive before the next slot.
+ * A network of validators for tests and scripted attacks. Time stands still until the script calls `pass`. The
+ * validators then run in lockstep: each slot's block arrives before its votes, which arrive before the next slot.
  */
 export class StakeWorld extends ChainWorld<SimulatedValidator, Message, Durable, Block, Branch> {
   readonly rules: ProofOfStakeOptions
   /** How far each node's date is ahead of the world's. Default: 0. */
   readonly clockErrors: Map<NodeId, Milliseconds>
+  /** The current slot. */
   slot: number
+  /** The slot in which the nodes started. The base class's clock, `now`, counts from there. */
   private readonly firstSlot: number
 
   constructor(validators: readonly NodeId[], options: StakeWorldOptions = {}) {
     const rules = rulesFor(validators, options.rules)
     const { nodes = validators, slot = 0 } = options
+
+    // The genesis time is in seconds.
     const startDate = rules.genesis.time * 1000 + slot * rules.blockInterval
 
     const clockErrors = new Map<NodeId, Milliseconds>()
@@ -73,6 +77,7 @@ export class StakeWorld extends ChainWorld<SimulatedValidator, Message, Durable,
     for (let i = 0; i < slots; i++) {
       this.slot++
       this.now = (this.slot - this.firstSlot) * blockInterval
+      // `fireAll` fires this timer on every node, and delivers the resulting messages. Votes are due in mid-slot.
       this.fireAll('slot')
       this.now += blockInterval / 2
       this.fireAll('vote')

@@ -3,7 +3,10 @@ import { isNodeId } from '../../core/index.ts'
 import type { Block, BlockContent, Branch, ProofOfWorkOptions } from '../../protocols/proof-of-work/index.ts'
 
 // A second implementation of proof of work's rules for blocks, for the simulator's checks. It shares no code with the
-// protocol, so that it finds errors there. A block's hash must not exceed its target, which `bits` encodes.
+// protocol, so that it finds errors there.
+//
+// A block's ID is its hash, which must not exceed the block's "target". A lower target makes mining harder. The field
+// `bits` holds the target in a compact form, and the target is adjusted once per `period` of blocks.
 
 /** A block must be later than the median time of this many blocks before it. */
 const medianBlocks = 11
@@ -11,7 +14,7 @@ const medianBlocks = 11
 type Tree = BlockTreeState<Block, Branch>
 type Entry = TreeEntry<Block, Branch>
 
-/** Returns the rule that a connected block breaks, if any. */
+/** Returns the rule that a block in the tree breaks, if any. */
 export function brokenByEntry(
   { block, work, height }: Entry,
   tree: Tree,
@@ -33,7 +36,10 @@ export function meetsTarget({ id, bits }: Block): boolean {
   return BigInt(`0x${id}`) <= decodeTarget(bits)
 }
 
-/** Returns the rule that a block or a candidate breaks on top of `parent`, if any. */
+/**
+ * Like `brokenByEntry`, but checks only what is fixed before mining, and not the hash or the work. It therefore also
+ * applies to a block that is still being mined on top of `parent`.
+ */
 export function brokenByContent(
   { producer, payments, time, bits }: BlockContent,
   parent: Entry,
@@ -63,7 +69,8 @@ function exactTarget(parent: Entry, tree: Tree, options: ProofOfWorkOptions): bi
   const startsPeriod = (parent.height + 1) % period === 0
   if (!startsPeriod) return target
 
-  // The target is scaled by how long the last period took, in seconds, relative to how long it should have taken.
+  // The target is scaled by how long the last period took, in seconds, relative to how long it should have taken. The
+  // period is timed either from its own first block, or from the block before that.
   const times = timesOf(parent, tree, timedFrom === 'first' ? period : period + 1)
   const elapsed = parent.block.time - (times.at(-1) ?? 0)
   const intended = (period * blockInterval) / 1000

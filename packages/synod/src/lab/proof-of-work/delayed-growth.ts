@@ -35,9 +35,10 @@ export function* delayedGrowth(
   let now = 0
 
   for (let found = 1; ; found++) {
-    // The time between two blocks is exponentially distributed.
+    // Advance to the next block. The time between two blocks is exponentially distributed.
     now -= ln(1 - random(stream)) / blocksPerDelay
 
+    // Deliver the blocks that have arrived by now. `mostWork` returns the block with the longer chain.
     while (inFlight[0] !== undefined && inFlight[0].arrives <= now) {
       bestDelivered = mostWork(bestDelivered, inFlight[0].entry)
       inFlight.shift()

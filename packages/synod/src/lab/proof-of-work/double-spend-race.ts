@@ -16,8 +16,9 @@ export interface DoubleSpendAttack {
 const oddsMax = 1e5
 
 /**
- * Simulates one double-spend attempt, and returns whether it succeeded. The attacker secretly mines a branch without
- * the payment, and publishes it once the merchant has delivered and the branch has more work.
+ * Simulates one attempt to spend the same money twice, and returns whether it succeeded. The attacker pays a merchant,
+ * and secretly mines a branch without that payment. Once the merchant has delivered the goods and the secret branch is
+ * the longer one, the attacker publishes it, which undoes the payment.
  */
 export function doubleSpendSucceeds(attempt: DoubleSpendAttack, stream: RandomState): boolean {
   const { share, confirmations, attack } = attempt
@@ -28,7 +29,7 @@ export function doubleSpendSucceeds(attempt: DoubleSpendAttack, stream: RandomSt
   let honest = 0
   let hidden = attack === 'one-block-in-advance' ? 1 : 0
   while (honest < confirmations || hidden <= honest) {
-    // Most attempts end here, before a block tree is needed.
+    // The attacker gives up when it is too far behind. Most attempts end this way.
     if (honest - hidden > hopelessLead) return false
     if (random(stream) < share) hidden++
     else honest++
@@ -44,7 +45,10 @@ export function doubleSpendSucceeds(attempt: DoubleSpendAttack, stream: RandomSt
 /** Caches the results of `hopelessLeadFor`, by share. */
 const leads = new Map<number, number>()
 
-/** Returns the honest lead n at which the chance of catching up, (share / (1 − share))ⁿ, becomes negligible. */
+/**
+ * Returns the lead of the honest branch at which the attacker gives up. Its chance of ever making up a lead of n blocks
+ * is (share / (1 − share))ⁿ.
+ */
 function hopelessLeadFor(share: number): number {
   const known = leads.get(share)
   if (known !== undefined) return known

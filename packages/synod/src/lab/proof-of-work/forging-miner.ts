@@ -12,8 +12,8 @@ import {
 import { SimulatedMiner } from './simulated-miner.ts'
 
 /**
- * A miner that also sends blocks which each break one rule, by as little as possible. They extend its head, so a node
- * that does not check that rule adopts them.
+ * A miner that also sends forged blocks, to test whether the other nodes enforce the rules. Each forged block breaks
+ * one rule, by as little as possible. It extends the miner's chain, so a node that fails to check that rule adopts it.
  */
 export class ForgingMiner extends SimulatedMiner {
   private readonly signer: Signs
@@ -33,10 +33,12 @@ export class ForgingMiner extends SimulatedMiner {
   }
 
   private forge(): Block {
+    // Start from the valid block that this miner is working on.
     const valid = { ...present(this.state.candidate, 'a miner has a candidate'), payments: [] }
     const flaws = this.flawsOf(valid)
 
-    // The extra alternative selects no flaw from the list. The block's flaw is then that it lacks proof of work.
+    // One more index is drawn than there are flaws. That index gives undefined, and stands for a block whose content is
+    // valid, but whose hash misses the target.
     const flaw = flaws[this.env.choose(flaws.length + 1)]
     const content = { ...valid, ...flaw?.() }
     const target = present(targetOf(content.bits), 'a forged block has a target')
@@ -55,8 +57,9 @@ export class ForgingMiner extends SimulatedMiner {
     const head = present(chain.tree.get(chain.head), 'the head is in the tree')
     const target = present(targetOf(valid.bits), 'a candidate has a target')
     const { balance, sequence } = chain.ledger.account(env.self)
+    /** Returns the flaw of a block whose only payment has this change. */
     const paying = (change: Partial<PaymentOrder>) => () => ({ payments: [this.payment(change)] })
-    // A block of a thousand payments would only slow down the run.
+    // If the limit is high, a block that exceeds it would only slow down the run. That flaw then adds no payments.
     const tooMany = options.paymentsMax < 100 ? options.paymentsMax + 1 : 0
 
     return [
@@ -71,6 +74,7 @@ export class ForgingMiner extends SimulatedMiner {
       () => ({ payments: Array.from({ length: tooMany }, (_, i) => this.payment({ sequence: sequence + 1 + i })) }),
       () => ({ payments: [{ ...this.payment({}), signature: new Uint8Array() }] }),
       () => ({ payments: [this.payment({}), this.payment({})] }),
+      // A payment that overdraws the account, is empty, skips a number, has expired, or is meant for another chain.
       paying({ amount: balance + 1 }),
       paying({ amount: 0 }),
       paying({ sequence: sequence + 2 }),

@@ -25,7 +25,8 @@ function onlyValidBlocks(options: ProofOfWorkOptions): Invariant<Node> {
   return {
     name: 'only valid blocks are connected',
     watch: () => {
-      // How many of each tree's blocks have been checked. `order` lists them by arrival, and the genesis block is 0.
+      // How many blocks of each tree have been checked. `tree.order` lists the blocks by arrival, and `tree.arrivals`
+      // counts them. Checking starts at 1, after the genesis block.
       const checked = new WeakMap<ProofOfWorkState, number>()
 
       return ({ id, state }) => {
@@ -48,6 +49,7 @@ function onlyValidBlocks(options: ProofOfWorkOptions): Invariant<Node> {
 function noValidBlockIsRejected(forgers: readonly NodeId[]): Invariant<Node> {
   return {
     name: 'no valid block is rejected',
+    // Only runs without forgers count as a test of this invariant.
     precondition: () => forgers.length === 0,
     watch:
       () =>
@@ -65,6 +67,7 @@ function minesOnItsHead(options: ProofOfWorkOptions): Invariant<Node> {
   return {
     name: 'a miner works on a valid child of its head',
     watch: () => {
+      // The candidates whose content has been checked.
       const checked = new WeakSet<object>()
 
       return ({ id, state: { candidate, applied, ledger, tree } }) => {
@@ -109,13 +112,17 @@ function decidesAtDepth({ confirmations }: ProofOfWorkOptions): Invariant<Node> 
 }
 
 /**
- * Whether the block that was decided at this height is deep enough on some branch, which may no longer be the chain.
+ * Whether the block that was decided at this height has enough confirmations, that is, blocks from itself up to a tip.
+ * The node may have switched to another branch since it decided, so any branch of the tree will do.
  */
 function isConfirmed({ decided, applied, tree }: ProofOfWorkState, height: number, confirmations: number): boolean {
   const block = decided[height - 1]
   const tipHeight = height + confirmations - 1
+
+  // In the usual case, the block is still on the node's chain.
   if (applied[height - 1]?.id === block && applied.length >= tipHeight) return true
 
+  // Otherwise look for a block at the required height that descends from it.
   return Object.values(tree.entries).some((tip) => {
     if (tip.height !== tipHeight) return false
     let ancestor: BlockId | undefined = tip.block.id
@@ -127,7 +134,8 @@ function isConfirmed({ decided, applied, tree }: ProofOfWorkState, height: numbe
 const decisionsAreDurable: Invariant<Node> = {
   name: 'a reported decision is durable',
   watch: () => {
-    // How many of each node's reports have been checked. Here `decided` lists its calls of `env.decide`.
+    // The node's `decided`, unlike the list in its state, is the simulator's record of the decisions that the node has
+    // reported. This map holds how many of each node's reports have been checked.
     const checked = new Map<NodeId, number>()
 
     return ({ id, decided, durable }) => {
@@ -135,6 +143,7 @@ const decisionsAreDurable: Invariant<Node> = {
       checked.set(id, decided.length)
 
       for (const { index, command } of reports) {
+        // `durable` is the state that a power failure would leave. A report names the block's producer as its `origin`.
         const stored = durable.tree.entries[durable.decided[index - 1] ?? '']
         if (stored === undefined) return `${id} has reported decision ${index} before it was stored`
         if (stored.block.producer !== command?.origin) return `${id} has reported another block ${index} than it stored`

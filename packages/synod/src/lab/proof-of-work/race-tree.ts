@@ -17,8 +17,8 @@ const genesis: RacingBlock = { id: 'first', parent: '', miner: '' }
 const branches = new Map<string, RacingBlock[]>()
 
 /**
- * Returns the block at this height on one miner's private branch. Blocks are cached, so that a million races allocate
- * little.
+ * Returns the block at this height on a branch that one miner has built alone, from the genesis block. The blocks are
+ * the same in every race, and are cached, so that a million races allocate little.
  */
 export function racingBlock(miner: string, height: number): RacingBlock {
   const branch = branches.get(miner) ?? [genesis]
@@ -41,6 +41,7 @@ export class RaceTree {
   head: RacingEntry
 
   constructor() {
+    // Each block adds one unit to the work of its parent's branch. No block arrives before its parent, as an orphan.
     const derive = (_: RacingBlock, { work }: Branch): Branch => ({ work: work + 1n })
     this.tree = new BlockTree(() => this.state, { orphansMax: 0, derive })
     this.head = present(this.tree.get(genesis.id), 'the tree begins with a block')

@@ -8,9 +8,11 @@ export interface SelfishMining {
   readonly followed: number
 }
 
-/** The number of the attacker's blocks in the chain, and the total. */
+/** The blocks that a round has added to the chain, each of which earns a reward. */
 export interface Revenue {
+  /** The number of the attacker's blocks. */
   readonly own: number
+  /** The number of all blocks. */
   readonly all: number
 }
 
@@ -26,6 +28,7 @@ export function selfishRound({ share, followed }: SelfishMining, stream: RandomS
   const attackerBlocks: RacingBlock[] = []
   let published = 0
 
+  /** Makes the attacker's first `count` blocks public. */
   const publish = (count: number): void => {
     for (const block of attackerBlocks.slice(published, count)) publicTree.add(block)
     published = Math.max(published, count)
@@ -34,6 +37,7 @@ export function selfishRound({ share, followed }: SelfishMining, stream: RandomS
   for (let found = 1; ; found++) {
     const attackerFound = random(stream) < share
     if (attackerFound) {
+      // The branches are tied if the attacker has published all of its blocks, and the honest branch is just as long.
       const wasTied = published > 0 && published === attackerBlocks.length && published === publicTree.head.height
       const parent = attackerBlocks.at(-1)?.id ?? genesisId
       attackerBlocks.push({ id: `own ${attackerBlocks.length + 1}`, parent, miner: 'attacker' })
@@ -49,7 +53,8 @@ export function selfishRound({ share, followed }: SelfishMining, stream: RandomS
     const followsAttacker = rival !== undefined && rival.id !== headId && random(stream) < followed
     publicTree.add({ id: `honest ${found}`, parent: followsAttacker ? rival.id : headId, miner: 'honest' })
 
-    // The round ends if the honest miners are ahead, or if they come within one block and the attacker publishes all.
+    // With a negative lead, the attacker has lost the round. With a lead of one, it can just still win, by publishing
+    // all of its blocks after the loop.
     const lead = attackerBlocks.length - publicTree.head.height
     if (lead < 0 || lead === 1) break
     // Otherwise the attacker publishes just enough blocks to match the public chain.

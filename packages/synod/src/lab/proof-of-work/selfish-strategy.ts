@@ -42,16 +42,18 @@ export function blocksToPublish(state: SelfishState, self: NodeId, isOwn: boolea
   const publicTip = publicHeight(state, self)
 
   if (isOwn) {
-    // Publish immediately if the new block breaks a tie between two branches.
+    // If another branch is as long as the public part of the miner's own, the two are tied. A single new block then
+    // decides the race, and is published at once.
     const isRace = Object.values(state.tree.entries).some(
       ({ height, block }) => height === publicTip && block.id !== withheld[0]?.parent,
     )
     return isRace && withheld.length === 1 ? withheld : []
   }
 
+  // The others have come within one block, so this is the last chance to win with the withheld blocks.
   const lead = state.applied.length - publicTip
   if (lead <= 1) return withheld
 
-  // With a safe lead, publish only enough blocks to match the public chain.
+  // With a safe lead, publish only enough blocks to match the public chain, and keep the last `lead` of them secret.
   return withheld.slice(0, Math.max(0, withheld.length - lead))
 }

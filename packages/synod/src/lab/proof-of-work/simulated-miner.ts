@@ -17,11 +17,13 @@ interface Order extends Give {
 }
 
 /**
- * A miner for simulations: the production class, with an input that pays from the account named after the node. A plan
- * can tell it to mine selfishly, that is, to withhold its blocks until publishing them wastes the others' work.
+ * A miner for simulations. It is the production class, with two methods that a plan can call: `give` makes a payment,
+ * and `mineSelfishly` makes it withhold its blocks until publishing them wastes the other miners' work.
  */
 export class SimulatedMiner extends ProofOfWork {
+  /** Adds `shown`, the blocks that a selfish miner has published. That field is undefined for an honest miner. */
   declare state: SelfishState
+  /** Returns the signing key of an account. Each node has an account of its own name. */
   private readonly signerOf: (payer: NodeId) => Signs
 
   constructor(
@@ -47,15 +49,17 @@ export class SimulatedMiner extends ProofOfWork {
 
   override timeout(timer: TimerName): void {
     super.timeout(timer)
-    // Any timer but the periodic announcement of the head may have produced a block.
+    // Any timer but `head`, the periodic announcement, may have produced a block. An honest miner withholds nothing, so
+    // it has nothing to publish here.
     const isOwnBlock = true
     if (timer !== 'head') this.publish(blocksToPublish(this.state, this.env.self, isOwnBlock))
   }
 
   override receive(message: Message, from: NodeId): void {
     const { self } = this.env
-    // `shown` lists the blocks that a selfish miner has published. It is undefined for an honest miner.
-    const heightBefore = this.state.shown && publicHeight(this.state, self)
+    // Only a selfish miner needs to watch the public chain.
+    const isSelfish = this.state.shown !== undefined
+    const heightBefore = isSelfish ? publicHeight(this.state, self) : undefined
     super.receive(message, from)
 
     const hasPublicChainGrown = heightBefore !== undefined && publicHeight(this.state, self) > heightBefore
@@ -64,11 +68,13 @@ export class SimulatedMiner extends ProofOfWork {
   }
 
   /**
-   * Takes a block as the production class does, and returns whether it was connected to the tree. It also checks which
-   * blocks the node refuses. An invariant cannot, because it sees neither those nor the node's clock.
+   * Handles a block as the production class does, and returns whether it was connected to the tree. It also asserts
+   * that the node refuses the right blocks. An invariant could not, because it sees neither a refused block nor the
+   * clock.
    */
   override take(block: Block): boolean {
     const { chain, env, options } = this
+    // An orphan is a block that is kept until its parent arrives.
     const isKept = (): boolean => chain.tree.has(block.id) || chain.tree.isOrphan(block.id)
     const wasKept = isKept()
     const isEarly = block.time * 1000 - env.date() > options.aheadMax

@@ -16,14 +16,16 @@ export interface Timewarp {
   readonly timedFrom: DifficultyRules['timedFrom']
 }
 
-/** A target low enough to keep rising for many periods. */
+/** The first target, in its compact form. It is low enough to keep rising for many periods. */
 const firstBits = 0x1500_ffff
 
 /**
- * Runs the timewarp attack on the difficulty adjustment. A majority of miners gives each period's last block its true
- * timestamp, and all other blocks the earliest one allowed. If a period is timed from its own first block, it then
- * seems very long. Returns the factor by which the target rises (mining gets easier), although blocks arrive at the
- * normal rate.
+ * Runs the timewarp attack on the difficulty adjustment. After each period of blocks, the protocol looks at how long
+ * the period took. If it took too long, the target rises, which makes mining easier.
+ *
+ * A majority of miners gives each period's last block its true timestamp, and all other blocks the earliest one that is
+ * allowed. If a period is timed from its own first block, it then seems very long, although blocks arrive at the normal
+ * rate. Returns the factor by which the target has risen.
  */
 export function timewarp({ periods, timedFrom }: Timewarp): number {
   const { period, blockInterval, aheadMax, genesis } = defaultProofOfWorkOptions
@@ -33,11 +35,13 @@ export function timewarp({ periods, timedFrom }: Timewarp): number {
 
   const first = blockAt(0, 0, firstBits)
   const state: BlockTreeState<Block, Branch> = initialTree(first, { work: 0n })
+  // There is only one branch, so its work does not matter.
   const tree = new BlockTree<Block, Branch>(() => state, { orphansMax: 0, derive: () => ({ work: 0n }) })
   let head = present(tree.get(first.id), 'the tree begins with a block')
 
   for (let height = 1; height <= periods * period; height++) {
     const isLast = (height + 1) % period === 0
+    // A timestamp must be later than the median of the preceding ones.
     const time = isLast ? height * intervalSeconds : medianTime(head, tree) + 1
     const [next] = tree.add(blockAt(height, time, nextBits(head, tree, rules)))
     head = present(next, 'the tree must accept the block')

@@ -3,8 +3,8 @@ import type { RaftNode } from '../../protocols/raft/index.ts'
 
 /**
  * An invariant of simulated runs, from §5.4.2 of the Raft paper: a leader never commits an entry of an earlier term by
- * counting its replicas. Such an entry is lost only after two more elections with the right winners (Figure 8), so the
- * loss itself is rarely seen.
+ * counting its replicas. An entry that is committed that way can be lost, but only after two more elections with the
+ * right winners (Figure 8). A run rarely gets that far, so this invariant checks the rule itself.
  */
 export const commitsOwnTerm: Invariant<RaftNode> = {
   name: 'a leader commits through an entry of its own term',

@@ -16,8 +16,9 @@ import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-obs
 import type { ObservedEngine } from '../log-engine/tested-engine.ts'
 
 /**
- * One member's Raft in a simulated run, as the invariants see it: its live state and its durable state, across
- * restarts. `StoreRun` asks it for a new engine at each start. `ObservedEngine` documents the methods.
+ * One member's Raft in a simulated run, as the invariants see it. The base class tracks two states across restarts:
+ * `state` is in memory, and `durable` is what a power failure would leave. It keeps `durable` up to date by passing
+ * each synced record to `restore`. The run calls `engine` each time that the member starts.
  */
 export class ObservedRaft
   extends EngineObserver<RaftState, Durable>
@@ -28,7 +29,9 @@ export class ObservedRaft
   private readonly options: RaftOptions
   /** Remembers the state at the previous call of `changed`, in order to compare with it. */
   private readonly lastSeen = new WatchedStateChanges()
-  /** The value of `diskChanges` at the previous call of `changed`. */
+  /**
+   * The base class counts the changes to `durable` in `diskChanges`. This is its value at the last call of `changed`.
+   */
   private diskChangesSeen = -1
 
   constructor(id: NodeId, options: RaftOptions) {
@@ -36,7 +39,7 @@ export class ObservedRaft
     this.options = options
   }
 
-  /** The state, as the source of the memberships that this member knows. */
+  /** The memberships that this member knows, for the liveness check. Raft's state already has the fields for that. */
   get known(): RaftState {
     return this.state
   }
@@ -62,7 +65,7 @@ export class ObservedRaft
   get unwritten(): string | undefined {
     if (this.state.repair !== undefined || !this.allDurable) return undefined
     const { state, durable } = this
-    return isSame(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
+    return isSameOnDisk(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
   }
 
   protected restore(disk: RaftState, record: Durable): void {
@@ -76,13 +79,14 @@ export class ObservedRaft
 
   /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
   engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): Raft {
-    const started = ({ state }: Raft): void => this.started(state, durablePart(state), durableCount)
-    return new StartedRaft(this.recording(env), this.options, started)
+    // Gives the recovered state to the base class, which then follows the records that `recording` passes to it.
+    const onStart = ({ state }: Raft): void => this.started(state, durablePart(state), durableCount)
+    return new StartedRaft(this.recording(env), this.options, onStart)
   }
 }
 
 /** Compares Raft's persistent state (Figure 2), and where the logs begin and end. */
-function isSame(a: RaftState, b: RaftState): boolean {
+function isSameOnDisk(a: RaftState, b: RaftState): boolean {
   return (
     a.currentTerm === b.currentTerm &&
     a.votedFor === b.votedFor &&
@@ -104,15 +108,15 @@ function describeState({ currentTerm, votedFor, log, compacted, snapshot, repair
 
 /** The production class, with a callback that runs after its recovery and just before it starts. */
 class StartedRaft extends Raft {
-  private readonly started: (raft: Raft) => void
+  private readonly onStart: (raft: Raft) => void
 
-  constructor(env: RaftEnvironment, options: RaftOptions, started: (raft: Raft) => void) {
+  constructor(env: RaftEnvironment, options: RaftOptions, onStart: (raft: Raft) => void) {
     super(env, options)
-    this.started = started
+    this.onStart = onStart
   }
 
   override start(): void {
-    this.started(this)
+    this.onStart(this)
     super.start()
   }
 }

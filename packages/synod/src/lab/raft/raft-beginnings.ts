@@ -20,12 +20,25 @@ import {
 } from '../log-engine/model/beginning.ts'
 
 // Scripted runs after which a search of Raft can start (`synod explore raft --begin N`). They let the model checker
-// reach states that are too far from the initial one. Each step selects an event by its text: see
-// log-engine/model/beginning.ts. The servers are a to e.
+// reach states that are too far from the initial one. The servers are a to e.
 //
-// `fires('a')` is a's election timeout, and `gets('b', 'vote', 'a')` delivers a vote from a to b. A server also sends
-// messages to itself, such as its own vote. `excluded` lists the events that the search then leaves out, and
-// `links('a', 'b')` stands for all deliveries between a and b.
+// The model checker describes each event in a line of text. A step of a script is a list of substrings (`Words`) that
+// selects the event whose text has them all:
+//
+//   fires('a')                a's election timer fires. A second argument names another timer.
+//   gets('b', 'vote', 'a')    b receives a vote from a. Further arguments are parts of the message's JSON text.
+//   asked('a', 'propose 1')   A client makes a request of a.
+//   exchange('a', 'b')        These servers exchange messages until none has an effect.
+//   losesNewest('b', 2)       b restarts without its two newest records.
+//   { each: words }           Every event that matches happens.
+//
+// A server also sends messages to itself, such as its own vote, and the acknowledgement (`appended`) of its own entry.
+//
+// `excluded` lists the events that the search then leaves out, to stay small:
+//
+//   timeouts('heartbeat')     This timer fires, on any server.
+//   links('a', 'b', 'c')      A message is delivered between a and b, or between a and c.
+//   silent('a')               Anything happens at a.
 
 /** `receives`, restricted to Raft's message types. */
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
@@ -45,12 +58,12 @@ function elected(leader: NodeId, term: number, ...voters: readonly NodeId[]): Wo
   ]
 }
 
-/** The events that commit a term's first entry, with one follower whose log matches the leader's. */
-function decided(leader: NodeId, follower: NodeId): Words[] {
+/** The events that commit the leader's newest entry, with one follower whose log matches up to that entry. */
+function commits(leader: NodeId, follower: NodeId): Words[] {
   return [gets(leader, 'appended', leader), gets(follower, 'appendEntries', leader), gets(leader, 'appended', follower)]
 }
 
-const oneEntryDecided = [...elected('a', 1, 'b'), ...decided('a', 'b')]
+const oneEntryDecided = [...elected('a', 1, 'b'), ...commits('a', 'b')]
 
 /** c loses the election in term 1, and wins in term 2. */
 const cInTerm2 = [fires('c'), ...elected('c', 2, 'b')]
@@ -68,7 +81,10 @@ const aInTerm3 = [
 /** a leads term 1, and all servers have decided its first entry. */
 const aLeads = [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll]
 
-/** The voters stop waiting for their leader, and grant their pre-votes. The candidate then votes for itself. */
+/**
+ * An election with Pre-Vote. The voters stop waiting for their leader (their `lease` timer fires), and grant their
+ * pre-votes. The candidate then starts the real election, and votes for itself.
+ */
 function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
   return [
     ...voters.map((voter) => fires(voter, 'lease')),
@@ -80,7 +96,7 @@ function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
 }
 
 /** After `aLeads`, a decides a command with b, which does not learn that. */
-const decidedWithB = [...aLeads, asked('a', 'propose 1'), ...decided('a', 'b'), loseAll]
+const decidedWithB = [...aLeads, asked('a', 'propose 1'), ...commits('a', 'b'), loseAll]
 
 /** The leader of term 1 has sent a heartbeat of round 2, which is still on its way to c, and has restarted. */
 const aRestarted = [
@@ -105,8 +121,11 @@ const dRemoved = [
   gets('a', 'appended', 'c'),
 ]
 
-/** The events of d as a leader, which searches exclude. Its election alone shows whether it lacks a committed entry. */
-const dLeads = [
+/**
+ * Everything that d would do as a leader. Searches exclude these events, because d's election is already enough to show
+ * whether a leader can lack a committed entry.
+ */
+const dActsAsLeader = [
   ['d is asked'],
   fires('d', 'heartbeat'),
   gets('d', 'appended', 'd'),
@@ -118,7 +137,7 @@ export const beginnings: readonly Beginning[] = [
   { what: 'a leads term 1, and has decided its first entry with b', events: oneEntryDecided },
   {
     what: 'a leads term 1, and has sent its entries to no server; c, in term 2, has decided its first one with b',
-    events: [...elected('a', 1, 'b'), asked('a', 'propose 1'), ...cInTerm2, ...decided('c', 'b')],
+    events: [...elected('a', 1, 'b'), asked('a', 'propose 1'), ...cInTerm2, ...commits('c', 'b')],
   },
   {
     what: 'c led term 2 without replicating its entry; a has an entry from term 1, and leads term 3 with the vote of b, which lacks that entry',
@@ -161,12 +180,12 @@ export const beginnings: readonly Beginning[] = [
     what: 'c leads term 1, has decided its first entry with b, and has taken a command and a membership change that no other server knows; b, in term 2, has decided its entry with a, and taken a snapshot',
     events: [
       ...elected('c', 1, 'b'),
-      ...decided('c', 'b'),
+      ...commits('c', 'b'),
       asked('c', 'propose 1'),
       asked('c', 'remove a'),
       gets('a', 'appendEntries', 'c', '"prevLogIndex":0,'),
       ...elected('b', 2, 'a'),
-      ...decided('b', 'a'),
+      ...commits('b', 'a'),
       asked('b', 'take snapshot 1'),
     ],
   },
@@ -225,7 +244,7 @@ export const beginnings: readonly Beginning[] = [
   {
     what: 'removed candidate: of four servers, d is removed, which only a knows to be committed; b has forgotten its vote for d',
     events: [...aLeads, ...dRemoved, ...dHasVoteOfB, losesNewest('b', 2)],
-    excluded: [timeouts('election'), timeouts('heartbeat'), fires('b', 'lease'), ...links('a', 'd'), ...dLeads],
+    excluded: [timeouts('election'), timeouts('heartbeat'), fires('b', 'lease'), ...links('a', 'd'), ...dActsAsLeader],
   },
   {
     what: 'silent candidate: of five servers, d can reach only c, and b only a; b has forgotten its vote for d',
@@ -236,7 +255,7 @@ export const beginnings: readonly Beginning[] = [
       fires('e', 'lease'),
       ...links('d', 'a', 'b', 'e'),
       ...links('b', 'c', 'e'),
-      ...dLeads,
+      ...dActsAsLeader,
       ...['c', 'e'].map((id) => gets(id, 'appendEntries', 'a', '"entries":[]')),
     ],
   },

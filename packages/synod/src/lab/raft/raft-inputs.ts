@@ -7,8 +7,9 @@ import { engineInputs, times } from '../log-engine/model/engine-inputs.ts'
 export interface RaftInputs {
   /** The number of commands. */
   readonly proposals: number
+  /** The number of linearizable reads. */
   readonly reads: number
-  /** The position of a membership change in `changes` (engine-inputs.ts), counting from 1, or 0 for none. */
+  /** Selects one of the predefined membership changes, counting from 1, or 0 for none. */
   readonly change: number
   /** The total number of snapshots. Each compacts the server's whole committed log. */
   readonly snapshots: number

@@ -26,19 +26,22 @@ import { engineProperties } from '../log-engine/model/engine-properties.ts'
 import { enginePast, type AsksReads, type EnginePast } from '../log-engine/model/engine-past.ts'
 import { majorityOverruled, raftProperties, raftSteps } from './raft-properties.ts'
 
-/** The bounds for exploring Raft. */
+/** The limits within which the model checker explores Raft. */
 export interface RaftBounds extends RaftInputs, EngineFeatures {
   readonly servers: number
   /** The highest term. */
   readonly terms: number
   /** Rounds of heartbeats or reads per leader. Appending its first entry counts as one. */
   readonly rounds: number
+  /** The total number of crashes. */
   readonly crashes: number
   /** The number of deliveries that may leave a duplicate in flight. */
   readonly duplicates: number
   /** The total number of election timeouts on all servers. */
   readonly elections: number
+  /** If true, a candidate first asks whether it could win, before it starts a term. */
   readonly preVote: boolean
+  /** If true, a leader steps down when it no longer hears from a quorum. */
   readonly checkQuorum: boolean
   /** If true, a sync is a separate event. Otherwise records are durable immediately. */
   readonly lateDisk: boolean
@@ -50,7 +53,7 @@ export interface RaftBounds extends RaftInputs, EngineFeatures {
   readonly oneEntry: boolean
   /** Also delivers messages that can no longer have an effect. */
   readonly dead: boolean
-  /** The position of a prefix in `beginnings`, counting from 1, or 0 to start from the initial state. */
+  /** Selects the scripted run in `beginnings` that precedes the search, counting from 1, or 0 for none. */
   readonly begin: number
   /**
    * If true, a follower that rejects a request of an earlier term repeats that request's round in its response. Members
@@ -77,8 +80,8 @@ export const plainRaft: Omit<RaftBounds, 'servers' | 'terms' | 'rounds' | 'elect
 }
 
 /**
- * The scenario of Figure 8 in the Raft paper takes this many terms. Shorter searches would only report it as never
- * reached.
+ * The scenario of Figure 8 in the Raft paper takes this many terms. The goal of reaching it (`majorityOverruled`) is
+ * added only to searches with enough terms, because the others would just report it as missed.
  */
 const figure8Terms = 4
 
@@ -94,6 +97,8 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
 
   // The scripted events that run before the search, and those that the search leaves out.
   const { events: before = [], excluded } = beginnings[bounds.begin - 1] ?? {}
+
+  // The ways in which a disk may lose records. Undefined if the bounds allow no damage.
   const damage = damageOf(nodes, bounds)
 
   const Engine = bounds.oldRejections === true ? RaftWithOldRejections : Raft
@@ -124,9 +129,11 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
       ...(excluded && { excluded }),
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
       inputs: raftInputs(nodes, bounds),
+      // The search stops at a server that is beyond the bounds.
       within: ({ currentTerm, round, compacted, log }) =>
         currentTerm <= terms && round <= rounds && isWithinEntries(compacted.index + log.length, bounds),
-      // Without CheckQuorum, a leader's election timer has no effect.
+      // `fires` says which timers may fire. Without `checkQuorum`, a leader's election timer has no effect, so it is
+      // left out. `firesText` and `withinText` tell the user what the search has left out.
       ...(!checkQuorum && {
         fires: (timer: string, { role }: RaftState) => timer !== 'election' || role !== 'leader',
         firesText: 'a leader that looks whether it still has a quorum: nothing comes of it',
@@ -140,8 +147,10 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
 }
 
 /**
- * A follower whose rejection of an earlier term's request repeats that request's round, as in earlier releases. A
- * leader must be safe beside such followers, and not take the rejection for a response to its own round of that number.
+ * Behaves like earlier releases, with which today's leaders must be safe. A leader numbers its rounds of requests, and
+ * a response names the round that it answers. When this follower rejects a request of an earlier term, it names that
+ * old request's round. The leader of the current term must not take that for a response to its own round of that
+ * number.
  */
 class RaftWithOldRejections extends Raft {
   override receive(message: Message, from: NodeId): void {
@@ -157,7 +166,7 @@ class RaftWithOldRejections extends Raft {
   }
 }
 
-/** Returns a server's first records: the initial membership, and a snapshot of `behind` entries. */
+/** Returns a server's first record: the initial membership, within a snapshot of `behind` entries unless that is 0. */
 function bootstrap(raft: Raft, nodes: readonly string[], behind: number): Durable[] {
   const membership = simpleMembership(nodes)
   const initialRecord = raft.bootstrap(membership)

@@ -10,6 +10,9 @@ import { violationOf, type EnginePast } from '../log-engine/model/engine-past.ts
 // server. A property of the kind `always` must hold in every state. One of the kind `sometimes` must hold in at least
 // one, which shows that the bounds are wide enough to be interesting.
 //
+// While the voters change, a membership is "joint". It then has two halves, the new `voters` and the `outgoing` ones,
+// and a quorum needs a majority of each. "Ongaro" is his dissertation, "Consensus: Bridging Theory and Practice".
+//
 // A function that checks a property returns a description of the violation, or undefined if there is none.
 
 type RaftInvariant = (typeof raftInvariants)[number]
@@ -30,8 +33,8 @@ const stepInvariants: ReadonlySet<string> = new Set([
 ])
 
 /**
- * The invariants that compare several members in one state. Those that need earlier states (the vote of an earlier
- * term, the membership that a snapshot replaced) are restated below for a single state or step.
+ * The invariants that compare several members in one state. An invariant that needs to remember earlier states is in
+ * neither list. The functions below restate those for a single state or step.
  */
 const stateInvariants: ReadonlySet<string> = new Set([
   'election safety',
@@ -41,26 +44,28 @@ const stateInvariants: ReadonlySet<string> = new Set([
   'durable quorum',
 ])
 
-/** Properties between the states before and after an event. */
+/** The properties that compare a server before and after an event. */
 export const raftSteps: readonly StepProperty<RaftState>[] = [
   ...raftInvariants.filter(({ name }) => stepInvariants.has(name)).map(betweenTwo<RaftState>),
   { name: 'a vote is kept in its term', broken: lostVote },
   { name: 'membership of a snapshot', broken: wrongSnapshotMembership },
 ]
 
-/** Invariants and reachability properties. */
+/** The properties that are checked on each global state. */
 export const raftProperties: readonly SystemProperty<RaftState, Message, EnginePast>[] = [
+  // The history of a state notes violations as they happen, and `violationOf` reads those of one kind.
   { kind: 'always', name: 'election safety, state machine safety', brokenHistory: violationOf('safety') },
   { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
   ...raftInvariants
     .filter(({ name }) => stateInvariants.has(name))
     .map((invariant) => {
-      if (invariant.name !== 'durable quorum') return inOneSituation(invariant, inOrder)
-      // `onEitherDisk` also counts a damaged server for what its disk held before the damage.
-      return onEitherDisk(inOneSituation(byEitherMembership(invariant), inOrder))
+      if (invariant.name !== 'durable quorum') return inOneSituation(invariant, followersFirst)
+      // This invariant demands that a quorum has an entry on disk. Damage to a disk would violate it through no fault
+      // of Raft, so `onEitherDisk` also counts a damaged server for what its disk held before the damage.
+      return onEitherDisk(inOneSituation(byEitherMembership(invariant), followersFirst))
     }),
-  onEitherDisk({ name: 'elected by a quorum', broken: minorityElected }),
-  onEitherDisk({ name: 'durable membership', broken: minorityChanged }),
+  onEitherDisk({ name: 'elected by a quorum', broken: anyElectedWithoutQuorum }),
+  onEitherDisk({ name: 'durable membership', broken: anyChangedWithoutQuorum }),
   { kind: 'sometimes', name: 'a leader', seen: anyNode(({ role }) => role === 'leader') },
   { kind: 'sometimes', name: 'an entry is decided', seen: anyNode(({ commitIndex }) => commitIndex > 0) },
   // The entry at index 1 is the first leader's no-op.
@@ -81,6 +86,7 @@ export const majorityOverruled: SystemProperty<RaftState, Message, EnginePast> =
   },
 }
 
+/** Whether some entry is in the logs of a majority, but not in the leader's log or snapshot. */
 function lacksEntryOfMajority(leader: RaftState, states: readonly RaftState[]): boolean {
   return states.some(({ log, compacted }) =>
     log.some(({ term }, offset) => {
@@ -120,8 +126,11 @@ function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
 /** Caches each state's sorted nodes, which several properties need. */
 const sortedNodes = new WeakMap<GlobalState, readonly WatchedNode<RaftState>[]>()
 
-/** Sorts the nodes as an invariant must see them: followers first, and each leader after those of earlier terms. */
-function inOrder(situation: GlobalState): readonly WatchedNode<RaftState>[] {
+/**
+ * Sorts the nodes: followers first, and then the leaders by term. An invariant compares each node with those that it
+ * has seen before, so it must see a leader after the nodes whose entries that leader should have.
+ */
+function followersFirst(situation: GlobalState): readonly WatchedNode<RaftState>[] {
   const known = sortedNodes.get(situation)
   if (known !== undefined) return known
 
@@ -161,18 +170,22 @@ function membershipAt({ memberships }: RaftState, index: number): Membership | u
 }
 
 /**
- * A leader has the votes of a quorum of the membership by which it was elected (Ongaro §4.3). A member in a later term
- * may have voted for it. A member that is not in its term yet, or has voted for another candidate, has not.
+ * Each running leader must have the votes of a quorum of the membership that elected it (Ongaro §4.3). A single state
+ * does not show all past votes, because a member forgets its vote when it enters a later term. So a member counts if
+ * its disk has a vote for this leader in this term, or if it has moved on to a later term.
  */
-function minorityElected({ nodes }: GlobalState): string | undefined {
+function anyElectedWithoutQuorum({ nodes }: GlobalState): string | undefined {
   for (const node of nodes) {
-    const broken = node.up && node.state.role === 'leader' ? electedByFew(node, nodes) : undefined
+    const broken = node.up && node.state.role === 'leader' ? electedWithoutQuorum(node, nodes) : undefined
     if (broken !== undefined) return broken
   }
   return undefined
 }
 
-function electedByFew({ id, state }: SituationNode<RaftState>, nodes: GlobalState['nodes']): string | undefined {
+function electedWithoutQuorum(
+  { id, state }: SituationNode<RaftState>,
+  nodes: GlobalState['nodes'],
+): string | undefined {
   const { currentTerm, termStart } = state
   const mayHaveVoted = ({ durable }: SituationNode<RaftState>): boolean =>
     durable.currentTerm > currentTerm || (durable.currentTerm === currentTerm && durable.votedFor === id)
@@ -186,19 +199,22 @@ function electedByFew({ id, state }: SituationNode<RaftState>, nodes: GlobalStat
 }
 
 /**
- * A leader's newest committed membership must be durable on a quorum of its voters, in both halves if it is joint,
- * because no later membership could be in effect before that commit (Ongaro §4.1). The durable quorum invariant covers
- * the entries after it.
+ * Each leader's newest committed membership must be on the disks of a quorum of that same membership. It was in effect
+ * for its own commit, because no later membership may be appended until then (Ongaro §4.1). The entries after it are
+ * left to the invariant "durable quorum".
  */
-function minorityChanged({ nodes }: GlobalState): string | undefined {
+function anyChangedWithoutQuorum({ nodes }: GlobalState): string | undefined {
   for (const node of nodes) {
-    const broken = node.state.role === 'leader' ? changedByFew(node, nodes) : undefined
+    const broken = node.state.role === 'leader' ? changedWithoutQuorum(node, nodes) : undefined
     if (broken !== undefined) return broken
   }
   return undefined
 }
 
-function changedByFew({ id, state }: SituationNode<RaftState>, nodes: GlobalState['nodes']): string | undefined {
+function changedWithoutQuorum(
+  { id, state }: SituationNode<RaftState>,
+  nodes: GlobalState['nodes'],
+): string | undefined {
   const logged = state.memberships.findLast(({ index }) => index <= state.commitIndex)
   if (logged === undefined || logged.index <= state.compacted.index) return undefined
 

@@ -2,10 +2,8 @@ import { lastPosition, openMemberships, termAt, type RaftState } from '../../pro
 import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
 
 /**
- * Tells the repair invariants of simulated runs how to read Raft's state. `RepairView` documents each function.
- *
- * A candidate needs an up-to-date log, so an entry beyond all logs voids earlier votes. `latest` is therefore the
- * position of the last entry.
+ * Tells the repair invariants of simulated runs how to read Raft's state. A member needs a repair when its disk has
+ * lost records. It first asks its peers what it may have voted for, and then fetches the entries that it lost.
  */
 export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }> = {
   stage: ({ repair }) => {
@@ -14,14 +12,18 @@ export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }
     return repair.hardState ? 'fetching' : 'asking'
   },
   reporters: ({ reports = {} }) => Object.keys(reports),
-  // The voters of every membership that may still be in force.
+  // The servers for which this member may have voted: the voters of every membership that may still be in force.
   candidates: ({ state }) =>
     openMemberships(state).flatMap(({ membership }) => membership.voters.concat(membership.outgoing)),
   term: ({ currentTerm }) => currentTerm,
   decided: ({ commitIndex }) => commitIndex,
   compacted: ({ compacted }) => compacted.index,
+  // The index up to which the log is known to be complete.
   recovered: ({ verified }) => verified,
+  // A text that identifies the entry at an index. In Raft, the entry's term is enough.
   entry: (state, index) => termAt(state, index)?.toString(),
+  // A candidate can win only with an up-to-date log. So a forgotten vote is harmless once an entry is committed
+  // (`latestDecided`) that is beyond the last entry (`latest`) which each member had before.
   latest: (state) => {
     const { term, index } = lastPosition(state)
     return [term, index]

@@ -27,6 +27,7 @@ export interface RaftSettings extends StoreSettings {
   readonly raft: Partial<RaftOptions>
 }
 
+/** The engine with its invariants, and with its coverage goals (`situations`), which some run must reach. */
 const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
   engine: raftEngine,
   invariants: [
@@ -37,13 +38,17 @@ const testedRaft: TestedEngine<Message, Durable, ObservedRaft> = {
   ],
   situations: raftSituations,
   membershipSituations,
+  // Creates the object through which the invariants see one member.
   observe: (id, settings) =>
     new ObservedRaft(id, failoverTiming({ ...defaultRaftOptions, ...(settings as RaftSettings).raft })),
 }
 
 /**
- * The replicated store over Raft, with the production classes from the journal to the store. The caller supplies the
- * history checker, and `ExtraClients` for plans with `watchesAndLocks`, so that the playground can load both on demand.
+ * Returns the system that the simulator tests: the replicated store over Raft, with the production classes from the
+ * journal to the store.
+ *
+ * `judge` checks the clients' history. `ExtraClients` is the class of the clients that watch keys and take locks, which
+ * only some plans have. Both are parameters, and not imports, so that the browser playground can load them on demand.
  */
 export function raftJudgedBy(
   judge: HistoryJudge,
@@ -51,6 +56,7 @@ export function raftJudgedBy(
 ): Subject<StoreMember<Message, Durable>, ObservedRaft> {
   return {
     name: 'raft',
+    // The cluster sizes, faults and client operations, which are the same as for Multi-Paxos.
     ...crashTolerantStore,
     settings: drawSettings,
     // Creates the run for a plan.

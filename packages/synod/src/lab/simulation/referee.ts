@@ -12,12 +12,14 @@ import {
 } from '../../simulator/index.ts'
 
 /**
- * Watches what enters and leaves one node during one incarnation, and checks that each output follows from the inputs.
- * A broken rule is thus found at the step that breaks it, although it might take a rare schedule to violate agreement.
+ * Watches what enters and leaves one simulated node, from a start to the next crash, and checks that each output
+ * follows from the inputs. A broken rule is thus found at the step that breaks it. Otherwise it would be noticed only
+ * in the rare run in which it makes two nodes disagree.
  *
- * A referee keeps its own records, and never reads the node's state.
+ * A referee keeps its own notes, and never reads the node's state.
  */
 export interface Referee<Message, Durable> {
+  /** Called for each record that the node reads from its disk before it starts. */
   restored?(record: Durable): void
   /** Called after the protocol's `start` has returned. */
   started?(): void
@@ -32,7 +34,7 @@ export interface Referee<Message, Durable> {
   armed?(now: Milliseconds, delay: Milliseconds): void
 }
 
-/** Creates the referees for one incarnation of a node. */
+/** Creates new referees for a node, each time that it starts. */
 export type RefereesOf<Message, Durable> = (id: NodeId) => readonly Referee<Message, Durable>[]
 
 type Environment<Message, Durable> = ParticipantEnvironment<Message, Durable> & Responds
@@ -47,6 +49,7 @@ export function describeWithReferees<P extends Protocol<unknown, Message, Durabl
 ): Subject<Participant<P, Message, Durable>, ParticipantNode<P['state']>> {
   return {
     ...describeProtocol(description),
+    // `play` creates the run for a plan. The referees belong to one run, so the description is extended only here.
     play(plan, stage) {
       const refereed = withReferees(description, prepare(plan, stage))
       return describeProtocol(refereed).play(plan, stage)

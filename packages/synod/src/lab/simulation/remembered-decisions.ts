@@ -3,8 +3,10 @@ import { declareCheck, type Check, type CheckContext } from '../../simulator/ind
 import type { Referee } from './referee.ts'
 
 /**
- * Checks that a restarted node reports its decision again, as `runParticipant` promises. `env.decide` does not wait for
- * the disk, so a node is excused if the restart lost a record that it had persisted before deciding.
+ * Checks that a simulated node which has decided reports its decision again when it restarts, as users are promised.
+ *
+ * A node reports a decision without waiting for its disk. A crash may therefore lose a record on which the decision
+ * rested, and the node is then excused. To tell the two cases apart, the check counts records.
  */
 export class RememberedDecisions {
   private readonly check: Check
@@ -15,9 +17,7 @@ export class RememberedDecisions {
     this.check = declareCheck(context, 'a decision is reported again after a restart')
   }
 
-  /**
-   * Creates the referee that watches one incarnation of a node. It counts the records that the node reads and writes.
-   */
+  /** Creates the referee that is told what a node does, from one start to the next crash. */
   refereeOf(id: NodeId): Referee<unknown, unknown> {
     const { check, recordsAtDecision } = this
     let restoredCount = 0

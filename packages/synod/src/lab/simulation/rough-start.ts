@@ -13,6 +13,7 @@ export function withRoughStart(stream: RandomState, plan: Plan, pace: Millisecon
   if (first === undefined || links.length === 0 || chance(stream, 0.15)) return plan.faults
 
   const period = { at: Math.max(0, first.at - 1), for: within(stream, 5 * pace, 20 * pace) }
+  // The fraction of the messages that is lost.
   const share = within(stream, 40, 75) / 100
   const faults: Fault[] = [{ type: 'loss', ...period, share, links }]
 
@@ -34,8 +35,9 @@ export function withRoughStart(stream: RandomState, plan: Plan, pace: Millisecon
 }
 
 /**
- * Returns an environment that loses seven in eight of the selected messages to other nodes. Applied to those that
- * spread a proposal, it leaves different values with different minorities, which a later round must choose among.
+ * Returns an environment that loses seven in eight of the selected messages to other nodes. Callers select the messages
+ * that spread a proposal. Each proposal then reaches only a minority, so different nodes hold different values, and a
+ * later round has to choose among them.
  */
 export function mostlyLosing<Message, Env extends Environment<Message, never>>(
   env: Env,

@@ -7,6 +7,10 @@ import { pickInputs } from './inputs.ts'
 import { participantsOf, pastOf, type ExploredNode, type Past } from './past.ts'
 import { propertiesOf, violationIn } from './properties.ts'
 
+// A user describes a protocol once, for the simulator, which tries random runs. This file gives the same description to
+// the model checker, which searches all runs within small bounds.
+
+/** The limits of a search. `describedModel` has the help text of each. */
 interface DescribedBounds {
   readonly nodes: number
   readonly inputs: number
@@ -18,22 +22,23 @@ interface DescribedBounds {
 
 const nodesMax = 7
 
-/**
- * Returns the model for `synod explore FILE`. The file holds a user's own protocol, in the description that was written
- * for the simulator. The invariants in `skipped` are not checked.
- */
+/** Returns the model for `synod explore FILE`. `skipped` names the user's invariants that are not to be checked. */
 export function describedModel(description: AnyDescription, skipped: readonly string[] = []): Explorable {
   const { name, byzantine, sizes = [byzantine === undefined ? 3 : 4], faults = ['crash'] } = description
 
-  // The default size is the smallest of the description's that has at least three nodes, or else its largest.
-  const size = Math.min(nodesMax, Math.max(...sizes), ...sizes.filter((nodes) => nodes >= 3))
+  // `sizes` are the cluster sizes that the protocol supports. A search is cheapest with few nodes, so the default is
+  // the smallest size of at least three. If all sizes are below three, it is the largest of them.
+  const largestSize = Math.max(...sizes)
+  const sizesFromThree = sizes.filter((nodes) => nodes >= 3)
+  const defaultSize = Math.min(nodesMax, largestSize, ...sizesFromThree)
+
   const mayCrash = faults.some((type) => ['crash', 'powerCut', 'blackout'].includes(type))
 
   return describeModel<DescribedBounds>({
     name,
     description: 'Your own protocol, from the file that `synod simulate` runs',
     bounds: {
-      nodes: integer('Number of nodes', size, 1, nodesMax),
+      nodes: integer('Number of nodes', defaultSize, 1, nodesMax),
       inputs: integer('Number of client inputs or requests, each made once at any node', 2, 0, 8),
       timeouts: integer('Total number of timeouts, of all timers and nodes', 2, 0, 99),
       crashes: integer('Total number of crashes', mayCrash ? 1 : 0, 0, 9),
@@ -44,7 +49,11 @@ export function describedModel(description: AnyDescription, skipped: readonly st
   })
 }
 
-/** The state space of a user's protocol. Each node is a `HostedProtocol`, and the run's history is a `Past`. */
+/**
+ * The state space of a user's protocol. The base class explores the events of nodes that exchange messages. Each node
+ * is the user's protocol in a wrapper (`HostedProtocol`). Each state also has a history (`Past`) of the inputs,
+ * decisions and responses that led to it.
+ */
 export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, Past> {
   private readonly description: AnyDescription
   /** What the search does not cover, for its report. */
@@ -53,7 +62,7 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
   constructor(description: AnyDescription, bounds: DescribedBounds, skipped: readonly string[]) {
     const { timeouts, crashes, duplicates } = bounds
     const nodes = nodeNames(bounds.nodes)
-    // The search uses one set of settings, always those of seed 1.
+    // The simulator draws new settings for each run. The search needs a single set, and takes the one of seed 1.
     const settings = description.settings?.(new Draws(1).for('settings'), nodes) ?? null
     const signatures = new VirtualSignatures()
     const inputs = pickInputs(description, bounds.inputs).map((input) => ({
@@ -78,7 +87,7 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
           lateDisk: bounds.lateDisk,
           onLargeChoice: () => omissions.add(`results of choose(n) other than 0 and n - 1, for n above ${choicesMax}`),
         }),
-      // The methods of the environment whose calls are recorded in the history.
+      // `HostedProtocol` calls these extra methods of its environment, and each call is recorded in the history.
       abilities: ['started', 'asked', 'respond'],
       // The messages in flight have no order.
       network: 'set',
@@ -86,6 +95,7 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
       recovers: description.recovers ?? true,
       history: pastOf(nodes, description.requests !== undefined),
       ...propertiesOf(description, skipped),
+      // `otherTimeouts` limits the timers that have no limit of their own, which here is all of them.
       bounds: { otherTimeouts: timeouts, crashes, duplicates, inputs },
     })
     this.description = description
@@ -103,15 +113,19 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
   }
 
   /**
-   * Whether a reported violation is false. The search shows an invariant one state at a time, which misleads one that
-   * remembers earlier events. This replays the whole path for it, as the simulator would.
+   * Whether a reported violation is a false alarm. The search shows an invariant each state in isolation. An invariant
+   * that remembers earlier events, such as "a node decides only a value that I saw proposed", can then fail wrongly.
+   * To find out, this method shows the invariant every state on the path to the violation, as the simulator would.
    */
   isFalseAlarm({ property, start, path }: Finding): boolean {
     const invariant = invariantsOf(this.description).find(({ name }) => name === property)
-    const isStep = this.properties.some(({ name, builtIn }) => name === property && builtIn === true)
+    const isCheckedBySpace = this.properties.some(({ name, builtIn }) => name === property && builtIn === true)
+    // Replaying an empty path gives the initial state.
     const { state: first } = replay(this, start.number, [])
-    // Only a user's invariant that was checked on single states can be misled.
-    if (invariant === undefined || isStep || first === undefined) return false
+
+    // No replay is needed for a property that is not one of the user's invariants, or for one that the space checks
+    // itself on the states before and after each event.
+    if (invariant === undefined || isCheckedBySpace || first === undefined) return false
 
     const states = [this.participants(first)]
     replay(this, start.number, path, (state) => {

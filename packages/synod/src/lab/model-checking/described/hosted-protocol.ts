@@ -15,9 +15,11 @@ import type { Input, ParticipantEnvironment, Responds } from '../../../simulator
 type UserProtocol = Protocol<unknown, unknown, unknown>
 type UserEnvironment = ParticipantEnvironment<unknown, unknown> & Responds
 
-/** The environment with the outputs that `Past` records. */
+/** A node's environment, with the extra methods through which the wrapper adds to the history of the run. */
 export interface HostEnvironment extends UserEnvironment {
+  /** Records that the node has started or restarted. */
   started(): void
+  /** Records that a client has given the node an input, and whether the node accepted it. */
   asked(input: Input, isAccepted: boolean): void
 }
 
@@ -27,8 +29,8 @@ export class NotExplorable extends Error {
 }
 
 /**
- * The most alternatives of a `choose` that are all explored. A larger choice is usually a random delay, and each of its
- * values would multiply the states.
+ * A protocol draws a random integer below n with `env.choose(n)`. Up to this n, the search tries every result. A larger
+ * n is usually a random delay, and trying each of its values would multiply the states.
  */
 export const choicesMax = 8
 
@@ -38,6 +40,7 @@ const ownMessagesMax = 10_000
 interface HostParts {
   /** Creates the user's protocol. */
   readonly make: (env: UserEnvironment) => UserProtocol
+  /** The number of client inputs in the search, which limits the request IDs that a response may have. */
   readonly inputCount: number
   /**
    * Whether each disk sync is a separate event. If not, a node receives its own messages at once, as it does in
@@ -58,26 +61,30 @@ interface HostParts {
 export class HostedProtocol implements UserProtocol {
   private readonly env: HostEnvironment
   private readonly protocol: UserProtocol
-  /** The current handler's responses. They are reported last, because a response must follow its request. */
+  /**
+   * The current handler's responses to clients. They are held back until the handler has finished. A handler may
+   * respond to the very request that it is handling, and the history must show that request first.
+   */
   private responses: (readonly [id: number, result: unknown])[] = []
   /** The messages that the current handler has sent to its own node. */
-  private inbox: unknown[] = []
+  private messagesToSelf: unknown[] = []
   /** Whether the current handler has sent any message. */
   private hasSent = false
 
   constructor(env: HostEnvironment, { make, inputCount, lateDisk, onLargeChoice }: HostParts) {
     this.env = env
 
+    // The protocol gets an environment in which some methods are replaced, to check or to intercept what it does.
     const sender =
       (method: 'send' | 'sendAhead') =>
       (to: NodeId, message: unknown, deferrable = false) => {
         checkPlain(message, 'message')
         this.hasSent = true
-        if (to === env.self && !lateDisk) this.inbox.push(copy(message))
+        if (to === env.self && !lateDisk) this.messagesToSelf.push(copy(message))
         else env[method](to, copy(message), deferrable)
       }
 
-    const replaced: Pick<UserEnvironment, 'send' | 'sendAhead' | 'persist' | 'respond' | 'choose' | 'now'> = {
+    const replacedMethods: Pick<UserEnvironment, 'send' | 'sendAhead' | 'persist' | 'respond' | 'choose' | 'now'> = {
       send: sender('send'),
       sendAhead: sender('sendAhead'),
       persist: (record) => {
@@ -100,7 +107,7 @@ export class HostedProtocol implements UserProtocol {
       },
     }
 
-    this.protocol = make(overlay(env, replaced))
+    this.protocol = make(overlay(env, replacedMethods))
     checkPlain(this.state, 'state')
   }
 
@@ -130,8 +137,8 @@ export class HostedProtocol implements UserProtocol {
   }
 
   /**
-   * Gives the node a client's input. One that is rejected without any effect is not reported as an event, so that
-   * another node can still get it.
+   * Gives the node a client's input. The search uses each input only once, and reporting the input uses it up. So if
+   * the node rejects the input without any effect, nothing is reported, and another node can still get that input.
    */
   ask(input: Input): void {
     this.handle(input.method, () => {
@@ -145,14 +152,14 @@ export class HostedProtocol implements UserProtocol {
   /** Runs a handler, delivers the node's messages to itself, and checks that all changes are in `state`. */
   private handle(name: string, handler: () => void): void {
     this.responses = []
-    this.inbox = []
+    this.messagesToSelf = []
     this.hasSent = false
 
     const before = otherFields(this.protocol)
     try {
       notPromise(handler(), 'the handler', name)
-      // The inbox may grow during this loop.
-      for (const [count, message] of this.inbox.entries()) {
+      // A message that is handled here may append further ones, which this loop then also visits.
+      for (const [count, message] of this.messagesToSelf.entries()) {
         assert(count < ownMessagesMax, 'it sends messages to itself without end')
         this.protocol.receive(message, this.env.self)
       }
@@ -172,7 +179,10 @@ export class HostedProtocol implements UserProtocol {
   }
 }
 
-/** A shallow summary of the fields beside `state`: the size of each collection, and any other value itself. */
+/**
+ * Summarizes the protocol's fields other than `state`, so that a change to one can be noticed cheaply. A collection or
+ * object is represented by its number of items, and any other value by itself.
+ */
 function otherFields(protocol: object): ReadonlyMap<string, unknown> {
   const fields = new Map<string, unknown>()
   for (const [name, value] of Object.entries<unknown>({ ...protocol })) {

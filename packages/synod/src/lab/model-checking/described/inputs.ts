@@ -4,9 +4,11 @@ import { drawInput, Draws, type AnyDescription, type Input, type Json } from '..
 const samples = 200
 
 /**
- * Picks the client inputs with which `synod explore FILE` checks a user's protocol. They come from the description's
- * random generators, but are always the same ones. To make them conflict, they differ if they can, and use each method
- * in turn. Requests alternate between writes and reads.
+ * Picks the client inputs with which `synod explore FILE` checks a user's protocol. An input is a call of one of the
+ * protocol's methods. The inputs come from the description's random generators, with a fixed seed.
+ *
+ * A search has only a few inputs, and finds most if they conflict. So they differ from each other if they can, and are
+ * of each kind in turn. For a store, that gives a write, a read, another write, and so on, all of the same key.
  */
 export function pickInputs(description: AnyDescription, count: number): readonly Input[] {
   const inputsByKind = sampleInputs(description)
@@ -20,6 +22,7 @@ export function pickInputs(description: AnyDescription, count: number): readonly
     const input = ofKind[turn % ofKind.length]
     if (input === undefined) break
 
+    // A request also needs an ID, by which the protocol's response refers to it.
     const { method, argument } = input
     if (hasRequests && method === 'request') picked.push({ method, argument: { id: i + 1, operation: argument } })
     else picked.push(input)
@@ -29,10 +32,14 @@ export function pickInputs(description: AnyDescription, count: number): readonly
 
 /**
  * Draws inputs, and returns the distinct ones grouped by kind. Each method is a kind, and requests that only read are
- * one more. All requests are in the same partition of the linearizability model, such as one key of a store.
+ * one more.
+ *
+ * The model of the requests may divide them into independent partitions, such as the keys of a store. Requests in
+ * different partitions cannot conflict, so only those in the partition that is drawn first are kept.
  */
 function sampleInputs(description: AnyDescription): Input[][] {
   const stream = new Draws(1).for('inputs')
+  // For each kind, the inputs by the JSON text of their argument, which removes duplicates.
   const kinds = new Map<string, Map<string, Input>>()
   let firstPartition: string | undefined
 
@@ -44,6 +51,7 @@ function sampleInputs(description: AnyDescription): Input[][] {
       firstPartition ??= partition
       if (partition !== undefined && partition !== firstPartition) continue
 
+      // A pure operation changes nothing. The second argument is the operation's result, which is not known yet.
       const isRead = model?.isPure?.(argument, undefined) === true
       const kind = isRead ? `${method} that reads` : method
       const inputs = kinds.get(kind) ?? new Map<string, Input>()

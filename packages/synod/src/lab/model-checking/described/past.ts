@@ -22,7 +22,11 @@ export interface Past {
   readonly events: readonly HistoryEvent[]
 }
 
-/** Returns the empty history, and the function that extends it by each call that a `HostedProtocol` reports. */
+/**
+ * Returns the empty history, and the function that extends it. A node calls that function indirectly, whenever it
+ * reports to its environment that it has started, decided, responded, or been given an input. `hasRequests` is true if
+ * the protocol serves client requests, which are then recorded in `events`.
+ */
 export function pastOf(nodes: readonly NodeId[], hasRequests: boolean): HistoryFold<Past> {
   const blank: NodePast = { incarnation: 0, decided: [], inputs: [], waiting: [] }
   return {
@@ -33,44 +37,71 @@ export function pastOf(nodes: readonly NodeId[], hasRequests: boolean): HistoryF
 
 /** Returns the history after one more call of a node to its environment. */
 function withOutput(past: Past, { node, call, arguments: callArguments }: Output, hasRequests: boolean): Past {
-  const nodePast = present(past.nodes[node], 'every node has a past')
-  const { incarnation, decided, waiting } = nodePast
-  const time = past.events.length
-  const updated = (change: Partial<NodePast>, ...events: HistoryEvent[]): Past => ({
-    nodes: { ...past.nodes, [node]: { ...nodePast, ...change } },
-    events: [...past.events, ...events],
-  })
-
-  if (call === 'started') return updated({ incarnation: incarnation + 1, waiting: [] })
-
-  if (call === 'decide') {
-    const [index, term, original] = callArguments as [number, number, Command | undefined]
-    // A JSON command is normalized. Any other command, and a no-op, stays as it is.
-    const value = original && jsonOf(original)
-    const command = value === undefined ? original : jsonCommand(withSortedKeys(value))
-    return updated({ decided: [...decided, { index, term, command, incarnation }] })
-  }
-
-  if (call === 'respond') {
-    const [id, result] = callArguments as [number, unknown]
-    // A client that waited before a restart, or has had its response, gets nothing.
-    if (!waiting.includes(id)) return past
-    return updated(
-      { waiting: waiting.filter((other) => other !== id) },
-      { type: 'ok', time, client: String(id), result },
-    )
-  }
-
-  // The remaining call is `asked`: the node has been given an input. An accepted request also begins an operation.
-  const [input, isAccepted] = callArguments as [Input, boolean]
-  const inputs = [...nodePast.inputs, { ...input, argument: withSortedKeys(input.argument) }]
-  if (!hasRequests || input.method !== 'request' || !isAccepted) return updated({ inputs })
-
-  const { id, operation } = input.argument as ClientRequest<Json>
-  return updated({ inputs, waiting: [...waiting, id] }, { type: 'invoke', time, client: String(id), operation })
+  if (call === 'started') return withStart(past, node)
+  if (call === 'decide') return withDecision(past, node, callArguments as DecideArguments)
+  if (call === 'respond') return withResponse(past, node, callArguments as RespondArguments)
+  // The only other call that is recorded is `asked`.
+  return withInput(past, node, callArguments as AskedArguments, hasRequests)
 }
 
-/** The model checker does not keep the order of an object's keys, but the invariants compare commands as text. */
+type DecideArguments = [index: number, term: number, command: Command | undefined]
+type RespondArguments = [id: number, result: unknown]
+type AskedArguments = [input: Input, isAccepted: boolean]
+
+function withStart(past: Past, node: NodeId): Past {
+  const { incarnation } = nodePastOf(past, node)
+  // A restart breaks the connections of the clients that were waiting at the node.
+  return updated(past, node, { incarnation: incarnation + 1, waiting: [] })
+}
+
+function withDecision(past: Past, node: NodeId, [index, term, original]: DecideArguments): Past {
+  const { incarnation, decided } = nodePastOf(past, node)
+
+  // A command that holds JSON is encoded again with sorted keys. Any other command stays as it is, and so does a no-op,
+  // whose command is undefined.
+  const value = original && jsonOf(original)
+  const command = value === undefined ? original : jsonCommand(withSortedKeys(value))
+  return updated(past, node, { decided: [...decided, { index, term, command, incarnation }] })
+}
+
+function withResponse(past: Past, node: NodeId, [id, result]: RespondArguments): Past {
+  const { waiting } = nodePastOf(past, node)
+  // A response reaches nobody if its client has had one already, or lost its connection in a restart.
+  if (!waiting.includes(id)) return past
+
+  const response: HistoryEvent = { type: 'ok', time: past.events.length, client: String(id), result }
+  return updated(past, node, { waiting: waiting.filter((other) => other !== id) }, response)
+}
+
+function withInput(past: Past, node: NodeId, [input, isAccepted]: AskedArguments, hasRequests: boolean): Past {
+  const { inputs: earlierInputs, waiting } = nodePastOf(past, node)
+  const inputs = [...earlierInputs, { ...input, argument: withSortedKeys(input.argument) }]
+
+  const isAcceptedRequest = hasRequests && input.method === 'request' && isAccepted
+  if (!isAcceptedRequest) return updated(past, node, { inputs })
+
+  // The request's client now waits for a response. Each request counts as a client of its own.
+  const { id, operation } = input.argument as ClientRequest<Json>
+  const invocation: HistoryEvent = { type: 'invoke', time: past.events.length, client: String(id), operation }
+  return updated(past, node, { inputs, waiting: [...waiting, id] }, invocation)
+}
+
+function nodePastOf(past: Past, node: NodeId): NodePast {
+  return present(past.nodes[node], 'every node has a past')
+}
+
+/** Returns a copy of the history, with a change to one node's past, and with any further events. */
+function updated(past: Past, node: NodeId, change: Partial<NodePast>, ...events: HistoryEvent[]): Past {
+  return {
+    nodes: { ...past.nodes, [node]: { ...nodePastOf(past, node), ...change } },
+    events: [...past.events, ...events],
+  }
+}
+
+/**
+ * Returns a copy in which the keys of every object are sorted. The model checker does not preserve the order of keys,
+ * but the invariants compare commands as text. Without sorting, they could take two equal commands for different ones.
+ */
 function withSortedKeys(value: Json): Json {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(withSortedKeys)
@@ -78,12 +109,13 @@ function withSortedKeys(value: Json): Json {
   return Object.fromEntries(fields.map(([name, field]) => [name, withSortedKeys(field)]))
 }
 
+/** A node as the simulator's invariants expect it, and whether it is running. */
 export type ExploredNode = ParticipantNode<unknown> & { readonly up: boolean }
 
-/** The nodes as the simulator's invariants expect them. */
+/** Combines the nodes of one state of the search with their history, for the simulator's invariants. */
 export function participantsOf({ nodes, history }: Situation<unknown, Past>): ExploredNode[] {
   return nodes.map(({ id, up, state, durable }) => {
-    const { incarnation, decided, inputs } = present(history.nodes[id], 'every node has a past')
+    const { incarnation, decided, inputs } = nodePastOf(history, id)
     return { id, up, state, durable, incarnation, decided, inputs }
   })
 }

@@ -12,8 +12,11 @@ type Property = SystemProperty<unknown, unknown, Past>
  * Converts the checks of a user's protocol, which were written for the simulator, to the model checker's properties. A
  * property of the kind `always` must hold in every state, and one of the kind `sometimes` in at least one.
  *
- * An invariant's `watch` returns a function, its "watcher", which may remember earlier events in its closure. A search
- * cannot copy that. Each state therefore gets a new watcher, which sees each running node once.
+ * In the simulator, an invariant's `watch` is called once per run. It returns a function, the "watcher", which is
+ * called after every event and may remember earlier events in its closure. A search branches at every state, and cannot
+ * copy a closure for each branch. Each state therefore gets a new watcher, which sees each running node once.
+ *
+ * The result's `properties` are checked on single states, and its `steps` on one node before and after an event.
  */
 export function propertiesOf(
   description: AnyDescription,
@@ -27,6 +30,7 @@ export function propertiesOf(
   // Unless the description says itself when a run is complete (`settled`), the protocol is expected to decide.
   if (settled === undefined) properties.push(someDecision)
 
+  // The description's `situations` are its coverage goals: conditions that some run should reach.
   for (const { name, watch } of situations) {
     const seen = (nodes: readonly ExploredNode[]): boolean => {
       const isReached = watch()
@@ -45,6 +49,7 @@ const someDecision: Property = {
   seen: ({ history }) => Object.values(history.nodes).some(({ decided }) => decided.length > 0),
 }
 
+/** The properties of a protocol that serves requests. `model` specifies what a single, correct server would respond. */
 function requestProperties({ model }: NonNullable<AnyDescription['requests']>): Property[] {
   const brokenHistory = ({ events }: Past): string | undefined => {
     const verdict = check({ model: model.name, events }, model)
@@ -70,6 +75,7 @@ function stateProperty(invariant: UserInvariant): Property {
 
 /** Converts an invariant that compares one node before and after an event. */
 function stepProperty(invariant: UserInvariant): StepProperty<unknown> {
+  // A step has no history, so the node is shown as a cluster of one that has started once and done nothing else.
   const alone = (node: SituationNode<unknown>): ExploredNode[] => [{ ...node, incarnation: 1, decided: [], inputs: [] }]
   return { name: invariant.name, broken: (before, after) => violationIn(invariant, [alone(before), alone(after)]) }
 }
