@@ -5,11 +5,14 @@ export interface Call<Operation = unknown, Result = unknown> {
   /** The time of the invocation, in milliseconds. */
   readonly invoked: number
   /**
-   * The time of the response, in milliseconds. It is `Infinity` if the outcome is unknown, because the call may take
-   * effect at any later time. Only `explain` creates unknown calls with a finite time: such a call either took effect
-   * by that time, or never.
+   * The time of the response, in milliseconds. If the outcome is unknown, it is `Infinity`, because the call may take
+   * effect at any later time.
+   *
+   * There is one exception. To find out whether a completed call matters to a violation, `explain` marks it as unknown
+   * but keeps its time. Such a call either took effect by that time, or never.
    */
   readonly returned: number
+  /** An `ok` call took effect, a `rejected` one did not and never will, and an `unknown` one may or may not. */
   readonly outcome: 'ok' | 'unknown' | 'rejected'
   /** The result, if the outcome is `ok`. */
   readonly result: Result | undefined

@@ -3,10 +3,15 @@ import { MalformedHistory } from './history.ts'
 import type { Call } from './call.ts'
 import type { Model } from './model.ts'
 
+/** The client name for observations. */
+export const observer = 'observer'
+
 /**
- * Pairs a history's events into calls, in order of invocation. Rejected calls are included. An observation, such as a
- * watch event, becomes an instantaneous call of the client `observer`, or is skipped if there is no `observe` to
- * convert it. Throws `MalformedHistory` if the events do not pair up.
+ * A history records an invocation and its response as two events. This pairs them into calls, in order of invocation,
+ * including the rejected ones. Throws `MalformedHistory` if the events do not pair up.
+ *
+ * A history may also contain observations, such as watch events. The model's `observe` converts each into an operation
+ * and its result, which become an instantaneous call of the client `observer`. Without `observe`, they are skipped.
  */
 export function callsOf<Operation, Result>(
   history: History<Operation, Result>,
@@ -43,25 +48,29 @@ export function callsOf<Operation, Result>(
       throw new MalformedHistory(`event ${i + 1}: ${client} gets a response earlier than its invocation`)
 
     inFlight.delete(client)
-    if (type === 'ok') calls[index] = { ...call, returned: time, outcome: 'ok', result: event.result }
-    else
-      calls[index] = { ...call, returned: type === 'rejected' ? time : Infinity, outcome: type, reason: event.reason }
+    if (type === 'ok') {
+      calls[index] = { ...call, returned: time, outcome: 'ok', result: event.result }
+    } else {
+      // A call with an unknown outcome may still take effect after the client has given up, so it never ends.
+      const returned = type === 'rejected' ? time : Infinity
+      calls[index] = { ...call, returned, outcome: type, reason: event.reason }
+    }
   }
   return calls
 }
 
-/** The client name for observations. */
-export const observer = 'observer'
-
 /** Returns the calls that may have taken effect, which are all but the rejected ones. */
-export function happenedOf<Operation, Result>(
+export function withoutRejected<Operation, Result>(
   calls: readonly Call<Operation, Result>[],
 ): readonly Call<Operation, Result>[] {
   return calls.filter(({ outcome }) => outcome !== 'rejected')
 }
 
-/** Lets the model simplify the calls that may have taken effect, with what it learns from all of them together. */
-export function prepared<Operation, Result, State>(
+/**
+ * Lets the model simplify the calls before they are checked. For example, it may drop a write of unknown outcome whose
+ * value no read has returned. `happened` must not include rejected calls.
+ */
+export function prepareCalls<Operation, Result, State>(
   happened: readonly Call<Operation, Result>[],
   model: Model<Operation, Result, State>,
 ): readonly Call<Operation, Result>[] {

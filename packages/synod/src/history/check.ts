@@ -1,5 +1,5 @@
 import { present } from '../core/index.ts'
-import { callsOf, happenedOf, partition, prepared } from './calls.ts'
+import { callsOf, withoutRejected, partition, prepareCalls } from './calls.ts'
 import type { Call } from './call.ts'
 import type { History } from './history.ts'
 import { LimitReached, Meter } from './limits.ts'
@@ -15,12 +15,15 @@ export type Verdict<Operation = unknown, Result = unknown> = Cost &
     | { readonly outcome: 'linearizable' }
     | {
         readonly outcome: 'not-linearizable'
+        /**
+         * The name of the partition with the violation. A partition is an independent part of the state, like a key.
+         */
         readonly partition: string
         /** All calls in the partition that may have taken effect. */
         readonly calls: readonly Call<Operation, Result>[]
         /**
-         * The first call at whose response the history stops being linearizable. Later responses count as evidence
-         * about calls with an unknown outcome.
+         * The first call at whose response the history stops being linearizable. Responses that came later are still
+         * used to tell which calls with an unknown outcome have taken effect.
          */
         readonly blocked: Call<Operation, Result>
       }
@@ -30,7 +33,7 @@ export type Verdict<Operation = unknown, Result = unknown> = Cost &
 
 /** The size of a check, and the resources that it used. */
 export interface Cost {
-  /** The number of attempts to place an operation. */
+  /** The number of attempts to append an operation to the order that the search is building. */
   readonly steps: number
   /** The search's peak memory use, in bytes. */
   readonly bytes: number
@@ -44,8 +47,11 @@ const firstBudget = 1000
 
 /**
  * Checks whether a history is linearizable (Herlihy and Wing 1990): whether each operation could have taken effect at
- * one instant between its invocation and its response. Partitions are searched in turn with doubling budgets, and the
- * first violation ends the check.
+ * one instant between its invocation and its response.
+ *
+ * Each partition (an independent part of the state, such as a key) is searched separately, and the first violation ends
+ * the check. The searches take turns, with twice as many steps in each round, so that one hard partition cannot hide an
+ * easy violation in another.
  *
  * Throws `MalformedHistory` if the history is invalid. Exceptions from the model are passed on.
  */
@@ -55,8 +61,8 @@ export function check<Operation, Result, State>(
   limits: Limits = {},
 ): Verdict<Operation, Result> {
   const meter = new Meter(limits)
-  const happened = happenedOf(callsOf(history, model.observe?.bind(model)))
-  const calls = prepared(happened, model)
+  const happened = withoutRejected(callsOf(history, model.observe?.bind(model)))
+  const calls = prepareCalls(happened, model)
   const parts = partition(calls, model)
   const cost = (): Cost => ({
     steps: meter.steps,
@@ -65,37 +71,35 @@ export function check<Operation, Result, State>(
     operations: calls.length,
   })
 
-  let tasks = [...parts].map(([name, part]) => new PartitionSearch(name, part, model))
-  // The partitions that were given up because of a limit, and the last such limit. `limit` matters only if there is
-  // one.
-  const unfinished: string[] = []
-  let limit: Exhausted = 'memory'
-  for (let budget = firstBudget; tasks.length > 0; budget *= 2) {
-    const paused: typeof tasks = []
-    for (const task of tasks) {
-      const found = task.run(budget, meter)
-      if (found === 'not-linearizable') {
-        const { name, search } = task
-        const blocked = present(search?.problem.calls[search.blockedBy], 'a failed search must have a blocked call')
-        const all = partition(happened, model).get(name) ?? []
-        return { ...cost(), outcome: found, partition: name, calls: all, blocked }
-      }
-
-      if (found === 'paused') {
-        paused.push(task)
-      } else if (found !== 'linearizable') {
-        limit = found
-        unfinished.push(task.name)
-        // The limits on steps and time end the whole check. After the limit on memory, another partition may still find
-        // a violation with the memory that this one has freed.
-        if (found !== 'memory')
-          return { ...cost(), outcome: 'unknown', limit, unfinished: tasks.map(({ name }) => name) }
-      }
-    }
-    tasks = paused
+  const violation = ({ name, search }: PartitionSearch<Operation, Result, State>): Verdict<Operation, Result> => {
+    const blocked = present(search?.problem.calls[search.blockedBy], 'a failed search must have a blocked call')
+    // The verdict lists the calls as they were recorded, before the model simplified them.
+    const recorded = partition(happened, model).get(name) ?? []
+    return { ...cost(), outcome: 'not-linearizable', partition: name, calls: recorded, blocked }
   }
 
-  if (unfinished.length > 0) return { ...cost(), outcome: 'unknown', limit, unfinished }
+  let searches = [...parts].map(([name, part]) => new PartitionSearch(name, part, model))
+  // The names of the partitions that were given up for lack of memory.
+  const outOfMemory: string[] = []
+
+  for (let budget = firstBudget; searches.length > 0; budget *= 2) {
+    const paused: typeof searches = []
+    for (const search of searches) {
+      const found = search.run(budget, meter)
+      if (found === 'not-linearizable') return violation(search)
+
+      // All partitions share the limits on steps and time, so reaching one of those ends the whole check.
+      if (found === 'steps' || found === 'time')
+        return { ...cost(), outcome: 'unknown', limit: found, unfinished: searches.map(({ name }) => name) }
+
+      // A search that gives up frees its memory, with which another partition may still find a violation.
+      if (found === 'memory') outOfMemory.push(search.name)
+      if (found === 'paused') paused.push(search)
+    }
+    searches = paused
+  }
+
+  if (outOfMemory.length > 0) return { ...cost(), outcome: 'unknown', limit: 'memory', unfinished: outOfMemory }
   return { ...cost(), outcome: 'linearizable' }
 }
 

@@ -1,3 +1,12 @@
+// Checks linearizability while a history is being recorded, by keeping every order of the calls that is still possible.
+//
+// For example, a register holds 0, and `write 1` and `read` are both in flight. So far there is one _configuration_
+// (one way to order the calls): nothing has taken effect, and the read could return 0. When the write responds, it is
+// _placed_, which means that it takes effect next. The state is now 1, and the read could return 0 or 1. If the read
+// then responds with 2, no configuration is left, and the history is not linearizable.
+//
+// States and results are stored once, and configurations refer to them by ID.
+
 import { present } from '../core/index.ts'
 import { LimitReached } from './limits.ts'
 import type { Model } from './model.ts'
@@ -9,27 +18,34 @@ export interface OpenCall<Operation> {
   /** The operation as text: calls of unknown outcome with the same text are interchangeable. */
   readonly text: string
   readonly isUnknown: boolean
-  /** The same client's previous call, if it returned at the instant of this invocation. It must be placed first. */
-  readonly after: number | undefined
-  /** Whether another call has this one as its `after`. Its position then matters even if it changes nothing. */
-  readonly isAwaited: boolean
+  /**
+   * Events at the same instant count as concurrent, but a client's own calls stay in order. So if the same client's
+   * previous call returned at the instant of this invocation, this is its ID, and it must be placed first.
+   */
+  readonly predecessor: number | undefined
+  /** Whether this call is another one's `predecessor`. Its position then matters even if it changes nothing. */
+  readonly hasSuccessor: boolean
 }
 
 /**
- * Identifies the result of a pending call that took effect in some state: the ID of the result if the model has
- * `answer`, and otherwise the ID of the state.
+ * A call can be placed before its response has arrived. Its token remembers enough to check that response later. If the
+ * model can compute the result (`Model.answer`), the token is the ID of that result. Otherwise it is the ID of the
+ * state in which the call took effect, so that the model can be asked then whether the result was possible.
  */
 type Token = number
 
-/** A call in flight that has changed the state. */
+/** A call in flight that has taken effect. */
 interface Placed {
   readonly id: number
   readonly token: Token
-  /** The ID of the state after the call if the model is nondeterministic, and otherwise -1. */
-  readonly after: number
+  /**
+   * A nondeterministic call can lead to several states, and its response must fit the one that was chosen. This is the
+   * ID of that state, or -1 for a deterministic model.
+   */
+  readonly stateAfter: number
 }
 
-/** A pending call that is not placed, with the results that it could have returned without changing the state. */
+/** A call in flight that is not placed, with the results that it could have returned without changing the state. */
 interface Idle {
   readonly id: number
   readonly tokens: readonly Token[]
@@ -41,15 +57,18 @@ interface Idle {
 interface Configuration {
   /** The ID of the model's state after this linearization. */
   readonly state: number
-  /** The calls in flight that have already changed the state. */
+  /** The calls in flight that have already taken effect. */
   readonly placed: readonly Placed[]
   /** The other calls in flight. */
   readonly idle: readonly Idle[]
-  /** Calls of unknown outcome that have taken effect. */
+  /** The IDs of the calls of unknown outcome that have taken effect. */
   readonly used: readonly number[]
 }
 
-/** The open calls by ID, and all configurations except those that another one subsumes. */
+/**
+ * The open calls by ID, and the possible configurations. A configuration is omitted if another one _subsumes_ it, which
+ * means that the other explains every future that it explains.
+ */
 export interface Configurations<Operation> {
   readonly open: ReadonlyMap<number, OpenCall<Operation>>
   readonly all: readonly Configuration[]
@@ -59,32 +78,34 @@ export interface Configurations<Operation> {
 const valuesPerConfiguration = 16
 
 /**
- * Lowe's just-in-time linearization (2017, §5), the algorithm behind `IncrementalChecker`. It works while the history
- * is being recorded. There is one method for each kind of event, which takes the configurations before the event and
- * returns those after it. The history is linearizable as long as a configuration is left.
+ * Lowe's just-in-time linearization (2017, §5). There is one method for each kind of event, which takes the
+ * configurations before the event and returns those after it.
  *
- * To _place_ a call is to let it take effect next. Calls are placed as late as possible: only a response causes its own
- * call to be placed, after each possible sequence of other open calls. A call that may have taken effect without
- * changing the state, such as a read, stays _idle_ instead, and collects its possible results until its response
- * arrives.
+ * Calls are placed as late as possible: only a response causes its own call to be placed, after each possible sequence
+ * of other open calls. A call that may have taken effect without changing the state, such as a read, stays _idle_
+ * instead, and collects its possible results until its response arrives.
  *
  * The methods throw `LimitReached` if one step produces more than `limit` configurations.
  */
 export class JustInTime<Operation, Result> {
   private readonly model: Model<Operation, Result, unknown>
   private readonly limit: number
+  /** Undefined if the model has no encoding, and identifies its states by _lineage_: by how they were reached. */
   private readonly encode: ((state: unknown) => string) | undefined
   /** The IDs of states and results, by their encoding. */
   private ids = new Map<string, number>()
-  /** For each ID, its state and its encoding. A result has only an encoding. */
+  /** For each ID, its state, or undefined if the ID stands for a result. */
   private values: unknown[] = []
+  /** For each ID, its encoding, or undefined for a state that is identified by lineage. */
   private texts: (string | undefined)[] = []
-  /** For a model that distinguishes states by lineage: the state after each operation, by its text. */
+  /** Only for lineage: maps a state and the text of an operation to the next state. */
   private transitions = new Map<number, Map<string, number>>()
 
   constructor(model: Model<Operation, Result, unknown>, limit: number) {
     this.model = model
     this.limit = limit
+    // A model that `determinize` has created wraps a nondeterministic one, and its states are sets of that model's
+    // states. Configurations can already represent alternatives, so this class uses the original model directly.
     const { nondeterministic } = model
     if (nondeterministic !== undefined) this.encode = (state) => nondeterministic.encode(state)
     else this.encode = model.encode === 'lineage' ? undefined : model.encode
@@ -95,14 +116,15 @@ export class JustInTime<Operation, Result> {
     return { open: new Map(), all: [{ state: this.internState(initial), placed: [], idle: [], used: [] }] }
   }
 
-  /** Adds a call, which is idle in every configuration. For `after`, see `OpenCall`. */
+  /** Adds a call, which is idle in every configuration. */
   invoked(
     from: Configurations<Operation>,
     id: number,
     operation: Operation,
-    after: number | undefined,
+    predecessor: number | undefined,
   ): Configurations<Operation> {
-    const call = { id, operation, text: JSON.stringify(operation), isUnknown: false, after, isAwaited: false }
+    // An unknown outcome and a successor are noted later, if they turn up.
+    const call = { id, operation, text: JSON.stringify(operation), isUnknown: false, predecessor, hasSuccessor: false }
     const open = new Map(from.open).set(id, call)
     const all = from.all.map((configuration) => {
       const idle = [...configuration.idle, { id, tokens: [] }]
@@ -112,12 +134,13 @@ export class JustInTime<Operation, Result> {
   }
 
   /**
-   * Notes that the same client invoked its next call at the instant of this call's response. The call's position now
-   * matters, so each result that it collected while idle becomes a configuration in which it is placed.
+   * Notes that this call has become the `predecessor` of another. It can then no longer stay idle, because the other
+   * call must know whether it has taken effect. Each configuration in which it is idle is split: into one in which it
+   * has not taken effect yet, and one for each result that it has collected, in which it is placed with that result.
    */
-  awaited(from: Configurations<Operation>, id: number): Configurations<Operation> {
+  gainedSuccessor(from: Configurations<Operation>, id: number): Configurations<Operation> {
     const call = present(from.open.get(id), 'a response must have an invocation')
-    const open = new Map(from.open).set(id, { ...call, isAwaited: true })
+    const open = new Map(from.open).set(id, { ...call, hasSuccessor: true })
 
     const found = new Antichain(this.limit)
     for (const configuration of from.all) {
@@ -130,7 +153,8 @@ export class JustInTime<Operation, Result> {
       const cleared = configuration.idle.map((idle) => (idle === entry ? { id, tokens: [] } : idle))
       found.add({ ...configuration, idle: cleared })
       for (const token of entry.tokens) {
-        const placed = withPlaced(configuration, { id, token, after: this.afterOf(token) })
+        // The call has left the state unchanged. For a nondeterministic model, the token is that very state.
+        const placed = withPlaced(configuration, { id, token, stateAfter: this.stateToRemember(token) })
         found.add(this.recordIdleResults(placed, open))
       }
     }
@@ -144,7 +168,7 @@ export class JustInTime<Operation, Result> {
     open.delete(id)
 
     const found = new Antichain(this.limit)
-    const seen = new Antichain(this.limit)
+    const explored = new Antichain(this.limit)
     const accept = (configuration: Configuration): void => {
       found.add(this.recordIdleResults(without(configuration, id), open))
     }
@@ -154,26 +178,28 @@ export class JustInTime<Operation, Result> {
     for (const configuration of from.all) {
       const entry = configuration.placed.find((placed) => placed.id === id)
       if (entry === undefined) unplaced.push(configuration)
-      else if (this.fits(entry.token, entry.after, call, result)) accept(configuration)
+      else if (this.fits(entry.token, entry.stateAfter, call, result)) accept(configuration)
     }
 
-    // The list grows during the loop. It is ordered by number of placed calls, because configurations with fewer
-    // subsume those with more.
+    // In the other configurations, try to place the call after each possible sequence of other open calls. The loop
+    // appends to `unplaced` while it iterates, which makes it a breadth-first search. Short sequences thus come first,
+    // and longer ones that they subsume can be skipped.
     for (const configuration of unplaced) {
-      if (!seen.add(configuration)) continue
+      if (!explored.add(configuration)) continue
 
-      // The call may have taken effect earlier, without changing the state.
+      // The call may have taken effect earlier without changing the state, so the states before and after are the same.
       const tokens = configuration.idle.find((idle) => idle.id === id)?.tokens ?? []
       if (tokens.some((token) => this.fits(token, token, call, result))) accept(configuration)
 
-      // Or it takes effect now.
+      // Or it takes effect now. If that changes nothing, the case above has covered it, unless the call has a
+      // successor.
       if (isReady(call, configuration, from.open)) {
         for (const state of this.statesAfter(configuration.state, call, result)) {
-          if (state !== configuration.state || call.isAwaited) accept({ ...configuration, state })
+          if (state !== configuration.state || call.hasSuccessor) accept({ ...configuration, state })
         }
       }
 
-      // Or another open call comes first.
+      // Or another open call comes first, unless the model knows that placing this call later cannot help.
       if (this.model.isPast?.(this.values[configuration.state], result) === true) continue
       for (const other of open.values()) unplaced.push(...this.place(other, configuration, from.open))
     }
@@ -195,6 +221,7 @@ export class JustInTime<Operation, Result> {
 
     const found = new Antichain(this.limit)
     for (const configuration of from.all) {
+      // A response will never come, so the call's possible results no longer matter, only whether it took effect.
       const isPlaced = configuration.placed.some((placed) => placed.id === id)
       const rest = without(configuration, id)
       found.add(isPlaced ? { ...rest, used: inserted(configuration.used, id) } : rest)
@@ -202,7 +229,7 @@ export class JustInTime<Operation, Result> {
     return { open: new Map(from.open).set(id, { ...call, isUnknown: true }), all: found.members() }
   }
 
-  /** Discards the states and results that no configuration uses. */
+  /** Discards the states and results that no configuration uses. The others get new IDs. */
   compact(from: Configurations<Operation>): Configurations<Operation> {
     const { values, texts, transitions } = this
     this.ids = new Map()
@@ -210,7 +237,7 @@ export class JustInTime<Operation, Result> {
     this.texts = []
     this.transitions = new Map()
 
-    // Interns a value of the old tables again, and returns its new ID. The -1 of `Placed.after` is no ID, and stays.
+    // Interns a value of the old tables again, and returns its new ID. A `stateAfter` of -1 is not an ID, and stays.
     const newIds = new Map<number, number>()
     const reintern = (id: number): number => {
       if (id < 0) return id
@@ -221,7 +248,11 @@ export class JustInTime<Operation, Result> {
 
     const all = from.all.map(({ state, placed, idle, used }) => ({
       state: reintern(state),
-      placed: placed.map(({ id, token, after }) => ({ id, token: reintern(token), after: reintern(after) })),
+      placed: placed.map(({ id, token, stateAfter }) => ({
+        id,
+        token: reintern(token),
+        stateAfter: reintern(stateAfter),
+      })),
       idle: idle.map(({ id, tokens }) => ({ id, tokens: tokens.map(reintern) })),
       used,
     }))
@@ -258,28 +289,23 @@ export class JustInTime<Operation, Result> {
 
   /**
    * Returns the configurations in which this open call is placed next. There are none if it cannot be placed yet, has
-   * already taken effect, or would not change the state. An awaited call is placed even if it changes nothing.
+   * already taken effect, or would not change the state. A call with a successor is placed even if it changes nothing.
    */
   private place(
     call: OpenCall<Operation>,
     configuration: Configuration,
     open: ReadonlyMap<number, OpenCall<Operation>>,
   ): Configuration[] {
-    const { id, isUnknown, isAwaited } = call
-    if (!isAwaited && this.model.isPure?.(call.operation, undefined) === true) return []
+    const { id, isUnknown, hasSuccessor } = call
+    if (!hasSuccessor && this.model.isPure?.(call.operation, undefined) === true) return []
     const hasTakenEffect = configuration.used.includes(id) || configuration.placed.some((placed) => placed.id === id)
     if (hasTakenEffect || !isReady(call, configuration, open)) return []
 
-    if (isUnknown) {
-      // Identical unknown calls are interchangeable, so they are used only in the order of their IDs.
-      for (const twin of open.values()) {
-        const isEarlierTwin = twin.isUnknown && twin.id < id && twin.text === call.text
-        if (isEarlierTwin && !configuration.used.includes(twin.id)) return []
-      }
-    }
+    // Identical unknown calls are interchangeable, so it is enough to try them in the order of their IDs.
+    if (isUnknown && hasUnusedEarlierTwin(call, configuration, open)) return []
 
     const possible = this.statesAfter(configuration.state, call, undefined)
-    const states = possible.filter((state) => isAwaited || state !== configuration.state)
+    const states = possible.filter((state) => hasSuccessor || state !== configuration.state)
     if (isUnknown) {
       const used = inserted(configuration.used, id)
       return states.map((state) => this.recordIdleResults({ ...configuration, state, used }, open))
@@ -287,7 +313,7 @@ export class JustInTime<Operation, Result> {
 
     const token = this.tokenOf(configuration.state, call)
     return states.map((state) => {
-      const placed = withPlaced(configuration, { id, token, after: this.afterOf(state) })
+      const placed = withPlaced(configuration, { id, token, stateAfter: this.stateToRemember(state) })
       return this.recordIdleResults({ ...placed, state }, open)
     })
   }
@@ -301,8 +327,8 @@ export class JustInTime<Operation, Result> {
 
     const idle = configuration.idle.map((entry) => {
       const call = open.get(entry.id)
-      if (call === undefined || call.isAwaited || !isReady(call, configuration, open)) return entry
-      if (!this.canStay(configuration.state, call)) return entry
+      if (call === undefined || call.hasSuccessor || !isReady(call, configuration, open)) return entry
+      if (!this.mayKeepState(configuration.state, call)) return entry
 
       const token = this.tokenOf(configuration.state, call)
       return entry.tokens.includes(token) ? entry : { id: entry.id, tokens: [...entry.tokens, token] }
@@ -311,7 +337,7 @@ export class JustInTime<Operation, Result> {
   }
 
   /** Whether the call may change nothing in this state. */
-  private canStay(state: number, call: OpenCall<Operation>): boolean {
+  private mayKeepState(state: number, call: OpenCall<Operation>): boolean {
     const { nondeterministic } = this.model
     if (nondeterministic !== undefined) return this.statesAfter(state, call, undefined).includes(state)
     if (this.model.isPure?.(call.operation, undefined) === true) return true
@@ -319,6 +345,7 @@ export class JustInTime<Operation, Result> {
     const value = this.values[state]
     const after = this.model.step(value, call.operation, undefined)
     if (after === value) return true
+    // The step has returned another object, which may still stand for an equal state.
     return after !== undefined && this.encode !== undefined && this.encode(after) === this.encode(value)
   }
 
@@ -328,19 +355,23 @@ export class JustInTime<Operation, Result> {
     return this.intern(encodeResult(this.model.answer(this.values[state], operation)), undefined)
   }
 
-  /** Returns the value for `Placed.after`, which is -1 for a deterministic model. */
-  private afterOf(state: number): number {
+  /** Returns the value for `Placed.stateAfter`, which is -1 for a deterministic model. */
+  private stateToRemember(state: number): number {
     return this.model.nondeterministic === undefined ? -1 : state
   }
 
-  /** Whether a call that took effect, and led to the state `after`, could have returned this result. */
+  /** Whether a call that took effect with this token, and led to the state `after`, could have returned this result. */
   private fits(token: Token, after: number, call: OpenCall<Operation>, result: Result): boolean {
+    // For a nondeterministic model, the token is the state before the call. See `Token` for the other two cases.
     if (this.model.nondeterministic !== undefined) return this.statesAfter(token, call, result).includes(after)
     if (this.model.answer !== undefined) return this.ids.get(encodeResult(result)) === token
     return this.model.step(this.values[token], call.operation, result) !== undefined
   }
 
-  /** Returns the possible states after the call, or none if it cannot return `result` in this state. */
+  /**
+   * Returns the possible states after the call, or none if it cannot return `result` in this state. If `result` is
+   * undefined, any result is allowed.
+   */
   private statesAfter(state: number, call: OpenCall<Operation>, result: Result | undefined): number[] {
     const value = this.values[state]
     const { nondeterministic } = this.model
@@ -386,13 +417,28 @@ function inserted(ids: readonly number[], id: number): number[] {
   return [...ids, id].toSorted((a, b) => a - b)
 }
 
-/** Whether a call may be placed: the call that it must follow, if any, has completed or is placed. */
-function isReady<Operation>(
-  { after }: OpenCall<Operation>,
+/** Whether an identical unknown call with a lower ID has not taken effect yet. */
+function hasUnusedEarlierTwin<Operation>(
+  call: OpenCall<Operation>,
   configuration: Configuration,
   open: ReadonlyMap<number, OpenCall<Operation>>,
 ): boolean {
-  return after === undefined || !open.has(after) || configuration.placed.some(({ id }) => id === after)
+  for (const other of open.values()) {
+    const isEarlierTwin = other.isUnknown && other.id < call.id && other.text === call.text
+    if (isEarlierTwin && !configuration.used.includes(other.id)) return true
+  }
+  return false
+}
+
+/** Whether a call may be placed: its predecessor, if it has one, has completed or is placed. */
+function isReady<Operation>(
+  { predecessor }: OpenCall<Operation>,
+  configuration: Configuration,
+  open: ReadonlyMap<number, OpenCall<Operation>>,
+): boolean {
+  return (
+    predecessor === undefined || !open.has(predecessor) || configuration.placed.some(({ id }) => id === predecessor)
+  )
 }
 
 /** Returns the configuration without this call among its placed and idle ones. */
@@ -410,7 +456,7 @@ function withPlaced(configuration: Configuration, entry: Placed): Configuration 
   return { ...rest, placed: [...placed, entry].toSorted((a, b) => a.id - b.id) }
 }
 
-/** A set of configurations in which none subsumes another. */
+/** A set of configurations in which none subsumes another. Throws `LimitReached` after more than `limit` additions. */
 class Antichain {
   /** Only configurations with the same state and placed calls can subsume each other, so they are grouped by those. */
   private readonly groups = new Map<string, Configuration[]>()
@@ -423,7 +469,7 @@ class Antichain {
 
   /** Returns false if the set already has this configuration, or one that subsumes it. */
   add(configuration: Configuration): boolean {
-    const placedText = configuration.placed.map(({ id, token, after }) => `${id},${token},${after}`).join(' ')
+    const placedText = configuration.placed.map(({ id, token, stateAfter }) => `${id},${token},${stateAfter}`).join(' ')
     const key = `${configuration.state} ${placedText}`
     const group = this.groups.get(key) ?? []
     if (group.some((other) => subsumes(other, configuration))) return false
@@ -440,8 +486,9 @@ class Antichain {
 }
 
 /**
- * Whether `first` subsumes `second`, given the same state and placed calls: it has used no additional unknown calls,
- * and its idle calls have at least the same possible results.
+ * Whether `first` explains every future that `second` does, given the same state and placed calls. For that, every
+ * unknown call that is still available to `second` must be available to `first`, and the idle calls of `first` must
+ * have at least the same possible results.
  */
 function subsumes(first: Configuration, second: Configuration): boolean {
   if (!first.used.every((id) => second.used.includes(id))) return false

@@ -1,4 +1,4 @@
-import { callsOf, happenedOf, partition, prepared } from './calls.ts'
+import { callsOf, withoutRejected, partition, prepareCalls } from './calls.ts'
 import type { Call } from './call.ts'
 import type { Verdict } from './check.ts'
 import type { Explanation } from './explain.ts'
@@ -9,13 +9,16 @@ import type { Model } from './model.ts'
 import { arrange } from './problem.ts'
 import { Search } from './search.ts'
 
-/** The data for a history's HTML timeline. */
+/**
+ * The data for a history's HTML timeline. The timeline has a lane for each client, and a bar for each call. For each
+ * call it can also show a _partial linearization_: a legal order of some of the calls, which includes this one.
+ */
 export interface Drawing {
-  /** One per client, in the order of first mention. */
+  /** The names of the clients, in the order of first mention. */
   readonly lanes: readonly string[]
   /** In the order of invocation. */
   readonly calls: readonly DrawnCall[]
-  /** Linearizations of subsets of a partition's calls, with the state after each call. */
+  /** Each covers calls of one partition, which is an independent part of the state, such as a key. */
   readonly partials: readonly Partial[]
   /** State descriptions, which `Partial.states` refers to by index. */
   readonly states: readonly string[]
@@ -25,26 +28,30 @@ export interface Drawing {
 
 /** One call, drawn as a bar in its client's lane. */
 export interface DrawnCall {
+  /** An index into `Drawing.lanes`. */
   readonly lane: number
   readonly partition: string
   readonly text: string
+  /** The time of the invocation. */
   readonly from: number
-  /** Missing if the outcome is unknown. */
+  /** The time of the response. Missing if the outcome is unknown. */
   readonly to?: number
   readonly outcome: 'ok' | 'unknown' | 'rejected'
   readonly reason?: string
-  /** The longest partial linearization found that contains it; missing if none was kept. */
+  /** The index in `Drawing.partials` of the longest order found that contains the call. Missing if none was kept. */
   readonly partial?: number
-  /** `blocked` marks the call that cannot be placed, and `window` the calls that prove it. */
+  /** In a violation, `blocked` marks the call that no order explains, and `window` the calls that contradict it. */
   readonly mark?: 'blocked' | 'window'
 }
 
 /** A partial linearization: a legal order of some of a partition's calls. */
 export interface Partial {
-  /** Indexes into `Drawing.calls`. */
   /** The calls in their order, as indexes into `Drawing.calls`. */
   readonly order: readonly number[]
-  /** The initial state and the state after each call, as indexes into `Drawing.states`. -1 means that there is none. */
+  /**
+   * The initial state and the state after each call, as indexes into `Drawing.states`. An entry is -1 from the first
+   * call on that the model rejects.
+   */
   readonly states: readonly number[]
 }
 
@@ -57,10 +64,8 @@ const partialCallsMax = 300_000
 /** The default step limit for finding partial linearizations. */
 const drawingSteps = 300_000
 
-/**
- * The backward scan of an order stops after this many consecutive calls that are already in an order at least as long.
- */
-const knownInARow = 64
+/** `keepIfLonger` gives up after this many consecutive calls for which an order is no improvement. */
+const coveredInARowMax = 64
 
 /**
  * Computes the data for a history's timeline. It searches each partition again, to show how far each call can be
@@ -75,16 +80,16 @@ export function draw<Operation, Result, State>(
 ): Drawing {
   const calls = callsOf(history, model.observe?.bind(model))
   const shown = selectCalls(calls, model, verdict)
-  const drawing = new Draft(model)
-  for (const call of shown) drawing.add(call, markOf(call, verdict, explanation))
+  const draft = new Draft(model)
+  for (const call of shown) draft.add(call, markOf(call, verdict, explanation))
 
   const meter = new Meter({ steps: drawingSteps, ...limits })
-  const parts = partition(prepared(happenedOf(shown), model), model)
+  const parts = partition(prepareCalls(withoutRejected(shown), model), model)
   const failing = verdict.outcome === 'not-linearizable' ? verdict.partition : undefined
   // The failing partition goes first, before the others use up the limits.
   const inOrder = [...parts].toSorted(([a], [b]) => Number(b === failing) - Number(a === failing))
-  for (const [, part] of inOrder) drawing.linearize(part, meter)
-  return drawing.finish(calls.length)
+  for (const [, part] of inOrder) draft.linearize(part, meter)
+  return draft.finish(calls.length)
 }
 
 /** Returns at most `drawnMax` calls: the first ones, or those of the failing partition around the blocked call. */
@@ -114,11 +119,13 @@ function markOf<Operation, Result>(
 }
 
 /**
- * Whether two objects stand for the same call. A client has one call at a time, so its invocation time identifies the
- * call. Only calls without any duration can share that time, and those are told apart by their operations.
+ * Whether two objects stand for the same call, one of which the model's `prepare` may have copied. A client has one
+ * call at a time, so the client and the invocation time normally identify a call. The exception is a call that takes no
+ * time: the client's next call may begin at the same instant, so the operations must be compared too.
  */
 function isSame(a: Call, b: Call): boolean {
-  return a.client === b.client && a.invoked === b.invoked && (a.operation === b.operation || a.returned > a.invoked)
+  const takesTime = a.returned > a.invoked
+  return a.client === b.client && a.invoked === b.invoked && (a.operation === b.operation || takesTime)
 }
 
 /** A `Drawing` that is being built. */
@@ -132,6 +139,7 @@ class Draft<Operation, Result, State> {
   private readonly states: string[] = []
   private readonly stateIds = new Map<string, number>()
   private readonly laneIds = new Map<string, number>()
+  /** The total length of the partial linearizations so far. */
   private partialCalls = 0
 
   constructor(model: Model<Operation, Result, State>) {
@@ -159,27 +167,13 @@ class Draft<Operation, Result, State> {
   /** Finds, for each call of a partition, the longest partial linearization that contains it. */
   linearize(part: readonly Call<Operation, Result>[], meter: Meter): void {
     const problem = arrange(part, this.model)
+    // The search numbers the calls by their index in `problem.calls`, and an order is a list of those numbers.
     const longest = problem.calls.map((): Int32Array => new Int32Array(0))
-    // The search reports each order that it cannot extend. It reuses the array, so an order that is kept must be
-    // copied.
-    const recordOrder = (order: Int32Array): void => {
-      let copy: Int32Array | undefined
-      // Scan backward: early calls usually have a linearization of this length already, so the scan can stop soon.
-      let coveredInARow = 0
-      for (let i = order.length - 1; i >= 0 && coveredInARow < knownInARow; i--) {
-        const call = order[i] ?? 0
-        if ((longest[call]?.length ?? 0) >= order.length) {
-          coveredInARow++
-          continue
-        }
-        coveredInARow = 0
-        copy ??= order.slice()
-        longest[call] = copy
-      }
-    }
+    const recordOrder = (order: Int32Array): void => keepIfLonger(order, longest)
 
     const bytesBefore = meter.bytes
     try {
+      // The search calls `recordOrder` at each dead end. A complete order is no dead end, so it is recorded separately.
       const search = new Search(problem, this.model, meter, this.model.initial, recordOrder)
       if (search.run(Infinity) === 'linearizable') recordOrder(search.linearization)
     } catch (error) {
@@ -192,17 +186,17 @@ class Draft<Operation, Result, State> {
 
   /** Adds the distinct orders in `longest`, the longest first, and gives each drawn call the index of its own order. */
   private addPartials(calls: readonly Call<Operation, Result>[], longest: readonly Int32Array[]): void {
-    const places = calls.map((call) => this.placeOf(call))
+    const drawnIndexes = calls.map((call) => this.drawnIndexOf(call))
     for (const order of [...new Set(longest)].toSorted((a, b) => b.length - a.length)) {
       this.partialCalls += order.length
       if (order.length === 0 || this.partialCalls > partialCallsMax) break
 
       const id = this.partials.length
-      this.partials.push(this.partial(order, calls, places))
+      this.partials.push(this.partial(order, calls, drawnIndexes))
       for (const [call, longestOrder] of longest.entries()) {
-        const place = places[call] ?? -1
-        const drawn = this.calls[place]
-        if (longestOrder === order && drawn !== undefined) this.calls[place] = { ...drawn, partial: id }
+        const drawnIndex = drawnIndexes[call] ?? -1
+        const drawn = this.calls[drawnIndex]
+        if (longestOrder === order && drawn !== undefined) this.calls[drawnIndex] = { ...drawn, partial: id }
       }
     }
   }
@@ -212,8 +206,15 @@ class Draft<Operation, Result, State> {
     return { lanes, calls, partials, states, operations }
   }
 
-  /** Runs the model along an order, to find the state after each call. */
-  private partial(order: Int32Array, calls: readonly Call<Operation, Result>[], places: readonly number[]): Partial {
+  /**
+   * Runs the model along an order, to find the state after each call. `drawnIndexes` locates each of `calls` in the
+   * drawing.
+   */
+  private partial(
+    order: Int32Array,
+    calls: readonly Call<Operation, Result>[],
+    drawnIndexes: readonly number[],
+  ): Partial {
     let state: State | undefined = this.model.initial
     const states = [this.stateId(state)]
     for (const id of order) {
@@ -221,7 +222,7 @@ class Draft<Operation, Result, State> {
       if (state !== undefined && call !== undefined) state = this.model.step(state, call.operation, call.result)
       states.push(state === undefined ? -1 : this.stateId(state))
     }
-    return { order: Array.from(order, (id) => places[id] ?? -1), states }
+    return { order: Array.from(order, (id) => drawnIndexes[id] ?? -1), states }
   }
 
   private stateId(state: State): number {
@@ -234,8 +235,28 @@ class Draft<Operation, Result, State> {
    * Returns a call's index in `calls`, or -1 if it is not drawn. The model's `prepare` may have copied the call, so it
    * is also looked up by its client and times.
    */
-  private placeOf(call: Call<Operation, Result>): number {
+  private drawnIndexOf(call: Call<Operation, Result>): number {
     return this.drawnIndexes.get(call) ?? this.drawnIndexes.get(timingKey(call)) ?? -1
+  }
+}
+
+/** `longest` holds the longest known order for each call. Makes `order` that of its calls for which it is longer. */
+function keepIfLonger(order: Int32Array, longest: Int32Array[]): void {
+  // The search reuses its array, so the order is copied when it is first kept.
+  let copy: Int32Array | undefined
+
+  // Successive orders of a backtracking search differ mostly at the end, and their early calls usually have an order of
+  // this length already. So the scan runs backward, and stops after a long stretch without an improvement.
+  let coveredInARow = 0
+  for (let i = order.length - 1; i >= 0 && coveredInARow < coveredInARowMax; i--) {
+    const call = order[i] ?? 0
+    if ((longest[call]?.length ?? 0) >= order.length) {
+      coveredInARow++
+    } else {
+      coveredInARow = 0
+      copy ??= order.slice()
+      longest[call] = copy
+    }
   }
 }
 

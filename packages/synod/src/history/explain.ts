@@ -1,4 +1,14 @@
-import { prepared } from './calls.ts'
+// Reduces a history that is not linearizable to a few calls that a person can check by hand. The _blocked_ call is the
+// first whose response no order of the calls explains. Two sets of calls that contradict it are computed:
+//
+// - The _window_ is short. It begins at the last moment with no call in flight, from the states that were possible
+//   then.
+// - The _proof_ begins at the initial state, and stands on its own.
+//
+// Both are found by trial: leave out some calls, and search again. If there is still no linearization, those calls do
+// not matter.
+
+import { prepareCalls } from './calls.ts'
 import type { Call } from './call.ts'
 import type { Verdict } from './check.ts'
 import { PartChecker } from './incremental.ts'
@@ -16,7 +26,8 @@ export interface Explanation<Operation = unknown, Result = unknown> {
   readonly blocked: Call<Operation, Result>
   /**
    * The operations that cannot be linearized after the states in `before`, whatever other operations did. They are in
-   * order of invocation, and include `blocked`. Any response counts as evidence about calls with an unknown outcome.
+   * order of invocation, and include `blocked`. Responses outside the window may have been used to tell which calls
+   * with an unknown outcome have taken effect.
    */
   readonly window: readonly Call<Operation, Result>[]
   /** The possible states before the window. */
@@ -37,13 +48,16 @@ type Refuted<Operation, Result> = Extract<Verdict<Operation, Result>, { readonly
 /** The default step limit for shrinking. The window and the proof get half each. */
 const shrinkingSteps = 1_000_000
 
-/** A trial may take this many steps, plus three times those of the full refutation. Beyond that, its calls are kept. */
+/**
+ * One trial may take this many steps, plus three times as many as the search with all calls took. If it needs more, the
+ * calls that it tried to leave out are kept.
+ */
 const trialSteps = 20_000
 
 /** The maximum number of initial states for a window. */
 const startsMax = 32
 
-/** Beyond this many configurations, the possible states are no longer tracked. */
+/** Beyond this many ways to linearize the calls so far, the possible states are no longer tracked. */
 const configurationsMax = 10_000
 
 /**
@@ -61,25 +75,28 @@ export function explain<Operation, Result, State>(
   const createMeter = (): Meter => new Meter({ ...limits, steps: Math.ceil(steps / 2) })
   const windowMeter = createMeter()
   const proofMeter = createMeter()
-  const prepare: Prepare<Operation, Result> = (some) => prepared(some, model)
-  const identity: Prepare<Operation, Result> = (some) => some
+  const prepare: Prepare<Operation, Result> = (some) => prepareCalls(some, model)
+  const alreadyPrepared: Prepare<Operation, Result> = (some) => some
 
-  // All calls are prepared before the later ones are cut off, because those are evidence about unknown outcomes too.
+  // The window. A model's `prepare` uses the responses to tell which unknown calls have taken effect. Later responses
+  // help with that too, so all calls are prepared before the later ones are cut off.
   const preparedPrefix = upTo(prepare(calls), blocked)
   const { starts, possible } = findStarts(preparedPrefix, blocked, model)
-  // `findStarts` ignores responses after the blocked call's, so its states may allow a linearization. Then start from
-  // the initial state.
+  // `findStarts` ignores the later responses, so it may return a state from which the window is linearizable. Shrinking
+  // then returns undefined, and is repeated from the initial state.
   const shrunk =
-    shrink(starts, blocked, model, windowMeter, identity) ??
-    shrink([initialStart(preparedPrefix, model)], blocked, model, windowMeter, identity)
+    shrink(starts, blocked, model, windowMeter, alreadyPrepared) ??
+    shrink([initialStart(preparedPrefix, model)], blocked, model, windowMeter, alreadyPrepared)
 
-  // The proof must be self-contained, so its calls are prepared again in each trial, without outside evidence. If the
-  // calls up to the blocked one are linearizable by themselves, the violation depends on a later response.
+  // The proof. It must not rely on calls that it omits, so each trial prepares just the calls that it keeps. If the
+  // calls up to the blocked one are linearizable by themselves, the violation depends on a later response, and all are
+  // used.
   const prefix = upTo(calls, blocked)
   const proof =
     shrink([initialStart(prefix, model)], blocked, model, proofMeter, prepare) ??
     shrink([initialStart(calls, model)], blocked, model, proofMeter, prepare)
 
+  // If shrinking has failed, the window consists of all calls up to the blocked one.
   const windowStarts = shrunk?.starts ?? [initialStart(preparedPrefix, model)]
   const before = [...new Set(windowStarts.map(({ text }) => text))]
   const window = completedOf(shrunk?.window ?? preparedPrefix)
@@ -87,7 +104,7 @@ export function explain<Operation, Result, State>(
   return { partition, blocked, window, before, possible, others, proof: completedOf(proof?.window ?? []) }
 }
 
-/** Preprocesses calls with evidence from the whole history. */
+/** The preprocessing that each trial applies to its calls before it searches. */
 type Prepare<Operation, Result> = (calls: readonly Call<Operation, Result>[]) => readonly Call<Operation, Result>[]
 
 /** Returns the calls as they were known when the blocked call returned. */
@@ -115,7 +132,9 @@ function asOptional<Operation, Result>(call: Call<Operation, Result>): Call<Oper
   return { ...call, outcome: 'unknown' }
 }
 
-/** A possible state at a moment with nothing in flight (a quiescent one), with the calls that can take effect later. */
+/**
+ * A possible state at a moment with nothing in flight, with its description, and the calls that can take effect later.
+ */
 interface Start<Operation, Result, State> {
   readonly state: State
   readonly text: string
@@ -138,8 +157,9 @@ function findStarts<Operation, Result, State>(
     if (checker.verdict === 'unknown') return { starts, possible: [] }
     if (checker.verdict === 'not-linearizable') break
 
-    // `now.all` lists the configurations: the ways to linearize the calls so far. Each has a state, and the unknown
-    // calls that it has `used`.
+    // A new start needs a moment before the blocked call's response at which nothing is in flight (a quiescent one).
+    // `now.all` lists the ways to linearize the calls so far. Each has a state, and lists the unknown calls that it has
+    // `used` by their index in `prefix`.
     const { now, search } = checker
     const isQuiescent = isLast && checker.isQuiescent
     if (!isQuiescent || now.all.length > startsMax || time >= blocked.returned) continue
@@ -148,7 +168,7 @@ function findStarts<Operation, Result, State>(
     starts = now.all.map((configuration) => {
       const { used } = configuration
       const value = search.stateOf(configuration)
-      // The state of a determinized model is a list of the original model's states.
+      // For a nondeterministic model, the checker tracks single states, but `model` expects a list of possible states.
       const state = (model.nondeterministic === undefined ? value : [value]) as State
       const unusedUnknown = prefix.filter(
         ({ outcome, invoked }, i) => outcome !== 'ok' && invoked <= time && !used.includes(i),
@@ -156,7 +176,7 @@ function findStarts<Operation, Result, State>(
       return { state, text: textOf(state, model), calls: [...unusedUnknown, ...later] }
     })
   }
-  return { starts, possible: checker.search.describe(checker.before) }
+  return { starts, possible: checker.search.describe(checker.beforeLastOutcome) }
 }
 
 function initialStart<Operation, Result, State>(
@@ -196,9 +216,11 @@ interface Shrunk<Operation, Result, State> {
 }
 
 /**
- * Removes calls from the window for as long as it stays non-linearizable from every start. A pure call is dropped, and
- * any other call is made optional. Returns undefined if the original window is linearizable from some start, or if a
- * limit was reached before that was known.
+ * Removes calls from the window for as long as it stays non-linearizable from every start. A pure call, which changes
+ * no state, is simply dropped. Any other call might be what explains a later result, so it is made optional instead.
+ *
+ * Returns undefined if the original window is linearizable from some start, or if a limit was reached before that was
+ * known.
  */
 function shrink<Operation, Result, State>(
   starts: readonly Start<Operation, Result, State>[],
@@ -212,41 +234,45 @@ function shrink<Operation, Result, State>(
   // Maps each removed call to its replacement: an optional call, or undefined if it is dropped.
   const removed = new Map<Call<Operation, Result>, Call<Operation, Result> | undefined>()
 
-  // Returns true if the remaining calls have no linearization from any start. A search that runs out of steps gives
-  // false.
-  const isIllegal = (steps: number): boolean =>
+  // Whether the remaining calls have no linearization from any start. A search that runs out of steps refutes nothing.
+  const isRefuted = (steps: number): boolean =>
     starts.every(({ state, calls }) => {
       const kept = calls.flatMap((call) => {
         if (!removed.has(call)) return [call]
         return removed.get(call) ?? []
       })
-      const { bytes } = meter
+      const bytesBefore = meter.bytes
       const found = new Search(arrange(prepare(kept), model), model, meter, state).run(steps)
-      meter.release(meter.bytes - bytes)
+      meter.release(meter.bytes - bytesBefore)
       return found === 'not-linearizable'
     })
 
-  /** The step limit per trial. It is set once the full window is refuted. */
-  let trialLimit: number | undefined
+  const stepsBefore = meter.steps
+  if (unlessLimitReached(() => isRefuted(Infinity)) !== true) return undefined
+  const trialLimit = trialSteps + 3 * (meter.steps - stepsBefore)
+
   const tryWithout = (calls: readonly Call<Operation, Result>[]): boolean => {
     for (const call of calls) removed.set(call, isPure(call, model) ? undefined : asOptional(call))
-    const isStillIllegal = isIllegal(trialLimit ?? Infinity)
-    if (isStillIllegal) window = window.filter((call) => !calls.includes(call))
+    const isStillRefuted = isRefuted(trialLimit)
+    if (isStillRefuted) window = window.filter((call) => !calls.includes(call))
     else for (const call of calls) removed.delete(call)
-    return isStillIllegal
+    return isStillRefuted
   }
 
-  try {
-    const { steps } = meter
-    if (!isIllegal(Infinity)) return undefined
-    trialLimit = trialSteps + 3 * (meter.steps - steps)
+  // The window is valid after every trial, so reaching a limit only leaves it longer.
+  const candidates = window.filter((call) => !isSameCall(call, blocked))
+  unlessLimitReached(() => minimize(candidates, tryWithout))
+  return { starts, window }
+}
 
-    const candidates = window.filter((call) => !isSameCall(call, blocked))
-    minimize(candidates, tryWithout)
+/** Returns the result of `work`, or undefined if it has reached a limit on steps, time or memory. */
+function unlessLimitReached<T>(work: () => T): T | undefined {
+  try {
+    return work()
   } catch (error) {
     if (!(error instanceof LimitReached)) throw error
+    return undefined
   }
-  return trialLimit === undefined ? undefined : { starts, window }
 }
 
 /** Whether the call is known to change no state, as a read is. */

@@ -7,11 +7,15 @@ import { LimitReached } from './limits.ts'
 import type { Model } from './model.ts'
 
 /**
- * The verdict on the events so far. `unknown` means that a partition reached the limit before any violation was found.
+ * The verdict on the events so far. `unknown` means that there were too many possible orders to track, before any
+ * violation was found.
  */
 export type IncrementalVerdict = 'linearizable' | 'not-linearizable' | 'unknown'
 
-/** A client's event in one partition. `id` is the call's position in the order of invocation in the whole history. */
+/**
+ * A client's event in one partition, which is an independent part of the state, such as a key. `id` is the call's
+ * position in the order of invocation in the whole history.
+ */
 export type PartEvent<Operation, Result> =
   | { readonly type: 'invoke'; readonly id: number; readonly client: string; readonly operation: Operation }
   | { readonly type: 'ok'; readonly id: number; readonly client: string; readonly result: Result }
@@ -20,7 +24,7 @@ export type PartEvent<Operation, Result> =
 /** Below this many states and results, discarding unused ones is not worth the work. */
 const compactionSizeMin = 256
 
-/** The maximum number of configurations after one response. */
+/** The default limit on the number of possible orders (configurations) after one response. */
 const configurationsMax = 20_000
 
 /**
@@ -38,15 +42,16 @@ export class IncrementalChecker<Operation, Result, State> {
   /** The verdict on all events so far. */
   verdict: IncrementalVerdict = 'linearizable'
   private readonly model: Model<Operation, Result, State>
-  private readonly most: number
-  /** One checker for each partition, which is an independent part of the state, such as a key. */
+  private readonly configurationLimit: number
+  /** One checker for each partition, by name. */
   private readonly parts = new Map<string, PartChecker<Operation, Result>>()
+  /** For each client with a call in flight, that call's ID and the checker of its partition. */
   private readonly inFlight = new Map<string, { readonly id: number; readonly part: PartChecker<Operation, Result> }>()
   private invocations = 0
 
   constructor(model: Model<Operation, Result, State>, most: number = configurationsMax) {
     this.model = model
-    this.most = most
+    this.configurationLimit = most
   }
 
   /** Adds the next event and returns the verdict. Throws `MalformedHistory` if the event cannot come next. */
@@ -56,6 +61,7 @@ export class IncrementalChecker<Operation, Result, State> {
       const observation = this.model.observe?.(event)
       if (observation === undefined) return this.verdict
 
+      // An observation, such as a watch event, counts as a call that is invoked and answered at the same instant.
       const id = this.invocations++
       const part = this.partOf(observation.operation)
       return this.feedPart(
@@ -67,9 +73,9 @@ export class IncrementalChecker<Operation, Result, State> {
     }
 
     const { client } = event
-    const waiting = this.inFlight.get(client)
+    const call = this.inFlight.get(client)
     if (event.type === 'invoke') {
-      if (waiting !== undefined)
+      if (call !== undefined)
         throw new MalformedHistory(`${client} invokes an operation while another one is in flight`)
 
       const part = this.partOf(event.operation)
@@ -78,9 +84,9 @@ export class IncrementalChecker<Operation, Result, State> {
       return this.feedPart(part, time, { type: 'invoke', id, client, operation: event.operation })
     }
 
-    if (waiting === undefined) throw new MalformedHistory(`${client} gets a response without an invocation`)
+    if (call === undefined) throw new MalformedHistory(`${client} gets a response without an invocation`)
     this.inFlight.delete(client)
-    const { id, part } = waiting
+    const { id, part } = call
     if (event.type === 'ok') return this.feedPart(part, time, { type: 'ok', id, client, result: event.result })
     return this.feedPart(part, time, { type: event.type, id, client })
   }
@@ -89,7 +95,7 @@ export class IncrementalChecker<Operation, Result, State> {
     const name = this.model.partition?.(operation) ?? ''
     let part = this.parts.get(name)
     if (part === undefined) {
-      part = new PartChecker(this.model as Model<Operation, Result, unknown>, this.most)
+      part = new PartChecker(this.model as Model<Operation, Result, unknown>, this.configurationLimit)
       this.parts.set(name, part)
     }
     return part
@@ -114,36 +120,40 @@ export class IncrementalChecker<Operation, Result, State> {
 }
 
 /**
- * Checks one partition. Events at the same instant are unordered, so each new one causes all of that instant's events
+ * Checks one partition, by tracking its _configurations_: the ways to linearize the calls so far.
+ *
+ * Events with the same time are concurrent, whatever order they arrive in. For example, a read may return 1 at time 5,
+ * and only the next event says that `write 1` was invoked at time 5. So each new event causes all events of its instant
  * to be processed again, invocations first. The verdict may therefore improve within an instant.
  */
 export class PartChecker<Operation, Result> {
   verdict: IncrementalVerdict = 'linearizable'
+  /** Computes the configurations after an event from those before it. */
   readonly search: JustInTime<Operation, Result>
-  /** The configurations before the last response was processed. After a violation, they show what was possible then. */
-  before: Configurations<Operation>
-  /** The configurations after all events so far. */
+  /** The configurations before the last outcome was processed. After a violation, they show what was possible then. */
+  beforeLastOutcome: Configurations<Operation>
+  /** The configurations after all events so far. If `now.all` is empty, the history is not linearizable. */
   now: Configurations<Operation>
-  /** The configurations before the current instant. */
-  private settled: Configurations<Operation>
+  /** The configurations before the current instant, from which its events are replayed. */
+  private beforeInstant: Configurations<Operation>
   private instant = Number.NEGATIVE_INFINITY
   /** The events of the current instant. */
   private events: PartEvent<Operation, Result>[] = []
   /** The number of states and results that survived the last compaction. */
   private sizeAfterCompaction = 0
 
-  constructor(model: Model<Operation, Result, unknown>, most: number) {
-    this.search = new JustInTime(model, most)
-    this.settled = this.search.begin()
-    this.now = this.settled
-    this.before = this.settled
+  constructor(model: Model<Operation, Result, unknown>, configurationLimit: number) {
+    this.search = new JustInTime(model, configurationLimit)
+    this.beforeInstant = this.search.begin()
+    this.now = this.beforeInstant
+    this.beforeLastOutcome = this.beforeInstant
   }
 
   feed(time: number, event: PartEvent<Operation, Result>): void {
     if (time < this.instant) throw new MalformedHistory(`time goes back from ${this.instant} to ${time}`)
-    if (time > this.instant) this.settle(time)
+    if (time > this.instant) this.beginInstant(time)
     // Neither a reached limit nor a violation at an earlier instant can be undone by further events.
-    if (this.verdict === 'unknown' || this.settled.all.length === 0) return
+    if (this.verdict === 'unknown' || this.beforeInstant.all.length === 0) return
 
     this.events.push(event)
     try {
@@ -161,7 +171,7 @@ export class PartChecker<Operation, Result> {
   }
 
   /** Moves on to a later instant, which makes the results of the earlier events final. */
-  private settle(time: number): void {
+  private beginInstant(time: number): void {
     this.instant = time
     this.events = []
     // Unused states and results are discarded whenever their number has doubled.
@@ -169,26 +179,28 @@ export class PartChecker<Operation, Result> {
       this.now = this.search.compact(this.now)
       this.sizeAfterCompaction = this.search.size
     }
-    this.settled = this.now
+    this.beforeInstant = this.now
   }
 
-  /** Computes `now` from `settled` and the current instant's events: first the invocations, and then the outcomes. */
+  /**
+   * Computes `now` from `beforeInstant` and the current instant's events: first the invocations, and then the outcomes.
+   */
   private replayInstant(): void {
     // For each client, its call that returned at this instant. Its next call must follow that one.
     const answeredNow = new Map<string, number>()
-    let now = this.settled
+    let now = this.beforeInstant
     for (const event of this.events) {
       if (event.type === 'ok') answeredNow.set(event.client, event.id)
       if (event.type !== 'invoke') continue
-      const after = answeredNow.get(event.client)
-      if (after !== undefined) now = this.search.awaited(now, after)
-      now = this.search.invoked(now, event.id, event.operation, after)
+      const predecessor = answeredNow.get(event.client)
+      if (predecessor !== undefined) now = this.search.gainedSuccessor(now, predecessor)
+      now = this.search.invoked(now, event.id, event.operation, predecessor)
     }
 
-    this.before = now
+    this.beforeLastOutcome = now
     for (const event of this.events) {
       if (event.type === 'invoke' || now.all.length === 0) continue
-      this.before = now
+      this.beforeLastOutcome = now
       if (event.type === 'ok') now = this.search.answered(now, event.id, event.result)
       else if (event.type === 'rejected') now = this.search.rejected(now, event.id)
       else now = this.search.unknown(now, event.id)

@@ -24,18 +24,22 @@ export class LimitReached extends Error {
   }
 }
 
-/** The clock is read before every call of the model, which may be slow, and once per this many cached steps. */
+/** Steps that are answered from a cache are fast, so `step` reads the clock only once per this many. */
 const stepsPerReading = 512
 
 /** Counts the resources of all searches of one check. Its methods throw `LimitReached` when a limit is reached. */
 export class Meter {
+  /** The steps taken so far. */
   steps = 0
+  /** The memory in use now. */
   bytes = 0
   /** The peak memory use. */
   bytesMax = 0
   private readonly stepsLimit: number
   private readonly bytesLimit: number
+  /** The clock's reading at which the time is up. It is unused without a time limit. */
   private readonly deadline: number
+  /** Undefined if there is no time limit. */
   private readonly clock: (() => number) | undefined
 
   constructor({ steps = Infinity, milliseconds, clock, bytes = 2 ** 30 }: Limits) {
@@ -56,7 +60,7 @@ export class Meter {
     if (this.steps % stepsPerReading === 0) this.readClock()
   }
 
-  /** Checks the time limit. It is called before each call of the model, which may take any time. */
+  /** Checks the time limit. A search also calls this before each call of the model, which may take any time. */
   readClock(): void {
     if (this.clock !== undefined && this.clock() >= this.deadline) throw new LimitReached('time')
   }

@@ -2,8 +2,9 @@ import type { Observed } from './history.ts'
 import type { Call } from './call.ts'
 
 /**
- * A sequential specification: how the data behaves for a single client. States are immutable, so `step` returns a new
- * one.
+ * A sequential specification: how the data behaves for a single client. A linearizability check searches for an order
+ * of the clients' calls that this model accepts, by _placing_ one call after the other. States are immutable, so `step`
+ * returns a new one. Only `name`, `initial`, `step`, `encode` and `describe` are required.
  *
  * ```ts
  * const counter: Model<'increment', number, number> = {
@@ -24,9 +25,10 @@ export interface Model<Operation, Result, State> {
    */
   step(state: State, operation: Operation, result: Result | undefined): State | undefined
   /**
-   * Returns a string that is equal for equal states, and only for those, so that each state is searched once. Use
-   * `'lineage'` to identify states by how they were reached, if different orders of writes never lead to the same
-   * state.
+   * Returns a string that is equal for equal states, and only for those, so that each state is searched once.
+   *
+   * If different orders of writes never lead to the same state, comparing states gains nothing. Then use `'lineage'`
+   * instead of a function, which identifies a state by the operations that led to it.
    */
   readonly encode: ((state: State) => string) | 'lineage'
   /**
@@ -35,8 +37,9 @@ export interface Model<Operation, Result, State> {
    */
   partition?(operation: Operation): string
   /**
-   * Returns true if the operation changes no state in which this result is possible, or no state at all if `result` is
-   * undefined. The search places such operations as early as it can, and tries no other position.
+   * Returns true if the operation only reads: it changes no state in which this result is possible. If `result` is
+   * undefined, it must change no state at all. The search places such a _pure_ operation as early as it can, and tries
+   * no other position.
    */
   isPure?(operation: Operation, result: Result | undefined): boolean
   /**
@@ -45,9 +48,11 @@ export interface Model<Operation, Result, State> {
    */
   answer?(state: State, operation: Operation): Result
   /**
-   * An optimization. Returns true if placing the operation later in the order cannot help: either no state from here on
-   * allows the result, or this one does and the operation is pure. If results only grow, as revisions do, the search
-   * can then give up an order without trying every write of unknown outcome first.
+   * An optimization. Returns true if placing the operation with this result any later cannot help. That is the case if
+   * no state from here on allows the result, or if this state does and the operation is pure.
+   *
+   * For example, revisions only grow, so a response with revision 5 is impossible once the state has revision 6. The
+   * search can then give up the order at once, without first trying every write of unknown outcome.
    */
   isPast?(state: State, result: Result): boolean
   /** Estimates the bytes that a state does not share with other states. Default: twice the length of its encoding. */
@@ -58,8 +63,10 @@ export interface Model<Operation, Result, State> {
   describeState?(state: State): string
   /**
    * Preprocesses the whole history before the search. It may drop unknown calls whose effects no response showed, and
-   * may add fields to calls. It must ignore the result of an unknown call: `explain` creates such calls to find out
-   * what would be known without them.
+   * may add fields to calls.
+   *
+   * It must ignore the `result` of a call whose outcome is unknown. `explain` marks completed calls as unknown to find
+   * out what would be known without their responses, and those calls still carry their results.
    */
   prepare?(calls: readonly Call<Operation, Result>[]): readonly Call<Operation, Result>[]
   /** Converts an observation to an instantaneous operation. Without this method, observations are ignored. */

@@ -1,3 +1,7 @@
+// Converts calls into the arrays of integers on which the linearizability search works. The search builds an order by
+// _placing_ one call after the other. A _completed_ call has a response, and must be placed. An _unknown_ call has an
+// unknown outcome, and may be placed or left out.
+
 import { present } from '../core/index.ts'
 import type { Call } from './call.ts'
 import type { Model } from './model.ts'
@@ -14,50 +18,55 @@ export interface CallClass<Operation, Result> {
 }
 
 /**
- * The input of a linearizability search: one partition's calls, numbered by their index in `calls`. The completed calls
- * come first, and then those with an unknown outcome. Each group is in order of invocation. A _rank_ is a position in
- * the order of all invocations and returns, and replaces their times.
+ * The input of a search. Calls are numbered by their index in `calls`: first the completed ones, and then the unknown
+ * ones, each group in order of invocation. Times are replaced by _ranks_, which are positions in the order of all
+ * invocations and returns.
  */
 export interface Problem<Operation, Result> {
   readonly calls: readonly Call<Operation, Result>[]
   /** The number of completed calls, which have the numbers below this one. */
-  readonly known: number
-  /** The rank of each call's invocation, and that of each completed call's return. */
+  readonly completedCount: number
+  /** For each call, the rank of its invocation. */
   readonly invokedRank: Int32Array
+  /** For each completed call, the rank of its return. */
   readonly returnedRank: Int32Array
   /** For each call, its index in `classes`. */
   readonly classOf: Int32Array
   readonly classes: readonly CallClass<Operation, Result>[]
-  /** For each unknown call, indexed from 0, the rank after which it cannot take effect, or `noDeadline`. */
+  /**
+   * For each unknown call, the rank after which it cannot take effect, or `noDeadline`. The index is the call's number
+   * minus `completedCount`.
+   */
   readonly deadline: Int32Array
   /**
    * For each call, the same client's call that returned exactly when this one was invoked, or -1. The two look
    * concurrent by their ranks, but that call must be placed first.
    */
   readonly previous: Int32Array
-  /** For each unknown call, an identical call that must be placed first, or -1. See `twinsOf`. */
+  /** For each call, an identical unknown call that must be placed first, or -1. Only unknown calls have one. */
   readonly twin: Int32Array
 }
 
 /** One end of a call's interval. */
 interface End {
   readonly time: number
-  /** 0 for an invocation, 1 for a return. */
+  /** 0 for an invocation and 1 for a return, so that invocations sort first. */
   readonly kind: 0 | 1
   readonly call: number
 }
 
 /**
- * Numbers the calls and ranks their events. At equal times, invocations rank before returns, which makes the calls
- * concurrent (porcupine#40). `previous` preserves each client's own order.
+ * Numbers the calls and ranks their events. If one call returns at the instant at which another is invoked, the clock
+ * cannot tell which came first. The invocation gets the lower rank, so that the calls count as concurrent
+ * (porcupine#40). If both belong to the same client, `previous` keeps them in order.
  */
 export function arrange<Operation, Result, State>(
-  unordered: readonly Call<Operation, Result>[],
+  recorded: readonly Call<Operation, Result>[],
   model: Model<Operation, Result, State>,
 ): Problem<Operation, Result> {
-  const inOrder = unordered.toSorted((a, b) => a.invoked - b.invoked)
-  const known = inOrder.filter(({ outcome }) => outcome === 'ok')
-  const calls = [...known, ...inOrder.filter(({ outcome }) => outcome !== 'ok')]
+  const inOrder = recorded.toSorted((a, b) => a.invoked - b.invoked)
+  const completed = inOrder.filter(({ outcome }) => outcome === 'ok')
+  const calls = [...completed, ...inOrder.filter(({ outcome }) => outcome !== 'ok')]
 
   const ends: End[] = calls.map(({ invoked }, call) => ({ time: invoked, kind: 0, call }))
   for (const [call, { returned }] of calls.entries())
@@ -65,26 +74,26 @@ export function arrange<Operation, Result, State>(
   ends.sort((a, b) => a.time - b.time || a.kind - b.kind || a.call - b.call)
 
   const invokedRank = new Int32Array(calls.length)
-  const returnedRank = new Int32Array(known.length)
-  const deadline = new Int32Array(calls.length - known.length).fill(noDeadline)
+  const returnedRank = new Int32Array(completed.length)
+  const deadline = new Int32Array(calls.length - completed.length).fill(noDeadline)
   for (const [rank, { kind, call }] of ends.entries()) {
     if (kind === 0) invokedRank[call] = rank
-    else if (call < known.length) returnedRank[call] = rank
-    else deadline[call - known.length] = rank
+    else if (call < completed.length) returnedRank[call] = rank
+    else deadline[call - completed.length] = rank
   }
 
   const { classes, classOf } = classify(calls, model)
-  const previous = previousOf(unordered, calls)
+  const previous = previousOf(recorded, calls)
   return {
     calls,
-    known: known.length,
+    completedCount: completed.length,
     invokedRank,
     returnedRank,
     deadline,
     classOf,
     classes,
     previous,
-    twin: twinsOf(calls, classOf, previous, known.length),
+    twin: twinsOf(calls, classOf, previous, completed.length),
   }
 }
 
@@ -109,12 +118,12 @@ function classify<Operation, Result, State>(
   return { classes, classOf }
 }
 
-/** Computes `Problem.previous`. It needs the recording order, which `unordered` still has. */
-function previousOf(unordered: readonly Call[], calls: readonly Call[]): Int32Array {
+/** Computes `Problem.previous`. `recorded` has the same calls as `calls`, but in the order of their recording. */
+function previousOf(recorded: readonly Call[], calls: readonly Call[]): Int32Array {
   const ids = new Map(calls.map((call, id) => [call, id]))
   const previous = new Int32Array(calls.length).fill(-1)
   const lastAnswered = new Map<string, Call>()
-  for (const call of unordered) {
+  for (const call of recorded) {
     const last = lastAnswered.get(call.client)
     const id = ids.get(call)
     if (last?.returned === call.invoked && id !== undefined) previous[id] = ids.get(last) ?? -1
@@ -124,25 +133,32 @@ function previousOf(unordered: readonly Call[], calls: readonly Call[]): Int32Ar
 }
 
 /**
- * Computes `Problem.twin`, which spares the search from trying identical unknown calls in every order. A call's twin is
- * an earlier identical call that can be placed wherever the call can. The search may insist on placing the twin first,
- * because swapping the two turns any linearization into one that does.
+ * Computes `Problem.twin`. Suppose that two clients have each sent `write 1`, with unknown outcomes. Any order that
+ * places only the second, or the second before the first, works just as well with the two swapped. So the search may
+ * insist on placing the first, which is the second's _twin_, before it tries the second.
  *
- * An earlier call qualifies unless it might still have to wait for its `previous` call. That can happen only if both
- * were invoked at the same time: a call that was invoked later follows that `previous` call anyway.
+ * The swap requires that the twin can be placed wherever the call can. An earlier call fails that test only if it may
+ * still be waiting for its own `previous` call, and was invoked at the same time as this call. If this call was invoked
+ * later, it follows that `previous` call anyway.
  */
-function twinsOf(calls: readonly Call[], classOf: Int32Array, previous: Int32Array, known: number): Int32Array {
-  const earlier = new Map<number, number[]>()
+function twinsOf(
+  calls: readonly Call[],
+  classOf: Int32Array,
+  previous: Int32Array,
+  completedCount: number,
+): Int32Array {
+  const earlierByClass = new Map<number, number[]>()
   return classOf.map((classId, i) => {
+    // Only unknown calls without a deadline are interchangeable.
     const call = calls[i]
-    if (i < known || call?.returned !== Infinity) return -1
+    if (i < completedCount || call?.returned !== Infinity) return -1
 
-    const group = earlier.get(classId) ?? []
-    const twin = group.findLast(
+    const identical = earlierByClass.get(classId) ?? []
+    const twin = identical.findLast(
       (candidate) => previous[candidate] === -1 || (calls[candidate]?.invoked ?? Infinity) < call.invoked,
     )
-    group.push(i)
-    earlier.set(classId, group)
+    identical.push(i)
+    earlierByClass.set(classId, identical)
     return twin ?? -1
   })
 }

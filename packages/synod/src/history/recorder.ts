@@ -17,8 +17,9 @@ export class Recorder<Operation, Result> {
   readonly model: string
   private readonly events: HistoryEvent<Operation, Result>[] = []
   /** The clients that have an operation in flight. */
-  private readonly waiting = new Set<string>()
-  private now = Number.NEGATIVE_INFINITY
+  private readonly clientsInFlight = new Set<string>()
+  /** The time of the last recorded event. */
+  private lastTime = Number.NEGATIVE_INFINITY
 
   /** Takes the name of the model that the history will be checked against. */
   constructor(model: string) {
@@ -27,8 +28,8 @@ export class Recorder<Operation, Result> {
 
   /** Records the start of an operation. The client must not have another one in flight. */
   invoke(client: string, time: number, operation: Operation): void {
-    assert(!this.waiting.has(client), `recorder: ${client} already has an operation in flight`)
-    this.waiting.add(client)
+    assert(!this.clientsInFlight.has(client), `recorder: ${client} already has an operation in flight`)
+    this.clientsInFlight.add(client)
     this.record({ type: 'invoke', time, client, operation })
   }
 
@@ -63,14 +64,15 @@ export class Recorder<Operation, Result> {
   }
 
   private endOperation(client: string): void {
-    const wasInFlight = this.waiting.delete(client)
+    const wasInFlight = this.clientsInFlight.delete(client)
     assert(wasInFlight, `recorder: ${client} has no operation in flight to record an outcome for`)
   }
 
   private record(event: HistoryEvent<Operation, Result>): void {
-    if (event.time < this.now)
-      assert(false, `recorder: time must not decrease, but went from ${this.now} to ${event.time}`)
-    this.now = event.time
+    // The condition is tested outside `assert`, so that the message is not formatted for every event.
+    if (event.time < this.lastTime)
+      assert(false, `recorder: time must not decrease, but went from ${this.lastTime} to ${event.time}`)
+    this.lastTime = event.time
     this.events.push(event)
   }
 }

@@ -14,23 +14,25 @@ export type OnStuck = (order: Int32Array) => void
 
 /**
  * Searches for a linearization of one partition's calls: Wing and Gong's backtracking search (1993), with Lowe's
- * memoization (2017). It builds the order by _placing_ one call after the other. The next call is chosen among those
- * that were invoked before the earliest return of an unplaced call, and must fit the model's current state.
+ * memoization (2017).
  *
- * Calls are numbered as in `Problem`: those below `known` have completed, and the others have an unknown outcome. The
- * search is a loop instead of a recursion, so that it can pause. At each depth, `phase` goes through the pure calls
- * (which change no state), the other completed calls, and then the unknown calls.
+ * The search builds the order by _placing_ one call after the other. A call can come next if its result fits the
+ * model's current state, and if no unplaced call had already returned when it was invoked. The search succeeds once all
+ * _completed_ calls are placed. Calls with an _unknown_ outcome may be placed or left out.
  *
- * A _rank_ is an event's position in the order of all invocations and returns. An unknown call may have a _deadline_:
- * the rank after which it can no longer take effect. A _configuration_ is a model state with the set of placed calls.
+ * Calls are numbers: those below `completedCount` have completed, and the others are unknown. Times are _ranks_:
+ * positions in the order of all invocations and returns. An unknown call may have a _deadline_, the rank after which it
+ * can no longer take effect.
  *
- * Three rules prune the search:
+ * The search is a loop instead of a recursion, so that it can pause. `depth` is the number of placed calls, and the
+ * search looks for the next one in three phases:
  *
- * - A pure call that fits is placed immediately, and no alternative is tried. It changes no state, so it rules out
- *   nothing, unless placing it passes another call's deadline.
- * - An unknown call is placed only if it changes the state, its twin (an identical earlier call) is already placed, and
- *   the next unknown call does not overwrite its effect.
- * - Unknown calls are tried only after all completed calls.
+ * 1. `pure`: Places every pure call (one that changes no state, such as a read) that fits. This rules nothing out, so
+ *    no alternative is tried. A pure call is skipped if placing it would pass an unknown call's deadline.
+ * 2. `completed`: Tries each of the other completed calls.
+ * 3. `unknown`: Tries each unknown call that would make a difference.
+ *
+ * After a call is placed in phase 2 or 3, phase 1 begins again. When phase 3 has no call left, the search backtracks.
  */
 export class Search<Operation, Result, State> {
   readonly problem: Problem<Operation, Result>
@@ -42,34 +44,41 @@ export class Search<Operation, Result, State> {
   blockedBy = -1
   private readonly model: Model<Operation, Result, State>
   private readonly meter: Meter
+  /** The _configurations_ that were already explored. Each is a model state with the set of placed calls. */
   private readonly visited: Visited
   private readonly onStuck: OnStuck | undefined
   /**
-   * A circular linked list of the unplaced events in rank order. Node `call` is an invocation, and `call + known` its
-   * return.
+   * These two link the events of the unplaced completed calls into a circular list, in rank order. Node `call` is the
+   * call's invocation, and node `call + completedCount` is its return. The calls that can come next are those at the
+   * front of the list, before the first return.
    */
-  private readonly next: Int32Array
-  private readonly before: Int32Array
-  /** The list's sentinel node. */
+  private readonly nextNode: Int32Array
+  private readonly previousNode: Int32Array
+  /** The extra node at which the list begins and ends. */
   private readonly head: number
-  /** The completed calls that are placed, and the unknown ones, the latter numbered from 0. */
-  private readonly placed: CallSet
+  private readonly placedCompleted: CallSet
+  /** The placed unknown calls, each as its number minus `completedCount`. */
   private readonly placedUnknown: CallSet
   /** `placedUnknown` without the calls whose deadline has passed. Undefined if no call has a deadline. */
   private readonly unexpiredUnknown: CallSet | undefined
   /** For each depth, the highest invocation rank of a placed call. A deadline before that rank has passed. */
   private readonly latestInvocation: Int32Array
-  /** A random number for each completed call. `hash` is the XOR of those of the placed calls (Zobrist hashing). */
+  /** A random number for each completed call. */
   private readonly zobrist: Int32Array
+  /**
+   * The hash of `placedCompleted`: the XOR of its calls' random numbers, which is cheap to update (Zobrist hashing).
+   */
   private hash = 0
   /** The ID of the model's state after the placed calls. */
   private state: number
-  /** For each depth: the placed call, the state before it, and 1 if it has no alternative to try. */
+  /** For each depth, the call that was placed there. */
   private readonly order: Int32Array
+  /** For each depth, the state before that call. */
   private readonly statesBefore: Int32Array
+  /** For each depth, 1 if the call was placed in the `pure` phase, so that backtracking tries no alternative to it. */
   private readonly forced: Uint8Array
   private depth = 0
-  private phase: 'pure' | 'answered' | 'unknown' = 'pure'
+  private phase: 'pure' | 'completed' | 'unknown' = 'pure'
   /** A node in the list or, in the `unknown` phase, the next unknown call to try. */
   private cursor: number
 
@@ -80,7 +89,7 @@ export class Search<Operation, Result, State> {
     initial: State = model.initial,
     onStuck?: OnStuck,
   ) {
-    const { calls, known } = problem
+    const { calls, completedCount } = problem
     this.problem = problem
     this.model = model
     this.meter = meter
@@ -91,24 +100,25 @@ export class Search<Operation, Result, State> {
     this.states = new States(model, problem, meter)
     this.state = this.states.intern(initial)
 
-    this.placed = new CallSet(known)
-    this.placedUnknown = new CallSet(calls.length - known)
+    this.placedCompleted = new CallSet(completedCount)
+    this.placedUnknown = new CallSet(calls.length - completedCount)
     this.unexpiredUnknown = problem.deadline.some((rank) => rank < noDeadline)
-      ? new CallSet(calls.length - known)
+      ? new CallSet(calls.length - completedCount)
       : undefined
     this.latestInvocation = new Int32Array(calls.length + 1).fill(-1)
-    this.visited = new Visited(this.placed.words.length, this.placedUnknown.words.length, meter)
+    this.visited = new Visited(this.placedCompleted.words.length, this.placedUnknown.words.length, meter)
 
-    const seed = seeded(known)
-    this.zobrist = Int32Array.from({ length: known }, () => Math.floor(random(seed) * 0x1_0000_0000))
+    // The seed is arbitrary. It only has to be the same in every run.
+    const seed = seeded(completedCount)
+    this.zobrist = Int32Array.from({ length: completedCount }, () => Math.floor(random(seed) * 0x1_0000_0000))
     this.order = new Int32Array(calls.length)
     this.statesBefore = new Int32Array(calls.length)
     this.forced = new Uint8Array(calls.length)
 
-    this.head = 2 * known
-    const { next, before } = ringOf(problem)
-    this.next = next
-    this.before = before
+    this.head = 2 * completedCount
+    const { next, previous } = ringOf(problem)
+    this.nextNode = next
+    this.previousNode = previous
     this.cursor = next[this.head] ?? this.head
   }
 
@@ -120,18 +130,19 @@ export class Search<Operation, Result, State> {
   /** Searches for about `steps` steps. After it throws `LimitReached`, the search cannot be resumed. */
   run(steps: number): Found {
     const until = this.meter.steps + steps
+    // A step returns false at a dead end. The search has failed if there is then nothing to backtrack to.
     while (this.meter.steps < until) {
       switch (this.phase) {
         case 'pure':
-          // An empty list means that every completed call is placed.
+          // The cursor stops at the first return, so it reaches the head only if every completed call is placed.
           if (this.cursor === this.head) return 'linearizable'
-          if (!this.placePure() && !this.backtrack()) return 'not-linearizable'
+          if (!this.stepPure() && !this.backtrack()) return 'not-linearizable'
           break
-        case 'answered':
-          this.tryCompleted()
+        case 'completed':
+          this.stepCompleted()
           break
         case 'unknown':
-          if (!this.tryUnknown() && !this.backtrack()) return 'not-linearizable'
+          if (!this.stepUnknown() && !this.backtrack()) return 'not-linearizable'
           break
       }
     }
@@ -139,23 +150,13 @@ export class Search<Operation, Result, State> {
   }
 
   /**
-   * One step of the `pure` phase: places the call at the cursor if it is pure and fits, and moves on. The phase ends at
-   * the first return. Returns false if the configuration is then a dead end, or was already visited.
+   * One step of the `pure` phase: places the call at the cursor if it is pure and fits, and moves on. Returns false if
+   * the search must backtrack.
    */
-  private placePure(): boolean {
+  private stepPure(): boolean {
     const call = this.cursor
-    const { known, returnedRank } = this.problem
-    const isReturn = call >= known
-    if (isReturn) {
-      const returning = call - known
-      const rank = (returned: number): number => (returned < 0 ? -1 : (returnedRank[returned] ?? -1))
-      if (rank(returning) > rank(this.blockedBy)) this.blockedBy = returning
-
-      this.phase = 'answered'
-      this.cursor = this.at(this.next, this.head)
-      if (this.isTooLate(returning)) return false
-      return this.visited.add(this.placed, this.hash, this.relevantUnknown(), this.state)
-    }
+    const isReturn = call >= this.problem.completedCount
+    if (isReturn) return this.endPurePhase(call - this.problem.completedCount)
 
     if (this.isPure(call) && this.isReady(call) && !this.passesDeadline(call)) {
       const after = this.tryCall(call)
@@ -163,53 +164,80 @@ export class Search<Operation, Result, State> {
         assert(after === this.state, 'model: a pure operation must not change the state')
         // The 1 marks the placement as forced, so backtracking tries no alternative to it.
         this.place(call, after, 1)
-        this.cursor = this.at(this.next, call)
-        return true
       }
     }
 
-    this.cursor = this.at(this.next, call)
+    // A call that was just placed has left the list, but still links to the node after it.
+    this.cursor = this.at(this.nextNode, call)
     return true
   }
 
-  /** One step of the `answered` phase: tries to place the completed call at the cursor. */
-  private tryCompleted(): void {
+  /**
+   * The cursor has reached the first return in the list, that of the call `returning`. Returns false if the search must
+   * backtrack, because that call can never be placed, or because this configuration was already explored.
+   */
+  private endPurePhase(returning: number): boolean {
+    if (this.returnRankOf(returning) > this.returnRankOf(this.blockedBy)) this.blockedBy = returning
+
+    this.phase = 'completed'
+    this.cursor = this.at(this.nextNode, this.head)
+    if (this.isTooLate(returning)) return false
+    return this.visited.add(this.placedCompleted, this.hash, this.relevantUnknown(), this.state)
+  }
+
+  /** Returns the rank of a completed call's return, or -1 for the initial `blockedBy` of -1. */
+  private returnRankOf(call: number): number {
+    return call < 0 ? -1 : (this.problem.returnedRank[call] ?? -1)
+  }
+
+  /** One step of the `completed` phase: tries to place the completed call at the cursor. */
+  private stepCompleted(): void {
     const call = this.cursor
     // The list has reached a return, so no further completed call can come next.
-    if (call >= this.problem.known) {
+    if (call >= this.problem.completedCount) {
       this.phase = 'unknown'
-      this.cursor = this.problem.known
+      this.cursor = this.problem.completedCount
       return
     }
 
-    // The `pure` phase has already placed every pure call that fits, unless it skipped one because of a deadline.
-    const isCandidate = (this.unexpiredUnknown !== undefined || !this.isPure(call)) && this.isReady(call)
+    // Pure calls need no second try, unless there are deadlines, because of which the `pure` phase may have skipped
+    // one.
+    const hasDeadlines = this.unexpiredUnknown !== undefined
+    const isCandidate = (hasDeadlines || !this.isPure(call)) && this.isReady(call)
     const after = isCandidate ? this.tryCall(call) : -1
-    if (after < 0) this.cursor = this.at(this.next, call)
+    if (after < 0) this.cursor = this.at(this.nextNode, call)
     else this.descend(call, after)
   }
 
   /** One step of the `unknown` phase: tries to place the call at the cursor. Returns false if there are no more. */
-  private tryUnknown(): boolean {
+  private stepUnknown(): boolean {
     const call = this.cursor
-    const { calls, known, invokedRank, deadline, twin } = this.problem
+    const { calls, completedCount, invokedRank, deadline, twin } = this.problem
+    // Unknown calls are numbered in order of invocation, so if this one was invoked too late, all further ones were
+    // too.
     if (call === calls.length || this.at(invokedRank, call) > this.firstReturn()) return false
 
+    const isAvailable =
+      !this.placedUnknown.has(call - completedCount) &&
+      this.at(deadline, call - completedCount) >= this.at(this.latestInvocation, this.depth)
+    // Identical unknown calls are interchangeable, so a call is tried only after its twin, an identical earlier one.
     const earlierTwin = this.at(twin, call)
-    const isOpen =
-      !this.placedUnknown.has(call - known) &&
-      this.at(deadline, call - known) >= this.at(this.latestInvocation, this.depth)
-    const isUseful = isOpen && (earlierTwin < 0 || this.placedUnknown.has(earlierTwin - known))
-    const after = isUseful && this.isReady(call) ? this.tryCall(call) : -1
-    if (after < 0 || after === this.state || this.isOverwritten(call, after)) this.cursor++
+    const isCandidate = isAvailable && (earlierTwin < 0 || this.placedUnknown.has(earlierTwin - completedCount))
+    const after = isCandidate && this.isReady(call) ? this.tryCall(call) : -1
+
+    // An unknown call may be left out, so placing it is pointless unless it fits and changes the state.
+    if (after < 0 || after === this.state || this.overwritesLastCall(call, after)) this.cursor++
     else this.descend(call, after)
     return true
   }
 
-  /** Whether the last placed call is an unknown one without which this call would lead to the same state, `after`. */
-  private isOverwritten(call: number, after: number): boolean {
+  /**
+   * Whether the last placed call is an unknown one whose effect this call erases: it leads to the state `after` with or
+   * without that call. The order without that call is tried anyway, and is at least as good.
+   */
+  private overwritesLastCall(call: number, after: number): boolean {
     const last = this.order[this.depth - 1]
-    if (this.depth === 0 || last === undefined || last < this.problem.known) return false
+    if (this.depth === 0 || last === undefined || last < this.problem.completedCount) return false
     const classOf = this.at(this.problem.classOf, call)
     return this.states.next(this.at(this.statesBefore, this.depth - 1), classOf) === after
   }
@@ -224,7 +252,7 @@ export class Search<Operation, Result, State> {
   private descend(call: number, after: number): void {
     this.place(call, after, 0)
     this.phase = 'pure'
-    this.cursor = this.at(this.next, this.head)
+    this.cursor = this.at(this.nextNode, this.head)
   }
 
   /** Backtracks to the last call that has an alternative. Returns false if there is none. */
@@ -233,16 +261,19 @@ export class Search<Operation, Result, State> {
     while (this.depth > 0) {
       const call = this.undo()
       if (this.forced[this.depth] === 1) continue
-      const isKnown = call < this.problem.known
-      this.phase = isKnown ? 'answered' : 'unknown'
-      this.cursor = isKnown ? this.at(this.next, call) : call + 1
+
+      // Resume the phase that had placed this call, at the call after it.
+      const isCompleted = call < this.problem.completedCount
+      this.phase = isCompleted ? 'completed' : 'unknown'
+      this.cursor = isCompleted ? this.at(this.nextNode, call) : call + 1
       return true
     }
     return false
   }
 
+  /** Appends a call to the order. `after` is the ID of the state that it leads to. */
   private place(call: number, after: number, forced: 0 | 1): void {
-    const { known } = this.problem
+    const { completedCount } = this.problem
     this.order[this.depth] = call
     this.statesBefore[this.depth] = this.state
     this.forced[this.depth] = forced
@@ -253,55 +284,58 @@ export class Search<Operation, Result, State> {
     )
     this.state = after
 
-    if (call >= known) {
-      this.placedUnknown.add(call - known)
+    if (call >= completedCount) {
+      this.placedUnknown.add(call - completedCount)
       return
     }
-    this.placed.add(call)
+    this.placedCompleted.add(call)
     this.hash ^= this.at(this.zobrist, call)
-    this.remove(call + known)
-    this.remove(call)
+    this.unlink(call + completedCount)
+    this.unlink(call)
   }
 
   /** Takes back the last placed call, and returns it. */
   private undo(): number {
-    const { known } = this.problem
+    const { completedCount } = this.problem
     this.depth--
     const call = this.at(this.order, this.depth)
     this.state = this.at(this.statesBefore, this.depth)
 
-    if (call >= known) {
-      this.placedUnknown.delete(call - known)
+    if (call >= completedCount) {
+      this.placedUnknown.delete(call - completedCount)
       return call
     }
-    this.placed.delete(call)
+    this.placedCompleted.delete(call)
     this.hash ^= this.at(this.zobrist, call)
-    this.restore(call)
-    this.restore(call + known)
+    this.relink(call)
+    this.relink(call + completedCount)
     return call
   }
 
-  /** Knuth's dancing links: a removed node remembers its place. */
-  private remove(node: number): void {
-    const next = this.at(this.next, node)
-    const before = this.at(this.before, node)
-    this.next[before] = next
-    this.before[next] = before
+  /** Takes a node out of the list. It keeps its own links, so that `relink` can put it back (Knuth's dancing links). */
+  private unlink(node: number): void {
+    const next = this.at(this.nextNode, node)
+    const previous = this.at(this.previousNode, node)
+    this.nextNode[previous] = next
+    this.previousNode[next] = previous
   }
 
-  private restore(node: number): void {
-    this.next[this.at(this.before, node)] = node
-    this.before[this.at(this.next, node)] = node
+  private relink(node: number): void {
+    this.nextNode[this.at(this.previousNode, node)] = node
+    this.previousNode[this.at(this.nextNode, node)] = node
   }
 
   /** The rank of the first return in the list: a call that was invoked later cannot come next. */
   private firstReturn(): number {
-    let node = this.at(this.next, this.head)
-    while (node < this.problem.known) node = this.at(this.next, node)
-    return this.at(this.problem.returnedRank, node - this.problem.known)
+    let node = this.at(this.nextNode, this.head)
+    while (node < this.problem.completedCount) node = this.at(this.nextNode, node)
+    return this.at(this.problem.returnedRank, node - this.problem.completedCount)
   }
 
-  /** Returns the placed unknown calls that still matter for telling configurations apart. */
+  /**
+   * Returns the placed unknown calls that still matter for telling configurations apart. Once a call's deadline has
+   * passed, it is unavailable whether it was placed or not.
+   */
   private relevantUnknown(): CallSet {
     const { unexpiredUnknown } = this
     if (unexpiredUnknown === undefined) return this.placedUnknown
@@ -314,7 +348,7 @@ export class Search<Operation, Result, State> {
     return unexpiredUnknown
   }
 
-  /** Whether an open call of unknown outcome can be placed before this one, but not after it. */
+  /** Whether placing this call would rule out an unplaced unknown call, by passing that call's deadline. */
   private passesDeadline(call: number): boolean {
     if (this.unexpiredUnknown === undefined) return false
     const latestInvocation = this.at(this.latestInvocation, this.depth)
@@ -340,7 +374,7 @@ export class Search<Operation, Result, State> {
   /** Whether the same client's call that must precede this one, if any, is placed. */
   private isReady(call: number): boolean {
     const previous = this.at(this.problem.previous, call)
-    return previous < 0 || this.placed.has(previous)
+    return previous < 0 || this.placedCompleted.has(previous)
   }
 
   private at(array: Int32Array, i: number): number {
@@ -351,21 +385,22 @@ export class Search<Operation, Result, State> {
 }
 
 /** Links the invocations and returns of the completed calls into a circular list, in rank order. */
-function ringOf({ known, invokedRank, returnedRank }: Problem<unknown, unknown>): {
+function ringOf({ completedCount, invokedRank, returnedRank }: Problem<unknown, unknown>): {
   next: Int32Array
-  before: Int32Array
+  previous: Int32Array
 } {
-  const head = 2 * known
-  const rank = (node: number): number => (node < known ? invokedRank[node] : returnedRank[node - known]) ?? 0
+  const head = 2 * completedCount
+  const rank = (node: number): number =>
+    (node < completedCount ? invokedRank[node] : returnedRank[node - completedCount]) ?? 0
   const nodes = Array.from({ length: head }, (_, node) => node).toSorted((a, b) => rank(a) - rank(b))
 
   const next = new Int32Array(head + 1)
-  const before = new Int32Array(head + 1)
+  const previous = new Int32Array(head + 1)
   for (const [i, node] of nodes.entries()) {
     next[node] = nodes[i + 1] ?? head
-    before[node] = nodes[i - 1] ?? head
+    previous[node] = nodes[i - 1] ?? head
   }
   next[head] = nodes[0] ?? head
-  before[head] = nodes.at(-1) ?? head
-  return { next, before }
+  previous[head] = nodes.at(-1) ?? head
+  return { next, previous }
 }

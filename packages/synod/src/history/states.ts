@@ -23,35 +23,38 @@ function hashText(text: string): number {
 const stateOverhead = 120
 
 /**
- * Interns a model's states as small integers for a linearizability search, and caches the transitions between them. A
- * _call class_ is the ID of an operation together with its result.
+ * Gives each of a model's states a small integer ID for a linearizability search, and caches the transitions between
+ * them. A _call class_ is the ID of an operation together with its result.
  *
- * Both tables are filled on demand, so a model may have infinitely many states (knossos#25). They are typed arrays,
- * because a Map or Set throws at 2^24 entries.
+ * Both tables are filled on demand, so a model may have infinitely many states (knossos#25). A Map or Set throws at
+ * 2^24 entries, so they are hash tables in typed arrays. A lookup starts at the slot that the hash selects, and moves
+ * forward until it finds the entry or an empty slot. Empty slots are 0, which is why state IDs are stored plus 1.
  */
 export class States<Operation, Result, State> {
   private readonly model: Model<Operation, Result, State>
   private readonly problem: Problem<Operation, Result>
   private readonly meter: Meter
+  /** `values`, `encodings` and `hashes` are indexed by state ID. */
   private readonly values: State[] = []
   private readonly encodings: string[] = []
   /** The hashes of the encodings, so that growing a table is fast (porcupine#44). */
   private readonly hashes: number[] = []
-  /** An open-addressing table. Each slot holds a state's ID plus 1, or 0 if it is empty. */
-  private slots = new Int32Array(64)
-  /** An open-addressing table of triples: the state's ID plus 1, the call class, and the next state or -1. */
-  private steps = new Int32Array(3 * 64)
-  private stepCount = 0
+  /** Finds a state by its encoding. Each slot is one integer: the state's ID plus 1. */
+  private stateTable = new Int32Array(64)
+  /** Each slot is three integers: a state's ID plus 1, a call class, and the ID of the next state or -1. */
+  private transitionTable = new Int32Array(3 * 64)
+  private transitionCount = 0
 
   constructor(model: Model<Operation, Result, State>, problem: Problem<Operation, Result>, meter: Meter) {
     this.model = model
     this.problem = problem
     this.meter = meter
-    meter.take(this.slots.byteLength + this.steps.byteLength)
+    meter.take(this.stateTable.byteLength + this.transitionTable.byteLength)
   }
 
   /**
-   * Returns the state's ID, assigning one if the state is new. With `lineage`, states are not compared, so each is new.
+   * Returns the state's ID, and assigns one if the state is new. A model whose `encode` is `'lineage'` has no way to
+   * compare states, so each of its states counts as new.
    */
   intern(state: State): number {
     const { encode } = this.model
@@ -59,17 +62,18 @@ export class States<Operation, Result, State> {
 
     const text = encode(state)
     const hash = hashText(text)
-    let slot = hash & (this.slots.length - 1)
+    let slot = hash & (this.stateTable.length - 1)
     for (;;) {
-      const found = (this.slots[slot] ?? 0) - 1
+      const found = (this.stateTable[slot] ?? 0) - 1
       if (found < 0) break
       if (this.hashes[found] === hash && this.encodings[found] === text) return found
-      slot = (slot + 1) & (this.slots.length - 1)
+      slot = (slot + 1) & (this.stateTable.length - 1)
     }
 
     const id = this.add(state, text, hash)
-    this.slots[slot] = id + 1
-    if (2 * this.values.length > this.slots.length) this.growSlots()
+    this.stateTable[slot] = id + 1
+    // The table grows when it is half full.
+    if (2 * this.values.length > this.stateTable.length) this.growStateTable()
     return id
   }
 
@@ -80,24 +84,26 @@ export class States<Operation, Result, State> {
   /** Returns the ID of the state after a call of this class, or -1 if the call's result is impossible in this state. */
   next(state: number, callClass: number): number {
     let slot = this.slotOf(state, callClass)
-    while (this.steps[slot] !== 0) {
-      if (this.steps[slot] === state + 1 && this.steps[slot + 1] === callClass) return this.steps[slot + 2] ?? -1
+    while (this.transitionTable[slot] !== 0) {
+      if (this.transitionTable[slot] === state + 1 && this.transitionTable[slot + 1] === callClass)
+        return this.transitionTable[slot + 2] ?? -1
       slot += 3
-      if (slot === this.steps.length) slot = 0
+      if (slot === this.transitionTable.length) slot = 0
     }
 
+    // The transition is not cached, so the model has to run. That may be slow, so the time limit is checked first.
     this.meter.readClock()
     const { operation, result } = classAt(this.problem, callClass)
     const before = this.value(state)
     const after = this.model.step(before, operation, result)
     const next = this.idAfter(after, before, state)
 
-    this.steps[slot] = state + 1
-    this.steps[slot + 1] = callClass
-    this.steps[slot + 2] = next
-    this.stepCount++
+    this.transitionTable[slot] = state + 1
+    this.transitionTable[slot + 1] = callClass
+    this.transitionTable[slot + 2] = next
+    this.transitionCount++
     // The table, which has three integers per slot, grows when it is half full.
-    if (6 * this.stepCount > this.steps.length) this.growSteps()
+    if (6 * this.transitionCount > this.transitionTable.length) this.growTransitionTable()
     return next
   }
 
@@ -118,35 +124,35 @@ export class States<Operation, Result, State> {
     return this.values.length - 1
   }
 
-  /** Returns the offset in `steps` at which the search for this state and call class begins. */
+  /** Returns the offset in `transitionTable` at which the search for this state and call class begins. */
   private slotOf(state: number, callClass: number): number {
-    const slots = this.steps.length / 3
+    const slots = this.transitionTable.length / 3
     return 3 * (mix(Math.imul(state, 0x9e3779b1) ^ callClass) & (slots - 1))
   }
 
-  private growSlots(): void {
-    const length = 2 * this.slots.length
+  private growStateTable(): void {
+    const length = 2 * this.stateTable.length
     this.meter.take(Int32Array.BYTES_PER_ELEMENT * length)
-    const slots = new Int32Array(length)
+    const larger = new Int32Array(length)
     for (const [id, hash] of this.hashes.entries()) {
       let slot = hash & (length - 1)
-      while (slots[slot] !== 0) slot = (slot + 1) & (length - 1)
-      slots[slot] = id + 1
+      while (larger[slot] !== 0) slot = (slot + 1) & (length - 1)
+      larger[slot] = id + 1
     }
-    this.meter.release(this.slots.byteLength)
-    this.slots = slots
+    this.meter.release(this.stateTable.byteLength)
+    this.stateTable = larger
   }
 
-  private growSteps(): void {
-    const old = this.steps
+  private growTransitionTable(): void {
+    const old = this.transitionTable
     this.meter.take(2 * old.byteLength)
-    this.steps = new Int32Array(2 * old.length)
+    this.transitionTable = new Int32Array(2 * old.length)
     for (let i = 0; i < old.length; i += 3) {
-      const state = old[i] ?? 0
-      if (state === 0) continue
-      let slot = this.slotOf(state - 1, old[i + 1] ?? 0)
-      while (this.steps[slot] !== 0) slot = slot + 3 === this.steps.length ? 0 : slot + 3
-      this.steps.set(old.subarray(i, i + 3), slot)
+      const statePlusOne = old[i] ?? 0
+      if (statePlusOne === 0) continue
+      let slot = this.slotOf(statePlusOne - 1, old[i + 1] ?? 0)
+      while (this.transitionTable[slot] !== 0) slot = slot + 3 === this.transitionTable.length ? 0 : slot + 3
+      this.transitionTable.set(old.subarray(i, i + 3), slot)
     }
     this.meter.release(old.byteLength)
   }

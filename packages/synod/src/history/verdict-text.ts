@@ -30,8 +30,8 @@ export function verdictText<Operation, Result, State>(
 }
 
 /**
- * Formats an explanation: the call that no order explains (`blocked`), a table of the calls that contradict it
- * (`window`), and the states that were possible before those.
+ * Formats the explanation of a violation. It names the call that no order explains (`blocked`), and shows a table of
+ * the calls that contradict it (`window`) with the states that were possible `before` those calls.
  */
 function explanationText<Operation, Result, State>(
   { partition, blocked, window, before, possible, others, proof }: Explanation<Operation, Result>,
@@ -46,12 +46,17 @@ function explanationText<Operation, Result, State>(
     `Possible states before these operations: ${shortList(before)}`,
   ]
 
+  // `possible` lists the states at the blocked call's response. It is empty if there were too many to track.
   if (possible.length > 0 && possible.join() !== before.join())
     lines.push(`Possible states when the response arrived: ${shortList(possible)}`)
+
+  // `others` counts the calls that were left out of the window.
   if (others > 0)
     lines.push(
       `Not shown: ${count(others, 'operation')} invoked by then, either included in these states or irrelevant.`,
     )
+
+  // `proof` contradicts the blocked call without assuming any earlier state. It adds nothing unless it is longer.
   if (proof.length > window.length)
     lines.push(
       '',
@@ -81,6 +86,7 @@ function callTable<Operation, Result, State>(
   })
 
   const table = columns([['', 'from', 'to', 'client', 'operation'], ...rows])
+  // The note about omitted rows goes right below the heading.
   if (hidden > 0) table.splice(1, 0, `… ${count(hidden, 'earlier operation')}`)
   return table.map((line) => `  ${line}`)
 }

@@ -4,8 +4,8 @@ import type { Meter } from './limits.ts'
 import { mix } from './states.ts'
 
 /**
- * A bit set of call numbers. A search places calls roughly in order, so the set begins with full words and ends with
- * empty ones. `low` and `high` delimit the words between them.
+ * A bit set of call numbers, with 32 in each word. A search places calls roughly in order, so a typical set looks like
+ * `full, full, mixed, mixed, empty, empty`. `low` and `high` delimit the mixed words, which alone need to be stored.
  */
 export class CallSet {
   readonly words: Int32Array
@@ -38,42 +38,49 @@ export class CallSet {
   }
 }
 
+/** The usual length of a chunk, in 32-bit words. */
 const chunkWords = 1 << 16
 
+/** The number of words at the start of an entry, before those of its calls. */
+const entryHeaderWords = 4
+
 /**
- * Lowe's cache (2017) of the configurations that a linearizability search has visited, so that it explores none twice.
- * A configuration is a model state, with the calls that were placed to reach it: _known_ calls, which completed, and
- * calls with an _unknown_ outcome. A configuration subsumes those that differ only by placing more unknown calls.
- * Comparisons are exact, never by hash alone.
+ * Remembers the _configurations_ that a linearizability search has visited, so that it explores none twice (Lowe 2017).
+ * A configuration is a model state, with two sets of the calls that were placed (put into the order) to reach it: the
+ * _completed_ calls, and those with an _unknown_ outcome. Comparisons are exact, never by hash alone.
  *
- * A hash table points to one entry for each pair of a state and known calls. Each entry has a linked list of the sets
- * of unknown calls that it was reached with. Both are stored in chunks of integers, and a _place_ is a position in
- * those:
+ * An unknown call that is not placed yet is an option that the search still has. So a configuration is also skipped if
+ * an earlier one had the same state and completed calls, and only a subset of its unknown calls.
+ *
+ * A hash table points to one _entry_ for each pair of a state and completed calls. Each entry has a linked list of the
+ * _sets_ of unknown calls that it was reached with. Both are stored in chunks of integers, and an _address_ is the
+ * chunk's index times `chunkLength`, plus the offset in that chunk.
  *
  * ```text
- * entry:  place of the first set, or -1 | state | index of the first word | word count | words of the known calls…
- * set:    place of the next set, or -1 | words of the unknown calls…
+ * offset  0                                1      2            3           4…
+ * entry:  address of the first set, or -1  state  CallSet.low  word count  the mixed words of the completed calls
+ * set:    address of the next set, or -1   all words of the unknown calls…
  * ```
- *
- * An entry omits the leading words that are full, and the trailing words that are empty.
  */
 export class Visited {
   private readonly meter: Meter
+  /** The length of a set of unknown calls, in words. It is 0 if the history has no such calls. */
   private readonly unknownWords: number
   private readonly chunks: Int32Array[] = []
   private readonly chunkLength: number
   /** The number of words that are in use in the last chunk. */
   private used: number
-  /** An open-addressing table of pairs: the hash, and the entry's place plus 1, which is 0 in an empty slot. */
+  /** The hash table, with linear probing. Each slot is two integers: a hash, and an address plus 1, or 0 if empty. */
   private slots = new Int32Array(2 * 256)
   private count = 0
 
-  constructor(knownWords: number, unknownWords: number, meter: Meter) {
+  constructor(completedWords: number, unknownWords: number, meter: Meter) {
     this.meter = meter
     this.unknownWords = unknownWords
-    // A power of two, so that a place splits into chunk and offset. It must hold any entry or set, with its header.
+    // The length is a power of two, so that a bit mask extracts an address's offset. A chunk must hold any entry or
+    // set, and 8 words are enough for the headers.
     let length = chunkWords
-    while (length < knownWords + unknownWords + 8) length *= 2
+    while (length < completedWords + unknownWords + 8) length *= 2
     this.chunkLength = length
     // There is no chunk yet. Counting it as full makes the first allocation create one.
     this.used = length
@@ -81,121 +88,130 @@ export class Visited {
   }
 
   /**
-   * Records a configuration. Returns true if it is new, and false if it is known or subsumed. `hash` is that of
-   * `known`.
+   * Records a configuration. Returns true if it has to be explored, and false if an earlier one covers it. `hash` is
+   * the caller's hash of `completed`, and `state` is the state's ID.
    */
-  add(known: CallSet, hash: number, unknown: CallSet, state: number): boolean {
+  add(completed: CallSet, hash: number, unknown: CallSet, state: number): boolean {
     const mask = this.slots.length / 2 - 1
+    // Multiplying by a large odd constant spreads the small state IDs over all 32 bits, before they join the hash.
     const entryHash = mix(hash ^ Math.imul(state + 1, 0x9e3779b1)) | 0
     let slot = entryHash & mask
-    for (;;) {
-      const place = (this.slots[2 * slot + 1] ?? 0) - 1
-      if (place < 0) break
-      if (this.slots[2 * slot] === entryHash && this.isEntry(place, known, state)) return this.addTo(place, unknown)
+    while (this.slots[2 * slot + 1] !== 0) {
+      const address = (this.slots[2 * slot + 1] ?? 0) - 1
+      if (this.slots[2 * slot] === entryHash && this.isEntry(address, completed, state))
+        return this.addSetUnlessCovered(address, unknown)
       slot = (slot + 1) & mask
     }
 
+    // The lookup has reached an empty slot, so the entry is new, and takes that slot.
     this.slots[2 * slot] = entryHash
-    this.slots[2 * slot + 1] = this.append(known, unknown, state) + 1
+    this.slots[2 * slot + 1] = this.appendEntry(completed, unknown, state) + 1
     this.count++
     // The table, which has two integers per slot, grows when it is two thirds full.
-    if (3 * this.count > this.slots.length) this.grow()
+    if (3 * this.count > this.slots.length) this.growTable()
     return true
   }
 
-  /** Whether the entry at `place` has this state and these known calls. The offsets follow the layout above. */
-  private isEntry(place: number, { words, low, high }: CallSet, state: number): boolean {
-    const chunk = this.chunkOf(place)
-    const at = place & (this.chunkLength - 1)
+  /** Whether the entry at `address` has this state and these completed calls. The offsets follow the layout above. */
+  private isEntry(address: number, { words, low, high }: CallSet, state: number): boolean {
+    const chunk = this.chunkOf(address)
+    const offset = address & (this.chunkLength - 1)
     const length = Math.max(0, high - low + 1)
-    if (chunk[at + 1] !== state || chunk[at + 2] !== low || chunk[at + 3] !== length) return false
-    for (let i = 0; i < length; i++) if (chunk[at + 4 + i] !== words[low + i]) return false
+    if (chunk[offset + 1] !== state || chunk[offset + 2] !== low || chunk[offset + 3] !== length) return false
+    for (let i = 0; i < length; i++) if (chunk[offset + entryHeaderWords + i] !== words[low + i]) return false
     return true
   }
 
   /** Adds a set of unknown calls to an entry and returns true, unless the entry already has a subset of it. */
-  private addTo(place: number, unknown: CallSet): boolean {
+  private addSetUnlessCovered(address: number, unknown: CallSet): boolean {
+    // Without unknown calls, the entry is the whole configuration, which was therefore visited.
     if (this.unknownWords === 0) return false
 
-    const entry = this.chunkOf(place)
-    const head = place & (this.chunkLength - 1)
-    for (let set = entry[head] ?? -1; set >= 0;) {
-      const chunk = this.chunkOf(set)
-      const at = set & (this.chunkLength - 1)
-      if (this.isSubset(chunk, at, unknown)) return false
-      set = chunk[at] ?? -1
+    const entryChunk = this.chunkOf(address)
+    const entryOffset = address & (this.chunkLength - 1)
+    let setAddress = entryChunk[entryOffset] ?? -1
+    while (setAddress >= 0) {
+      const chunk = this.chunkOf(setAddress)
+      const offset = setAddress & (this.chunkLength - 1)
+      if (this.isSubset(chunk, offset, unknown)) return false
+      setAddress = chunk[offset] ?? -1
     }
-    entry[head] = this.appendSet(unknown, entry[head] ?? -1)
+
+    // The new set becomes the first in the entry's list.
+    entryChunk[entryOffset] = this.appendSet(unknown, entryChunk[entryOffset] ?? -1)
     return true
   }
 
-  /** Whether the set that is stored at `at` is a subset of `unknown`. */
-  private isSubset(chunk: Int32Array, at: number, unknown: CallSet): boolean {
+  /** Whether the set that is stored at `offset` is a subset of `unknown`. */
+  private isSubset(chunk: Int32Array, offset: number, unknown: CallSet): boolean {
     for (let i = 0; i < this.unknownWords; i++)
-      if (((chunk[at + 1 + i] ?? 0) & ~(unknown.words[i] ?? 0)) !== 0) return false
+      if (((chunk[offset + 1 + i] ?? 0) & ~(unknown.words[i] ?? 0)) !== 0) return false
     return true
   }
 
-  private append({ words, low, high }: CallSet, unknown: CallSet, state: number): number {
+  /** Stores a new entry with its first set, and returns its address. */
+  private appendEntry({ words, low, high }: CallSet, unknown: CallSet, state: number): number {
     const set = this.unknownWords === 0 ? -1 : this.appendSet(unknown, -1)
     const length = Math.max(0, high - low + 1)
-    const place = this.allocate(4 + length)
-    const chunk = this.chunkOf(place)
-    const at = place & (this.chunkLength - 1)
-    chunk[at] = set
-    chunk[at + 1] = state
-    chunk[at + 2] = low
-    chunk[at + 3] = length
-    for (let i = 0; i < length; i++) chunk[at + 4 + i] = words[low + i] ?? 0
-    return place
+    const address = this.allocate(entryHeaderWords + length)
+    const chunk = this.chunkOf(address)
+    const offset = address & (this.chunkLength - 1)
+    chunk[offset] = set
+    chunk[offset + 1] = state
+    chunk[offset + 2] = low
+    chunk[offset + 3] = length
+    for (let i = 0; i < length; i++) chunk[offset + entryHeaderWords + i] = words[low + i] ?? 0
+    return address
   }
 
+  /** Stores a set that links to the set at the address `next`, and returns its own address. */
   private appendSet(unknown: CallSet, next: number): number {
-    const place = this.allocate(1 + this.unknownWords)
-    const chunk = this.chunkOf(place)
-    const at = place & (this.chunkLength - 1)
-    chunk[at] = next
-    chunk.set(unknown.words, at + 1)
-    return place
+    const address = this.allocate(1 + this.unknownWords)
+    const chunk = this.chunkOf(address)
+    const offset = address & (this.chunkLength - 1)
+    chunk[offset] = next
+    chunk.set(unknown.words, offset + 1)
+    return address
   }
 
-  /** Reserves consecutive words in one chunk, and returns their place. */
+  /** Reserves consecutive words in one chunk, and returns their address. */
   private allocate(words: number): number {
     assert(words <= this.chunkLength, 'an entry must fit into a chunk')
     if (this.used + words > this.chunkLength) {
-      // A place must fit into 31 bits.
+      // Addresses are stored as signed 32-bit integers.
       if ((this.chunks.length + 1) * this.chunkLength > 0x7fff_ffff) throw new LimitReached('memory')
       // Most histories need little of their first chunk, so it begins small.
       const length = this.chunks.length === 0 ? Math.min(this.chunkLength, 512) : this.chunkLength
-      this.meter.take(4 * length)
+      this.meter.take(Int32Array.BYTES_PER_ELEMENT * length)
       this.chunks.push(new Int32Array(length))
       this.used = 0
     }
 
-    const place = (this.chunks.length - 1) * this.chunkLength + this.used
+    const address = (this.chunks.length - 1) * this.chunkLength + this.used
     this.used += words
-    if (this.chunks.length === 1) this.growFirst()
-    return place
+    if (this.chunks.length === 1) this.growFirstChunk()
+    return address
   }
 
-  private growFirst(): void {
+  /** Enlarges the first chunk, which began small, if it no longer holds the words in use. */
+  private growFirstChunk(): void {
     const first = present(this.chunks[0], 'the first chunk must exist')
     if (this.used <= first.length) return
 
     let { length } = first
     while (length < this.used) length *= 2
-    this.meter.take(4 * length)
+    this.meter.take(Int32Array.BYTES_PER_ELEMENT * length)
     const larger = new Int32Array(length)
     larger.set(first)
     this.chunks[0] = larger
     this.meter.release(first.byteLength)
   }
 
-  private chunkOf(place: number): Int32Array {
-    return present(this.chunks[Math.floor(place / this.chunkLength)], 'a position must be inside a chunk')
+  private chunkOf(address: number): Int32Array {
+    return present(this.chunks[Math.floor(address / this.chunkLength)], 'a position must be inside a chunk')
   }
 
-  private grow(): void {
+  private growTable(): void {
     const old = this.slots
     this.meter.take(2 * old.byteLength)
     this.slots = new Int32Array(2 * old.length)

@@ -5,7 +5,7 @@ import { PairMap } from '../pair-map.ts'
 import type { Happening, Scene, Shows } from '../scene.ts'
 import type { Independence, Property, Space } from '../space.ts'
 import { Symmetry } from '../symmetry.ts'
-import type { Cost } from './budget.ts'
+import type { Counter } from './budget.ts'
 import { checkSystem, hasLiveness } from './check-system.ts'
 import { commutation } from './commutation.ts'
 import { eventId, eventKind, kindOf, subjectOf } from './event-ids.ts'
@@ -18,34 +18,50 @@ import { PropertyChecker } from './property-checker.ts'
 import type { Envelope, EnvironmentOf, HistoryFold, MessageOf, Participant, System } from './system.ts'
 import { Transitions, type Transition } from './transitions.ts'
 
-/** What becomes of the message, indexed by `eventKind`. A local event has no message. */
+/**
+ * What an event does with its message. The index is the `eventKind`: delivery, loss, local event (which has no message)
+ * and duplicate.
+ */
 const fates = ['delivered', 'lost', undefined, 'doubled'] as const
 
 /**
  * The state space of a `System`: nodes that run a protocol class, and the messages between them. Pass it to `search`,
  * `searchWithSleepSets` or `randomWalk`.
  *
- * A state is an array of integers, most of which are the IDs of interned values:
+ * A search keeps millions of states, so a state is only a short array of integers, called _slots_. Large values are
+ * _interned_: each distinct value is stored once, and states refer to it by an ID.
  *
  * ```text
  * node 0 | … | node n - 1 | history | used budget | the network's slots | a bit for each envelope in flight
  * ```
  *
- * A node's slot holds a _component_: the ID of its memory, timers and disk. An _envelope_ is a message with its sender
- * and recipient. The _budget_ counts the events that are bounded, such as crashes. To compute a successor, this class
- * copies the state, looks up the event's effect on one node in a cache, and applies that effect to the copy.
+ * - A node's slot holds a _component_, which is the ID of that node's memory, timers and disk.
+ * - The _history_ is what `System.history` has recorded of the nodes' outputs, such as their decisions.
+ * - The _budget_ has a counter for each kind of event that the bounds limit, such as crashes.
+ * - An _envelope_ is the ID of a message with its sender and recipient.
+ *
+ * An event is the delivery, loss or duplication of a message, or a _local event_ of one node, such as a timeout. To
+ * compute a successor, this class copies the state, looks up the event's effect on the node (a _transition_) in a
+ * cache, and applies that effect to the copy.
  */
 export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, History> implements Space, Shows {
   readonly properties: readonly Property[]
+  /** Tells which events lead to the same state in either order. Undefined if that is not known. */
   readonly independence: Independence | undefined
+  /** With `System.symmetric`, maps all states that differ only in node names to one of them. */
   readonly representative: ((state: Int32Array) => Int32Array) | undefined
   private readonly system: System<P, Env, History>
   private readonly transitions: Transitions<P, Env, History>
   private readonly network: Network
   private readonly checker: PropertyChecker<P, Env, History>
-  private readonly irrelevantEnvelopes: IrrelevantEnvelopes<P, Env, History> | undefined
+  /**
+   * `System.dead` selects the messages that can no longer affect their recipient. If it is given, one of these two
+   * fields is set. Normally those messages are dropped. With `System.prove` they stay in flight, and the search checks
+   * that they really have no effect.
+   */
+  private readonly envelopesToDrop: IrrelevantEnvelopes<P, Env, History> | undefined
   private readonly irrelevanceCheck: IrrelevanceCheck<P, Env, History> | undefined
-  /** Undefined while the events of `before` run, because those are never excluded. */
+  /** The events that `Bounds.excluded` forbids. Unset during the opening steps (`System.before`), which are exempt. */
   private excluded: ExcludedEvents | undefined
   private readonly histories = new Interner<History>()
   /** Maps a history and the outputs of an event to the next history. */
@@ -54,7 +70,10 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   private readonly budgetSlot: number
   /** The index at which a state's bit set of envelopes begins. */
   private readonly bitsStart: number
-  /** Whether an _idle_ delivery, which has no effect on its recipient, counts as a transition. */
+  /**
+   * An _idle_ delivery has no effect on its recipient. Normally the search skips it, and the message stays in flight.
+   * If this is true, the delivery leads to a successor like any other.
+   */
   private readonly countsIdleDeliveries: boolean
   /** The envelopes that `listDeliverable` found last. The array is reused, so it may have stale entries at its end. */
   private readonly deliverable: number[] = []
@@ -66,31 +85,32 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   constructor(system: System<P, Env, History>) {
     checkSystem(system)
 
-    const nodes = system.nodes.length
+    const nodeCount = system.nodes.length
     this.system = system
     this.transitions = new Transitions(system)
-    this.historySlot = nodes
-    this.budgetSlot = nodes + 1
+    this.historySlot = nodeCount
+    this.budgetSlot = nodeCount + 1
 
+    // The network must know where the bit set begins, but that depends on how many slots the network itself takes. So a
+    // throwaway network with a dummy layout is created first, only to read that number.
     const { envelopes } = this.transitions
-    const pairs = nodes * nodes
-    const networkSlot = nodes + 2
-    // The bit set follows the network's slots, so a throwaway network is asked how many slots it needs.
-    const { slots } = createNetwork(system.network, { slot: 0, bits: 0 }, envelopes, pairs)
-    this.bitsStart = networkSlot + slots
-    this.network = createNetwork(system.network, { slot: networkSlot, bits: this.bitsStart }, envelopes, pairs)
-    // If an ignored message stayed in flight, fairness would deliver it again when it is no longer ignored.
-    this.countsIdleDeliveries = this.network.countsAll || system.everyDelivery === true || hasLiveness(system)
+    const pairCount = nodeCount * nodeCount
+    const firstSlot = nodeCount + 2
+    const { slots } = createNetwork(system.network, { firstSlot: 0, bitsStart: 0 }, envelopes, pairCount)
+    this.bitsStart = firstSlot + slots
+    this.network = createNetwork(system.network, { firstSlot, bitsStart: this.bitsStart }, envelopes, pairCount)
+
+    // A liveness check assumes that every message in flight is eventually delivered. If a message that its recipient
+    // has ignored stayed in flight, it would get a second chance, which it does not have in reality.
+    this.countsIdleDeliveries = this.network.hasQueues || system.everyDelivery === true || hasLiveness(system)
 
     this.checker = new PropertyChecker(system, this.transitions, this.histories)
     this.properties = this.checker.properties
 
-    // `dead` selects the messages that can no longer affect their recipient. They are dropped, or with `prove` they
-    // stay in flight, so that the search can check that they really have no effect.
     if (system.dead !== undefined) {
       const irrelevantEnvelopes = new IrrelevantEnvelopes(system, this.transitions, this.bitsStart)
       if (system.prove === true) this.irrelevanceCheck = new IrrelevanceCheck(this.transitions, irrelevantEnvelopes)
-      else this.irrelevantEnvelopes = irrelevantEnvelopes
+      else this.envelopesToDrop = irrelevantEnvelopes
     }
 
     this.next = new Int32Array(this.bitsStart)
@@ -99,7 +119,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     this.independence = commutation(system, this.transitions)
 
     if (system.history !== undefined) {
-      // The initial history gets ID 0, which a new state already holds.
+      // The first history to be interned gets ID 0. A new state is filled with zeros, so it starts with that history.
       const { initial } = system.history
       this.checkHistorySymmetry(initial, () => initial)
       this.histories.number(initial)
@@ -110,6 +130,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     return this.system.nodes
   }
 
+  /** The number of integers in a state. It grows as the search discovers envelopes, each of which needs a bit. */
   get width(): number {
     // An ordered network keeps its queues in slots, and has no bit set.
     if (this.system.network === 'ordered') return this.bitsStart
@@ -118,21 +139,22 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     return this.bitsStart + bitWords
   }
 
+  /** Visits the initial states: all nodes have started, and the opening steps of `System.before` have happened. */
   starts(visit: (state: Int32Array) => void): void {
     const state = new Int32Array(this.width)
     for (const slot of this.system.nodes.keys()) state[slot] = this.transitions.neverStarted(slot)
 
     this.excluded = undefined
-    const prepared: Int32Array[] = []
-    this.startFrom(0, state, (begun) => prepared.push(this.runBefore(begun)))
+    const initialStates: Int32Array[] = []
+    this.startNodesFrom(0, state, (started) => initialStates.push(this.runOpeningSteps(started)))
 
     const patterns = this.system.bounds?.excluded
     if (patterns !== undefined) this.excluded = new ExcludedEvents(patterns, (event) => this.eventText(event))
-    for (const start of prepared) visit(this.withoutExcluded(start))
+    for (const initial of initialStates) visit(this.loseExcludedMessages(initial))
   }
 
   /** Starts the nodes from `slot` on, one after the other, and visits each state that their random choices lead to. */
-  private startFrom(slot: number, state: Int32Array, visit: (state: Int32Array) => void): void {
+  private startNodesFrom(slot: number, state: Int32Array, visit: (state: Int32Array) => void): void {
     if (slot === this.system.nodes.length) {
       visit(state)
       return
@@ -141,38 +163,43 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     for (const transition of this.transitions.firstStarts(slot)) {
       this.copyToNext(state)
       this.apply(slot, transition)
-      this.startFrom(slot + 1, this.next.slice(), visit)
+      this.startNodesFrom(slot + 1, this.next.slice(), visit)
     }
   }
 
   /** Returns the state after the events of `System.before`. */
-  private runBefore(begun: Int32Array): Int32Array {
+  private runOpeningSteps(started: Int32Array): Int32Array {
     const before = this.system.before ?? []
     const losses = this.system.bounds?.losses ?? 0
 
-    return followSteps(begun, before, {
+    return followSteps(started, before, {
       eventText: (event) => this.eventText(event),
       successors: (state, visit) => {
         this.expand(state, visit)
-        // These steps may lose messages even if the bounds allow no loss.
+        // An opening step may lose a message even if the bounds allow no loss, in which case `expand` has offered none.
         if (losses === 0) this.visitLosses(state, this.listDeliverable(state), visit)
       },
     })
   }
 
-  /** Loses the messages that `before` has left in flight, and whose delivery is excluded. */
-  private withoutExcluded(state: Int32Array): Int32Array {
+  /**
+   * The opening steps may have left messages in flight whose delivery is excluded. Removes them from `state`, and
+   * returns it. They are removed one at a time, because on an ordered network each loss uncovers the next message.
+   */
+  private loseExcludedMessages(state: Int32Array): Int32Array {
     const { excluded } = this
     if (excluded === undefined) return state
 
-    for (;;) {
+    const findExcluded = (): number | undefined => {
       const count = this.listDeliverable(state)
-      const envelope = this.deliverable.slice(0, count).find((id) => excluded.has(eventId(eventKind.delivery, id)))
-      if (envelope === undefined) return state
-      this.network.lose(state, envelope)
+      return this.deliverable.slice(0, count).find((id) => excluded.has(eventId(eventKind.delivery, id)))
     }
+    for (let envelope = findExcluded(); envelope !== undefined; envelope = findExcluded())
+      this.network.lose(state, envelope)
+    return state
   }
 
+  /** Visits each state that one event leads to. `next` is a reused array, so a caller that keeps it must copy it. */
   successors(state: Int32Array, visit: (next: Int32Array, event: number) => void): void {
     const { irrelevanceCheck } = this
     if (irrelevanceCheck === undefined) {
@@ -181,9 +208,9 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     }
 
     const count = this.listDeliverable(state)
-    irrelevanceCheck.examine(state, this.deliverable.slice(0, count))
+    irrelevanceCheck.checkState(state, this.deliverable.slice(0, count))
     this.expand(state, (next, event) => {
-      irrelevanceCheck.after(next)
+      irrelevanceCheck.checkSuccessor(next)
       visit(next, event)
     })
   }
@@ -197,12 +224,12 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     for (let i = 0; i < count; i++) {
       const envelope = deliverable[i] ?? 0
       const slot = transitions.envelopes.to(envelope)
-      const outcomes = transitions.delivery(state[slot] ?? 0, envelope)
+      const outcomes = transitions.deliveryTransitions(state[slot] ?? 0, envelope)
       for (let o = 0; o < outcomes.length; o++) {
         const outcome = outcomes[o]
         if (outcome === undefined) continue
         if (outcome.idle && !countsIdleDeliveries) continue
-        if (this.skipIfBeyond(outcome)) continue
+        if (this.skipAndCountIfBeyond(outcome)) continue
 
         this.copyToNext(state)
         network.deliver(this.next, envelope)
@@ -212,34 +239,41 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     }
 
     if (losses !== 0) this.visitLosses(state, count, visit)
-    const duplicateCost = transitions.budget.duplicate
-    if (duplicateCost !== undefined) this.visitDuplicates(state, count, duplicateCost, visit)
-    // The nodes take the slots before the history.
-    for (let slot = 0; slot < this.historySlot; slot++) this.visitLocalEvents(state, slot, visit)
+    const duplicateCounter = transitions.budget.duplicate
+    if (duplicateCounter !== undefined) this.visitDuplicates(state, count, duplicateCounter, visit)
+
+    for (let slot = 0; slot < this.system.nodes.length; slot++) this.visitLocalEvents(state, slot, visit)
   }
 
-  /** Returns the properties among `open` that this state decides. Both are bit masks, as `Space.judge` describes. */
+  /**
+   * Returns the properties among `open` that this state decides, by violating an invariant or satisfying a goal. Both
+   * sets are bit masks, in which bit i stands for `properties[i]`.
+   */
   judge(state: Int32Array, open: number): number {
     const sent = this.checker.readsNetwork(open) ? this.inFlight(state) : []
     return this.checker.check(state, open, sent)
   }
 
-  /** A fair run must eventually deliver each message whose recipient is up, and take the nodes' due local events. */
+  /**
+   * Returns the events that are _due_, which means that a fair run cannot postpone them forever: the delivery of each
+   * message whose recipient is up, and some local events.
+   */
   due(state: Int32Array): readonly number[] {
     const { transitions, deliverable } = this
     const count = this.listDeliverable(state)
-    const isDeliverable = (envelope: number): boolean =>
-      transitions.delivery(state[transitions.envelopes.to(envelope)] ?? 0, envelope).length > 0
+    const isRecipientUp = (envelope: number): boolean =>
+      transitions.deliveryTransitions(state[transitions.envelopes.to(envelope)] ?? 0, envelope).length > 0
 
     const spent = state[this.budgetSlot] ?? 0
     const local = this.system.nodes.flatMap((_, slot) => dueLocalEvents(transitions, state[slot] ?? 0, spent))
-    const deliveries = deliverable.slice(0, count).filter(isDeliverable)
+    const deliveries = deliverable.slice(0, count).filter(isRecipientUp)
     return [
       ...deliveries.map((envelope) => eventId(eventKind.delivery, envelope)),
       ...local.map((localEvent) => eventId(eventKind.local, localEvent)),
     ]
   }
 
+  /** Describes how the state decides the property with this index. */
   finding(state: Int32Array, property: number): string {
     return this.checker.text(state, property)
   }
@@ -256,6 +290,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     return eventText.local(transitions.nodeAt(local.slot), local.event, this.system.bounds?.inputs ?? [])
   }
 
+  /** Describes an event for display, together with its message, if it has one. */
   happening(event: number): Happening {
     const text = this.eventText(event)
     if (kindOf(event) === eventKind.local) return { text }
@@ -264,6 +299,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     return { text, delivery: { envelope, fate: fates[kindOf(event)] ?? 'delivered' } }
   }
 
+  /** Decodes a state for display. */
   scene(state: Int32Array): Scene {
     const nodes = this.system.nodes.map((_, slot) => this.transitions.view(state[slot] ?? 0))
     const messages = this.inFlight(state)
@@ -289,34 +325,36 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     return [...images, ...sent].join('\n')
   }
 
+  /** Lists, for the search's report, the behavior that the search has not explored. */
   leftOut(): readonly string[] {
     const { transitions } = this
     const { bounds = {}, before = [] } = this.system
 
-    const excluded = transitions.budget.leftOut()
-    if (before.length > 0) excluded.push(`runs that begin otherwise than: ${before.map(describeStep).join('; ')}`)
-    if (bounds.excluded !== undefined) excluded.push(`these events: ${bounds.excluded.map(describeStep).join('; ')}`)
+    const notExplored = transitions.budget.leftOut()
+    if (before.length > 0) notExplored.push(`runs that begin otherwise than: ${before.map(describeStep).join('; ')}`)
+    if (bounds.excluded !== undefined) notExplored.push(`these events: ${bounds.excluded.map(describeStep).join('; ')}`)
 
     if (this.skippedTransitions > 0)
-      excluded.push(`${this.skippedTransitions} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
+      notExplored.push(`${this.skippedTransitions} transitions beyond ${bounds.withinText ?? 'the bound on states'}`)
 
     if (bounds.crashes === undefined || bounds.crashes === 0) {
       const exception =
         bounds.damage === undefined ? '' : `, except that ${bounds.damage.node} may restart once with a damaged disk`
-      excluded.push(`crashes${exception}`)
+      notExplored.push(`crashes${exception}`)
     }
-    if (this.system.recovers === false) excluded.push('restarts')
+    if (this.system.recovers === false) notExplored.push('restarts')
 
-    if (bounds.losses === undefined && hasLiveness(this.system)) excluded.push('losses')
+    // A run that never delivers a message behaves as if the message were lost. A liveness check has no such runs.
+    if (bounds.losses === undefined && hasLiveness(this.system)) notExplored.push('losses')
     else if (bounds.losses === undefined)
-      excluded.push('losses, but for this: a message that is never delivered is as good as lost')
+      notExplored.push('losses, but for this: a message that is never delivered is as good as lost')
     if (this.system.network !== 'duplicating' && transitions.budget.duplicate === undefined)
-      excluded.push('messages that arrive twice')
+      notExplored.push('messages that arrive twice')
 
-    if (bounds.firesText !== undefined) excluded.push(bounds.firesText)
-    if (this.system.sync === 'at once') excluded.push('disks that are late: what is persisted is durable at once')
+    if (bounds.firesText !== undefined) notExplored.push(bounds.firesText)
+    if (this.system.sync === 'at once') notExplored.push('disks that are late: what is persisted is durable at once')
 
-    return excluded
+    return notExplored
   }
 
   statistics(): Readonly<Record<string, number>> {
@@ -334,7 +372,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   /** Fills `deliverable` with the envelopes that may be delivered, and returns their number. */
   private listDeliverable(state: Int32Array): number {
     const { deliverable, transitions } = this
-    const count = this.network.ready(state, deliverable)
+    const count = this.network.listDeliverable(state, deliverable)
     const { deliveryOrder } = this.system
     if (deliveryOrder === undefined) return count
 
@@ -348,26 +386,27 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   private visitLocalEvents(state: Int32Array, slot: number, visit: (next: Int32Array, event: number) => void): void {
     const { transitions, budgetSlot } = this
     const component = state[slot] ?? 0
-    const localEvents = transitions.localEvents(component)
+    const localEvents = transitions.possibleEvents(component)
 
     for (let i = 0; i < localEvents.length; i++) {
-      const happening = localEvents[i]
-      if (happening === undefined) continue
-      const { number, cost } = happening
+      const localEvent = localEvents[i]
+      if (localEvent === undefined) continue
+      const { number, counter } = localEvent
       const event = eventId(eventKind.local, number)
       if (this.excluded?.has(event) === true) continue
-      if (cost !== undefined && !transitions.budget.affords(state[budgetSlot] ?? 0, cost)) continue
+      if (counter !== undefined && !transitions.budget.allowOrRecordRefusal(state[budgetSlot] ?? 0, counter)) continue
 
-      const outcomes = transitions.transitionsOf(happening, component)
+      const outcomes = transitions.transitionsOf(localEvent, component)
       for (let o = 0; o < outcomes.length; o++) {
         const outcome = outcomes[o]
-        if (outcome === undefined || outcome.idle || this.skipIfBeyond(outcome)) continue
+        if (outcome === undefined || outcome.idle || this.skipAndCountIfBeyond(outcome)) continue
 
         this.copyToNext(state)
-        if (cost !== undefined) this.spend(cost)
-        if (happening.isCrash) {
-          // Messages of a node to itself are in its memory, and are lost with it.
-          const nodeCount = this.historySlot
+        if (counter !== undefined) this.spend(counter)
+        if (localEvent.isCrash) {
+          // A node's messages to itself exist only in its memory, so the crash loses them. The index of a pair of nodes
+          // is `sender * nodeCount + recipient`.
+          const nodeCount = this.system.nodes.length
           this.network.losePair(this.next, slot * nodeCount + slot)
         }
         this.apply(slot, outcome)
@@ -379,34 +418,35 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   /** Visits the successors that lose one of the first `count` envelopes in `deliverable`. */
   private visitLosses(state: Int32Array, count: number, visit: (next: Int32Array, event: number) => void): void {
     const { budget } = this.transitions
-    const cost = budget.loss
-    if (cost !== undefined && count > 0 && !budget.affords(state[this.budgetSlot] ?? 0, cost)) return
+    const counter = budget.loss
+    // Without a message there is nothing to lose, so the budget is not asked, and records no refusal.
+    if (counter !== undefined && count > 0 && !budget.allowOrRecordRefusal(state[this.budgetSlot] ?? 0, counter)) return
 
     for (let i = 0; i < count; i++) {
       const envelope = this.deliverable[i] ?? 0
       this.copyToNext(state)
       this.network.lose(this.next, envelope)
-      if (cost !== undefined) this.spend(cost)
+      if (counter !== undefined) this.spend(counter)
       visit(this.next, eventId(eventKind.loss, envelope))
     }
   }
 
-  /** Visits the successors by deliveries that leave a duplicate in flight. */
+  /** Visits the successors that deliver one of the first `count` envelopes in `deliverable`, and keep it in flight. */
   private visitDuplicates(
     state: Int32Array,
     count: number,
-    cost: Cost,
+    counter: Counter,
     visit: (next: Int32Array, event: number) => void,
   ): void {
     const { transitions, budgetSlot } = this
-    if (count > 0 && !transitions.budget.affords(state[budgetSlot] ?? 0, cost)) return
+    if (count > 0 && !transitions.budget.allowOrRecordRefusal(state[budgetSlot] ?? 0, counter)) return
 
     for (const envelope of this.deliverable.slice(0, count)) {
       const slot = transitions.envelopes.to(envelope)
-      for (const outcome of transitions.delivery(state[slot] ?? 0, envelope)) {
-        if (outcome.idle || this.skipIfBeyond(outcome)) continue
+      for (const outcome of transitions.deliveryTransitions(state[slot] ?? 0, envelope)) {
+        if (outcome.idle || this.skipAndCountIfBeyond(outcome)) continue
         this.copyToNext(state)
-        this.spend(cost)
+        this.spend(counter)
         this.apply(slot, outcome)
         visit(this.next, eventId(eventKind.duplicate, envelope))
       }
@@ -414,18 +454,18 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   }
 
   /** Counts a bounded event in the next state's budget. */
-  private spend(cost: Cost): void {
+  private spend(counter: Counter): void {
     const { next, budgetSlot } = this
-    next[budgetSlot] = (next[budgetSlot] ?? 0) + (1 << cost.shift)
+    next[budgetSlot] = (next[budgetSlot] ?? 0) + (1 << counter.shift)
   }
 
   /** Returns whether a transition leads beyond the bounds. If so, it is counted for `leftOut`. */
-  private skipIfBeyond({ beyond }: Transition): boolean {
+  private skipAndCountIfBeyond({ beyond }: Transition): boolean {
     if (beyond) this.skippedTransitions++
     return beyond
   }
 
-  /** The next state begins as a copy of this one. */
+  /** Begins a successor as a copy of `state`, padded with zeros. */
   private copyToNext(state: Int32Array): void {
     if (this.next.length < this.width) this.next = new Int32Array(this.width)
     const { next } = this
@@ -442,52 +482,60 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const before = this.next[slot] ?? 0
     this.next[slot] = component
     // `outputs` is the ID of the node's calls to `decide` and the like, or -1 if it made none.
-    if (outputs >= 0) this.record(outputs)
+    if (outputs >= 0) this.recordOutputs(outputs)
 
-    const { irrelevantEnvelopes, network } = this
-    if (irrelevantEnvelopes !== undefined) irrelevantEnvelopes.drop(this.next, before, transition)
+    const { envelopesToDrop, network } = this
+    if (envelopesToDrop !== undefined) envelopesToDrop.drop(this.next, before, transition)
 
     for (let i = 0; i < sends.length; i++) {
       const envelope = sends[i] ?? 0
-      const isDead = irrelevantEnvelopes?.has(this.next, envelope) === true
+      const isIrrelevant = envelopesToDrop?.has(this.next, envelope) === true
       const isExcluded = this.excluded?.has(eventId(eventKind.delivery, envelope)) === true
-      if (!isDead && !isExcluded) this.next = network.put(this.next, envelope)
+      if (!isIrrelevant && !isExcluded) this.next = network.put(this.next, envelope)
     }
   }
 
   /** Adds an event's outputs to the next state's history. */
-  private record(outputs: number): void {
+  private recordOutputs(outputs: number): void {
     if (this.system.history === undefined) return
 
     const before = this.next[this.historySlot] ?? 0
     const after = this.nextHistories.get(before, outputs)
     // The cache returns -1 if it has no entry.
-    this.next[this.historySlot] = after < 0 ? this.fold(this.system.history, before, outputs) : after
+    this.next[this.historySlot] = after < 0 ? this.computeHistory(this.system.history, before, outputs) : after
   }
 
-  /** Computes and caches the history that follows `before` and the outputs. All three are IDs. */
-  private fold(history: HistoryFold<History>, before: number, outputs: number): number {
+  /** Returns the ID of the history that results from adding `outputs` to the history `before`, and caches it. */
+  private computeHistory(history: HistoryFold<History>, before: number, outputs: number): number {
     const calls = this.transitions.outputs.value(outputs)
     const past = this.histories.value(before)
-    const foldRenamed = (rename: <T>(value: T) => T): History => rename(calls).reduce(history.record, rename(past))
-    const recorded = foldRenamed((value) => value)
-    this.checkHistorySymmetry(recorded, foldRenamed)
+
+    // The computation takes a renaming of the nodes, so that the symmetry check can repeat it under other names.
+    const compute = (rename: <T>(value: T) => T): History => rename(calls).reduce(history.record, rename(past))
+    const recorded = compute((value) => value)
+    this.checkHistorySymmetry(recorded, compute)
 
     const after = this.histories.number(recorded)
     this.nextHistories.set(before, outputs, after)
     return after
   }
 
-  /** Checks that the history of renamed nodes is the renamed history. */
+  /**
+   * Symmetry reduction requires that the history does not depend on node names: renaming the nodes and then computing
+   * the history must give the same result as renaming the computed `history`. Without the reduction, this does nothing.
+   */
   private checkHistorySymmetry(history: History, compute: (rename: <T>(value: T) => T) => History): void {
     for (const names of this.transitions.renamings) {
-      const ofRenamedNodes = compute((value) => names.in(value))
-      if (encode(ofRenamedNodes) !== encode(names.in(history)))
+      const ofRenamedNodes = compute((value) => names.rename(value))
+      if (encode(ofRenamedNodes) !== encode(names.rename(history)))
         throw new NamesMatter('symmetry cannot be used: the history depends on node names')
     }
   }
 
-  /** Builds the symmetry reduction over all permutations of the nodes. */
+  /**
+   * Builds the symmetry reduction. For each permutation of the node names, `Symmetry` needs three functions: where a
+   * slot moves to (`slot`), what the ID in a slot becomes (`component`), and what an envelope becomes (`item`).
+   */
   private symmetryOf({ network }: System<P, Env, History>): Symmetry {
     if (network !== 'set' && network !== 'multiset')
       throw new RangeError(`symmetry requires a set or multiset network, not ${network}`)
@@ -496,11 +544,13 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const renamings = transitions.renamings.map((names) => {
       return {
         slot: (slot: number) => names.slot(slot),
-        component: (number: number, slot: number) => {
-          if (slot < historySlot) return transitions.component(names.slot(slot), names.image(transitions.image(number)))
+        component: (id: number, slot: number) => {
+          const isNodeSlot = slot < historySlot
+          if (isNodeSlot) return transitions.component(names.slot(slot), names.image(transitions.image(id)))
+
           // The budget and an absent history contain no names.
-          if (slot > historySlot || histories.size === 0) return number
-          return histories.number(names.in(histories.value(number)))
+          if (slot > historySlot || histories.size === 0) return id
+          return histories.number(names.rename(histories.value(id)))
         },
         item: (envelope: number) => transitions.envelopes.renamed(envelope, names),
       }
@@ -511,29 +561,34 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
   private inFlight(state: Int32Array): Envelope<MessageOf<P>>[] {
     const list: number[] = []
-    const count = this.network.ready(state, list)
+    const count = this.network.listDeliverable(state, list)
     return list.slice(0, count).map((envelope) => this.transitions.envelopes.value(envelope))
   }
 }
 
 /**
- * Returns the local events of a node that a fair run cannot postpone forever. A timeout is due even if the bounds
- * exclude it, so that a run which ends at a bound is not mistaken for a deadlock. `spent` is the used budget.
+ * Returns the local events of a node that a fair run cannot postpone forever: timeouts, syncs, restarts, and the client
+ * inputs that the used budget (`spent`) still allows.
+ *
+ * A timeout is due even if the bounds keep the timer from firing. Otherwise a run that stops only because of a bound
+ * would have no due event, and would be mistaken for a deadlock.
  */
 function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, History>(
   transitions: Transitions<P, Env, History>,
   component: number,
   spent: number,
 ): number[] {
-  const others = transitions.localEvents(component).filter(({ number, cost }) => {
+  const dueExceptTimeouts = transitions.possibleEvents(component).filter(({ number, counter }) => {
     const { type } = transitions.localEvent(number).event
-    if (type === 'input') return cost !== undefined && transitions.budget.affords(spent, cost)
+    if (type === 'input') return counter !== undefined && transitions.budget.allowOrRecordRefusal(spent, counter)
     return type === 'sync' || type === 'restart'
   })
 
   // An event that may have no effect (`idle`) is not due, because a fair run could repeat it forever in the same state.
-  const candidates = [...transitions.timeouts(component), ...others.map(({ number }) => number)]
-  return candidates.filter((localEvent) => !transitions.happening(component, localEvent).some(({ idle }) => idle))
+  const candidates = [...transitions.timeouts(component), ...dueExceptTimeouts.map(({ number }) => number)]
+  return candidates.filter(
+    (localEvent) => !transitions.localTransitions(component, localEvent).some(({ idle }) => idle),
+  )
 }
 
 /** The texts of events. Replay files identify events by these texts, so they must not change. */

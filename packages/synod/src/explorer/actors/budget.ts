@@ -2,10 +2,10 @@ import type { TimerName } from '../../core/index.ts'
 import type { Bounds, Participant } from './system.ts'
 
 /** The counter that limits one kind of event. */
-export interface Cost {
+export interface Counter {
   /** Describes the limit, such as "crashes than 2". `leftOut` completes it to "more crashes than 2". */
   readonly what: string
-  /** The counter's value is `(spent >>> shift) & mask`. */
+  /** The counter's bits within the packed integer `spent`: its value is `(spent >>> shift) & mask`. */
   readonly shift: number
   readonly mask: number
   readonly limit: number
@@ -16,27 +16,33 @@ export interface Cost {
 /** The budget is stored in a signed 32-bit integer. */
 const bitsMax = 31
 
-type Counted = Pick<Bounds<Participant>, 'crashes' | 'losses' | 'duplicates' | 'timeouts' | 'otherTimeouts'> & {
+/** The bounds that limit a number of events. Only the number of inputs matters here, so their type is left open. */
+type EventBounds = Pick<Bounds<Participant>, 'crashes' | 'losses' | 'duplicates' | 'timeouts' | 'otherTimeouts'> & {
   readonly inputs?: readonly unknown[]
 }
 
 /**
- * Limits the total number of events of each kind in a model checker's run, across all nodes. Each kind has a counter of
- * a few bits, and all counters are packed into one integer of the state, called `spent`. This class only knows that
- * integer's layout.
+ * Limits how often each kind of event may happen in one run of the model checker, such as "at most two crashes, across
+ * all nodes". Each kind has a counter of a few bits. The counts differ from state to state, so they are not kept here:
+ * each state has one integer, called `spent`, into which all of its counters are packed. This class assigns the bits.
  */
 export class Budget {
-  /** These three are undefined if their event never happens. `loss` is also undefined if losses are unlimited. */
-  readonly crash: Cost | undefined
-  readonly loss: Cost | undefined
-  readonly duplicate: Cost | undefined
-  private readonly inputs: readonly Cost[]
-  private readonly timers: ReadonlyMap<TimerName, Cost>
-  private readonly otherTimers: Cost | undefined
-  /** How many bits are in use. */
-  private bits = 0
+  /** Undefined if nodes never crash. */
+  readonly crash: Counter | undefined
+  /** Undefined if there is nothing to count, because messages are either never lost or lost without limit. */
+  readonly loss: Counter | undefined
+  /** Undefined if messages are never duplicated. */
+  readonly duplicate: Counter | undefined
+  /** One counter for each client call in `Bounds.inputs`. */
+  private readonly inputs: readonly Counter[]
+  /** The counters of the timers that have a limit of their own. */
+  private readonly timers: ReadonlyMap<TimerName, Counter>
+  /** The counter that all remaining timers share. Undefined if they have no limit. */
+  private readonly otherTimers: Counter | undefined
+  /** How many bits of `spent` have been assigned. */
+  private bitsInUse = 0
 
-  constructor({ crashes = 0, losses = 0, duplicates = 0, inputs = [], timeouts = {}, otherTimeouts }: Counted) {
+  constructor({ crashes = 0, losses = 0, duplicates = 0, inputs = [], timeouts = {}, otherTimeouts }: EventBounds) {
     this.crash = this.counterUnlessZero('crashes', crashes)
     this.loss = losses === 'any' ? undefined : this.counterUnlessZero('losses', losses)
     this.duplicate = this.counterUnlessZero('deliveries of a message that stays under way', duplicates)
@@ -48,40 +54,40 @@ export class Budget {
     this.otherTimers = otherTimeouts === undefined ? undefined : this.addCounter('timeouts', otherTimeouts)
   }
 
-  input(input: number): Cost | undefined {
+  input(input: number): Counter | undefined {
     return this.inputs[input]
   }
 
   /** Returns the counter of a timer, or undefined if it may fire any number of times. */
-  timer(timer: TimerName): Cost | undefined {
+  timer(timer: TimerName): Counter | undefined {
     return this.timers.get(timer) ?? this.otherTimers
   }
 
   /** Returns whether the event may happen once more. A refusal is counted for `leftOut`. */
-  affords(spent: number, cost: Cost): boolean {
-    if (((spent >>> cost.shift) & cost.mask) < cost.limit) return true
+  allowOrRecordRefusal(spent: number, counter: Counter): boolean {
+    if (((spent >>> counter.shift) & counter.mask) < counter.limit) return true
 
-    cost.refused++
+    counter.refused++
     return false
   }
 
-  /** Describes the limits that the search has reached. */
+  /** Describes the limits that have cut the search short, for its report of what was not explored. */
   leftOut(): string[] {
-    const costs = [this.crash, this.loss, this.duplicate, ...this.timers.values(), this.otherTimers]
-    const reached = costs.filter((cost) => cost !== undefined).filter(({ refused }) => refused > 0)
+    const counters = [this.crash, this.loss, this.duplicate, ...this.timers.values(), this.otherTimers]
+    const reached = counters.filter((counter) => counter !== undefined).filter(({ refused }) => refused > 0)
     return reached.map(({ what, refused }) => `more ${what}, ${refused} times`)
   }
 
-  private counterUnlessZero(what: string, limit: number): Cost | undefined {
+  private counterUnlessZero(what: string, limit: number): Counter | undefined {
     return limit === 0 ? undefined : this.addCounter(what, limit)
   }
 
-  private addCounter(what: string, limit: number): Cost {
-    const shift = this.bits
-    // The number of bits that hold the values up to `limit`.
+  private addCounter(what: string, limit: number): Counter {
+    const shift = this.bitsInUse
+    // The length of `limit` in binary, such as 2 bits for a limit of 3.
     const bits = 32 - Math.clz32(limit)
-    this.bits += bits
-    if (this.bits > bitsMax)
+    this.bitsInUse += bits
+    if (this.bitsInUse > bitsMax)
       throw new RangeError(`the bounds are too large: their counters must fit in ${bitsMax} bits together`)
 
     return { what: `${what} than ${limit}`, shift, mask: 2 ** bits - 1, limit, refused: 0 }

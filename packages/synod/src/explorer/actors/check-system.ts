@@ -1,3 +1,6 @@
+// Validates the options of `new ActorSpace`. A mistake there could otherwise make the model checker verify something
+// other than what the user meant, and still report success.
+
 import { aBoolean, aFunction, anArray, anIntegerFrom, anObject, aString, oneOf } from '../../core/index.ts'
 import { checkReleasedOptions, checkSpelling, checkValue } from '../../core/index.ts'
 import type { Advice, Rule, Rules } from '../../core/index.ts'
@@ -8,6 +11,7 @@ import type { Bounds, EnvironmentOf, Participant, System } from './system.ts'
 const propertyFunctions = { always: ['broken', 'brokenHistory'], sometimes: ['seen', 'sent'], eventually: ['holds'] }
 
 const aCount = anIntegerFrom(0)
+/** A count, or `Infinity`. A `Rule` consists of a test (`accepts`) and a text for the error message (`expected`). */
 const aLimit: Rule = { ...aCount, accepts: (value) => value === Infinity || aCount.accepts(value) }
 
 const systemRules: Rules<System<Participant, never>> = {
@@ -64,11 +68,16 @@ export function checkSystem<P extends Participant, Env extends EnvironmentOf<P>,
   system: System<P, Env, History>,
 ): void {
   const { bounds = {} } = system
+
+  // A misspelled or misplaced option would be ignored, so the properties or faults that it names would go unchecked.
   checkSpelling('ActorSpace', system, ['properties', 'steps', 'bounds', 'byzantine'])
   checkValue('ActorSpace: `bounds`', bounds, anObject)
-  checkPlacement('ActorSpace', system, bounds, boundRules, 'move it into `bounds`')
-  checkPlacement('`bounds`', bounds, system, systemRules, 'move it out of `bounds`')
+  rejectMisplaced('ActorSpace', system, { object: bounds, rules: boundRules, remedy: 'move it into `bounds`' })
+  rejectMisplaced('`bounds`', bounds, { object: system, rules: systemRules, remedy: 'move it out of `bounds`' })
+
+  // An invalid value is an error. An unknown option only causes a warning, because earlier releases ignored it.
   checkReleasedOptions('ActorSpace', system, systemRules, advice)
+  // That check skips missing options, but these three are required.
   for (const name of ['nodes', 'make', 'network'] as const)
     checkValue(`ActorSpace: \`${name}\``, system[name], systemRules[name])
 
@@ -78,6 +87,10 @@ export function checkSystem<P extends Participant, Env extends EnvironmentOf<P>,
   if (hasLiveness(system)) checkLivenessOptions(system)
 }
 
+/**
+ * Rejects options that contradict each other. In particular, `symmetric` treats all nodes as interchangeable, so it
+ * cannot be combined with an option that singles out a node by name.
+ */
 function checkCombinations<P extends Participant, Env extends EnvironmentOf<P>, History>(
   system: System<P, Env, History>,
 ): void {
@@ -118,20 +131,23 @@ function checkBounds<P extends Participant>(bounds: Bounds<P>): void {
     checkValue(`\`bounds\`: \`timeouts.${timer}\``, times, aLimit)
 }
 
+/** The options have two levels: the system, and its `bounds`. This describes the level that is not being checked. */
+interface OtherLevel {
+  readonly object: object
+  /** The options that are valid at this level, by name. */
+  readonly rules: Readonly<Record<string, Rule>>
+  /** Tells the user how to move an option to this level. */
+  readonly remedy: string
+}
+
 /**
- * Detects an option at the wrong level, such as `crashes` outside of `bounds`. Throws `TypeError` if `options` has an
- * entry that would be valid in the object `home`, and is missing there. `rulesOfHome` says what is valid there.
+ * Throws `TypeError` for an option at the wrong level, such as `crashes` outside of `bounds`. An entry of `options` is
+ * misplaced if it would be valid at the other level, and is missing there.
  */
-function checkPlacement(
-  where: string,
-  options: object,
-  home: object,
-  rulesOfHome: Rules<Advice>,
-  remedy: string,
-): void {
+function rejectMisplaced(where: string, options: object, { object, rules, remedy }: OtherLevel): void {
   for (const [name, value] of Object.entries(options)) {
-    const belongsInHome = Object.hasOwn(rulesOfHome, name) && rulesOfHome[name]?.accepts(value) === true
-    if (belongsInHome && Reflect.get(home, name) === undefined)
+    const isValidThere = Object.hasOwn(rules, name) && rules[name]?.accepts(value) === true
+    if (isValidThere && Reflect.get(object, name) === undefined)
       throw new TypeError(`${where} has no option \`${name}\`: ${remedy}`)
   }
 }

@@ -8,23 +8,27 @@ import type { Envelope } from './system.ts'
 const none: readonly number[] = []
 
 /**
- * Assigns an ID to each envelope (a message with its sender and recipient) that is sent during a search, so that a
- * state needs only one bit for it. A network that counts identical messages needs more bits: each further _copy_ gets
- * an ID of its own, and the copies form a chain from the original.
+ * Assigns an ID to each _envelope_ (a message with its sender and recipient) that is sent during a search. A state then
+ * needs only one bit for each envelope, which tells whether it is in flight.
+ *
+ * One bit cannot say that the same message is in flight twice. For that, the envelope gets a _copy_: the same message
+ * under another ID, and therefore with another bit. A third message needs a copy of the copy, so the IDs form a chain:
+ * original → first copy → second copy.
  */
 export class Directory<Message> implements Envelopes {
   private readonly nodes: readonly NodeId[]
   private readonly ids = new Interner<Envelope<Message>>()
-  /** For each envelope, the slots (node indexes) of its recipient and its sender. */
-  private readonly destinations: number[] = []
-  private readonly sources: number[] = []
-  /** For each envelope, its next copy, or -1. */
-  private readonly nextCopies: number[] = []
+  /** For each envelope, the index in `nodes` of its recipient. */
+  private readonly recipients: number[] = []
+  /** For each envelope, the index in `nodes` of its sender. */
+  private readonly senders: number[] = []
+  /** For each envelope, the next ID in its chain, or -1. */
+  private readonly nextInChain: number[] = []
+  /** For each copy, the previous ID in its chain. An original has no entry. */
+  private readonly previousInChain: number[] = []
   private readonly isCopyById: boolean[] = []
   /** For each pair of sender and recipient, a bit set of their envelopes. */
-  private readonly pairs: number[][] = []
-  /** For each copy, the envelope before it in the chain. */
-  private readonly originals: number[] = []
+  private readonly envelopesByPair: number[][] = []
 
   constructor(nodes: readonly NodeId[]) {
     this.nodes = nodes
@@ -43,38 +47,39 @@ export class Directory<Message> implements Envelopes {
     return this.ids.value(envelope)
   }
 
-  /** The slot of the receiving node. */
+  /** Returns the index in `nodes` of the envelope's recipient. */
   to(envelope: number): number {
-    return this.destinations[envelope] ?? 0
+    return this.recipients[envelope] ?? 0
   }
 
+  /** Returns the index in `nodes` of the envelope's sender. */
   from(envelope: number): number {
-    return this.sources[envelope] ?? 0
+    return this.senders[envelope] ?? 0
   }
 
   /** Returns the ID of the next copy in the envelope's chain, and creates that copy if necessary. */
-  anotherCopy(envelope: number): number {
-    const known = this.copyOf(envelope)
+  findOrCreateCopy(envelope: number): number {
+    const known = this.findCopy(envelope)
     if (known >= 0) return known
 
     const copy = this.intern(this.value(envelope), `copy of ${envelope}`)
     this.isCopyById[copy] = true
-    this.originals[copy] = envelope
-    this.nextCopies[envelope] = copy
+    this.previousInChain[copy] = envelope
+    this.nextInChain[envelope] = copy
     return copy
   }
 
-  /** Returns the envelope's ID after renaming the nodes. */
+  /** Returns the ID of the envelope that results from renaming the nodes. A copy keeps its position in the chain. */
   renamed(envelope: number, names: Names): number {
-    const original = this.originals[envelope]
-    if (original !== undefined) return this.anotherCopy(this.renamed(original, names))
+    const previous = this.previousInChain[envelope]
+    if (previous !== undefined) return this.findOrCreateCopy(this.renamed(previous, names))
 
-    return this.number(names.in(this.value(envelope)))
+    return this.number(names.rename(this.value(envelope)))
   }
 
   /** Returns the ID of the next copy in the envelope's chain, or -1 if none has been created. */
-  copyOf(envelope: number): number {
-    return this.nextCopies[envelope] ?? -1
+  findCopy(envelope: number): number {
+    return this.nextInChain[envelope] ?? -1
   }
 
   isCopy(envelope: number): boolean {
@@ -88,24 +93,26 @@ export class Directory<Message> implements Envelopes {
 
   /** Returns the bit set of all envelopes of a pair, in words of 32 bits. */
   between(pair: number): readonly number[] {
-    return this.pairs[pair] ?? none
+    return this.envelopesByPair[pair] ?? none
   }
 
-  private intern(envelope: Envelope<Message>, text: string): number {
-    const number = this.ids.number(envelope, text)
-    // A new envelope gets the next ID, for which the tables have no entry yet.
-    const isKnown = number !== this.destinations.length
-    if (isKnown) return number
+  /** Returns the ID that belongs to `key`. If the key is new, the envelope is entered into all tables. */
+  private intern(envelope: Envelope<Message>, key: string): number {
+    // IDs are consecutive, so a new envelope's ID is the index just past the end of the tables.
+    const id = this.ids.number(envelope, key)
+    const isKnown = id !== this.recipients.length
+    if (isKnown) return id
 
-    this.destinations.push(this.nodes.indexOf(envelope.to))
-    this.sources.push(this.nodes.indexOf(envelope.from))
-    this.nextCopies.push(-1)
+    this.recipients.push(this.nodes.indexOf(envelope.to))
+    this.senders.push(this.nodes.indexOf(envelope.from))
+    this.nextInChain.push(-1)
     this.isCopyById.push(false)
 
-    const bits = (this.pairs[this.pair(number)] ??= [])
-    const word = number >>> 5
+    // Set bit `id` in the pair's bit set, which has 32 bits per word.
+    const bits = (this.envelopesByPair[this.pair(id)] ??= [])
+    const word = id >>> 5
     while (bits.length <= word) bits.push(0)
-    bits[word] = (bits[word] ?? 0) | (1 << (number & 31))
-    return number
+    bits[word] = (bits[word] ?? 0) | (1 << (id & 31))
+    return id
   }
 }

@@ -1,5 +1,6 @@
-// Selects events by their text, for the two options of an `ActorSpace` that name events: `before` and
-// `bounds.excluded`.
+// The model checker describes each event by a text, such as "a crashes". Two of its options select events by parts of
+// that text: `before` lists the steps with which every run begins, and `bounds.excluded` lists events that never
+// happen.
 
 import { present } from '../../core/index.ts'
 import type { Space } from '../space.ts'
@@ -8,8 +9,10 @@ import type { RepeatedEvents } from './system.ts'
 /** Selects the events whose text contains all of these strings. */
 type Words = readonly string[]
 
-/** A step of `before`: one event that matches the words, or all events that match `each`, until none is left. */
+/** A step of `before`. A list of words takes one matching event. `RepeatedEvents` takes them until none is left. */
 type Step = Words | RepeatedEvents
+
+/** The part of a state space that lists the possible events of a state, and describes them. */
 type Events = Pick<Space, 'successors' | 'eventText'>
 
 /** A repeated step that takes this many events would probably never end, like one that matches a heartbeat timer. */
@@ -19,6 +22,7 @@ function matches(text: string, words: Words): boolean {
   return words.every((word) => text.includes(word))
 }
 
+/** Describes a step for reports and error messages. */
 export function describeStep(step: Step): string {
   if (!('each' in step)) return step.map((word) => word.trim()).join(' … ')
 
@@ -53,6 +57,7 @@ function afterAll(start: Int32Array, step: RepeatedEvents, events: Events): Int3
   throw new RangeError(`\`before\`: the step for ${describeStep(step)} has not ended after ${repeatsMax} events`)
 }
 
+/** Returns the state after the first possible event whose text is selected, or undefined if there is none. */
 function firstSuccessor(
   state: Int32Array,
   events: Events,
@@ -60,6 +65,7 @@ function firstSuccessor(
 ): Int32Array | undefined {
   let found: Int32Array | undefined
   events.successors(state, (next, event) => {
+    // The space reuses the array `next`, so it has to be copied.
     if (found === undefined && isSelected(events.eventText(event))) found = next.slice()
   })
   return found

@@ -37,9 +37,12 @@ type Up<P extends Participant> = Extract<ImageOf<P>, { phase: 'up' }>
 export const failedAssertion = 'assertions'
 
 /**
- * Runs one node's protocol instance for the model checker, in an environment that records its effects. It takes an
- * _image_ (the node's state, timers and disk, as immutable data) and an event, and returns the possible next images.
- * One instance serves all images: each run assigns it a copy of the state, calls the handler, and reads the results.
+ * Runs one node's protocol code for the model checker. It takes an _image_ (the node's state, timers and disk, as
+ * immutable data) and an event, and returns the possible _outcomes_: the next image, with what the node has sent and
+ * reported.
+ *
+ * One protocol instance serves all images. Each run assigns it a copy of the image's state and calls the handler, in an
+ * environment that only records what the handler asks for.
  */
 export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly system: System<P, Env, History>
@@ -55,7 +58,8 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     this.system = system
     this.self = self
     this.environment = new Recorder<P>(self, ['decide', ...(system.abilities ?? [])])
-    // The abilities are added by name. The type of `abilities` cannot guarantee that they are complete.
+    // `Env` may have methods beyond the standard ones. The recorder adds those at run time, from the names in
+    // `abilities`, so the compiler cannot verify that it has them all.
     const environment: EnvironmentOf<P> = this.environment
     this.node = system.make(environment as Env, self)
     this.blank = copy(this.node.state)
@@ -64,6 +68,8 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
   /** The image of a node before its first start. */
   neverStarted(): ImageOf<P> {
     const durable = this.restoreRecords(this.blank, this.system.bootstrap?.(this.node) ?? [])
+
+    // Only a node whose disk may be damaged keeps a journal of its records, from which `damaged` later omits some.
     const mayBeDamaged = this.system.bounds?.damage?.node === this.self
     return mayBeDamaged ? { phase: 'down', durable, journal: [] } : { phase: 'down', durable }
   }
@@ -83,7 +89,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     return this.runAllChoices(image, event)
   }
 
-  /** The node as properties see it. */
+  /** The node as properties see it. A node that is not up shows the state that it would restart with. */
   view(image: ImageOf<P>): SituationNode<StateOf<P>> {
     const up = image.phase === 'up'
     const { durable, beforeDamage } = image
@@ -102,7 +108,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     return { image: { ...image, ...disk, unsynced: [], held: [] }, sends: image.held }
   }
 
-  /** Disks write in order, so any prefix of the unsynced records may survive. */
+  /** A disk writes in order, so any prefix of the unsynced records may survive. Equal results are listed once. */
   private crashOutcomes(image: Up<P>): OutcomeOf<P>[] {
     const disks = new Map<string, DiskOf<P>>()
     for (let count = 0; count <= image.unsynced.length; count++) {
@@ -120,8 +126,14 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
   }
 
   /**
-   * The disk after the loss of `count` records, which are followed by `later` ones that survive. The protocol is told
-   * of the loss at the place of the gap. The result keeps no journal, because a node is damaged only once.
+   * Returns the disk after it has lost records. The journal is split into three parts:
+   *
+   * ```text
+   * records before the gap | `count` lost records | `later` surviving records
+   * ```
+   *
+   * The state is rebuilt from the first and the last part. In between, `report` tells the protocol about the gap. The
+   * result has no journal, because a node is damaged only once.
    */
   private damaged(disk: DiskOf<P>, { count, later }: LostRecords): DiskOf<P> {
     const { node } = this
@@ -147,14 +159,17 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     return copy(node.state)
   }
 
-  /** Runs the handler once for each combination of its random choices. */
+  /**
+   * Runs the handler once for each combination of its random choices. Which choices a handler makes is known only after
+   * it has run, so each run's choices are the basis for the next combination.
+   */
   private runAllChoices(image: Up<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P>[] {
     const outcomes: OutcomeOf<P>[] = []
     let choices: Choice[] = []
     do {
       outcomes.push(this.run(image, event, choices))
       choices = this.environment.choices
-    } while (nextCombination(choices))
+    } while (advanceToNextCombination(choices))
     return outcomes
   }
 
@@ -173,6 +188,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     }
 
     const after: Up<P> = { ...image, ...environment.pendingEffects(), state: node.state }
+    // With `sync: 'at once'`, the new records become durable within this event, which releases the held messages.
     const settled = this.system.sync === 'at once' ? this.synced(after) : { image: after, sends: [] }
     const sends = [...environment.sent, ...settled.sends]
     const outcome = { image: settled.image, sends, outputs: environment.outputs }
@@ -180,9 +196,11 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
   }
 
   /**
-   * Checks the properties that compare the states before and after an event. Returns `outcome`, or else a failed one.
+   * Checks the _step properties_, which compare the node before and after an event. Returns `outcome` if they all hold,
+   * and otherwise an outcome in which the node has failed.
    */
   private checkStep(image: Up<P>, outcome: OutcomeOf<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P> {
+    // For a restart, `image` is the freshly booted node. The properties must see that it was down before.
     const wasUp = event.type !== 'restart' && event.type !== 'damage'
     const before = { ...this.view(image), up: wasUp }
     const after = this.view(outcome.image)
@@ -213,6 +231,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
       case 'damage':
         notPromise(node.start(), 'the handler', 'start')
         break
+      // These two involve only the disk, and have no handler.
       case 'sync':
       case 'crash':
         break
@@ -236,8 +255,11 @@ interface Choice {
   readonly chosen: number
 }
 
-/** Advances to the next combination, like an odometer. Returns false after the last one. */
-function nextCombination(choices: Choice[]): boolean {
+/**
+ * Changes `choices` in place, like an odometer: increments the last choice that has another alternative, and drops the
+ * choices after it. For example, two coin tosses go from 0, 1 to just 1. Returns false if no combination is left.
+ */
+function advanceToNextCombination(choices: Choice[]): boolean {
   for (let last = choices.pop(); last !== undefined; last = choices.pop()) {
     const chosen = last.chosen + 1
     if (chosen >= last.alternatives) continue
@@ -252,6 +274,7 @@ class Recorder<P extends Participant> implements Environment<MessageOf<P>, Durab
   readonly self: NodeId
   sent: Outgoing<MessageOf<P>>[] = []
   outputs: Output[] = []
+  /** The random choices that this run has made so far. */
   choices: Choice[] = []
   private timers = new Set<TimerName>()
   private unsynced: DurableOf<P>[] = []
@@ -290,11 +313,13 @@ class Recorder<P extends Participant> implements Environment<MessageOf<P>, Durab
     this.unsynced.push(record)
   }
 
+  /** A message must not leave before the records that were persisted ahead of it are durable. */
   send(to: NodeId, message: MessageOf<P>): void {
     if (this.unsynced.length === 0) this.sendAhead(to, message)
     else this.held.push({ to, message })
   }
 
+  /** Sends without waiting for the disk. */
   sendAhead(to: NodeId, message: MessageOf<P>): void {
     this.sent.push({ to, message })
   }

@@ -1,3 +1,6 @@
+// How the model checker represents one node of a protocol. In all of these types, `State` is the protocol's state in
+// memory, and `Durable` is a record that it writes to disk, from which it restores that state after a restart.
+
 import type { NodeId, TimerName } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
 import type { Output } from './system.ts'
@@ -12,15 +15,18 @@ export interface Outgoing<Message> {
 export interface Disk<State, Durable> {
   /** The state that the durable records would restore. */
   readonly durable: State
-  /** The durable records since the node's first start. They are kept only while the node may still lose some. */
+  /**
+   * A search can let one node's disk be _damaged_ once, so that it loses durable records. Until that happens, this
+   * lists the node's durable records since its first start. No other node has a journal.
+   */
   readonly journal?: readonly Durable[] | undefined
-  /** Once the node has lost records, the value that `durable` had just before. */
+  /** After the damage, the value that `durable` had just before. */
   readonly beforeDamage?: State | undefined
 }
 
 /**
- * Everything that the model checker knows about one node: its protocol state, timers, held messages and disk. Images
- * are interned, so a system state holds only an ID for each node.
+ * Everything that the model checker knows about one node: its protocol state, timers, held messages and disk. Each
+ * distinct image is stored once, so a state of the whole system holds only an ID for each node.
  */
 export type Image<State, Message, Durable> =
   | (Disk<State, Durable> & {
@@ -30,11 +36,11 @@ export type Image<State, Message, Durable> =
       readonly timers: readonly TimerName[]
       /** The records that were persisted, but are not durable yet. */
       readonly unsynced: readonly Durable[]
-      /** Messages that wait for the sync. */
+      /** Messages that the node has sent, but that may leave it only once the unsynced records are durable. */
       readonly held: readonly Outgoing<Message>[]
     })
   | (Disk<State, Durable> & { readonly phase: 'down' })
-  /** A handler failed an assertion, or a step property was violated. The node takes no further steps. */
+  /** A handler has failed an assertion or violated a property, as `text` describes. The node takes no further steps. */
   | (Disk<State, Durable> & { readonly phase: 'failed'; readonly property: string; readonly text: string })
 
 /** Consecutive records that a node loses. */
@@ -44,11 +50,13 @@ export interface LostRecords {
   readonly later: number
 }
 
-/** The events of a node. `input` is an index in `Bounds.inputs`, and `damage` is a restart without some records. */
+/** Something that can happen to a node. */
 export type NodeEvent<Message> =
   | { readonly type: 'deliver'; readonly from: NodeId; readonly message: Message }
   | { readonly type: 'timeout'; readonly timer: TimerName }
+  /** A client's call. `input` is its index in `Bounds.inputs`. */
   | { readonly type: 'input'; readonly input: number }
+  /** A restart with a damaged disk. */
   | ({ readonly type: 'damage' } & LostRecords)
   | { readonly type: 'sync' | 'crash' | 'restart' }
 
@@ -56,10 +64,14 @@ export type NodeEvent<Message> =
 export interface Outcome<State, Message, Durable> {
   readonly image: Image<State, Message, Durable>
   readonly sends: readonly Outgoing<Message>[]
+  /** What the node has reported to its environment, such as a decision. */
   readonly outputs: readonly Output[]
 }
 
-/** Sorts the messages. Their order is not guaranteed, so it must not distinguish states. */
+/**
+ * Sorts held messages into a canonical order. A protocol cannot rely on their order, so two images that hold the same
+ * messages must count as one.
+ */
 export function unordered<Message>(held: readonly Outgoing<Message>[]): readonly Outgoing<Message>[] {
   const encoded = held.map((outgoing) => ({ outgoing, text: encode(outgoing) }))
   const sorted = encoded.toSorted((a, b) => (a.text < b.text ? -1 : 1))

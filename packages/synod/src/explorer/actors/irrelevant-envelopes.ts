@@ -4,11 +4,14 @@ import type { EnvironmentOf, Participant, StateOf, System } from './system.ts'
 import type { Transition, Transitions } from './transitions.ts'
 
 /**
- * Implements `System.dead`. `ActorSpace` uses it to remove the messages that can no longer affect their recipient, so
- * that states which differ only in such messages become one.
+ * A message is _irrelevant_ (or "dead") once it can no longer affect its recipient, like a vote for a ballot that the
+ * recipient has left behind. The user's function `System.dead` says which messages those are. This class removes them
+ * from the model checker's states, so that states which differ only in such messages become one.
  *
- * An _envelope_ is the ID of a message, and a _component_ is the ID of one node's state. For each component, this class
- * caches a _mask_: a bit set of the envelopes that are irrelevant to it. Masks grow as the search finds new envelopes.
+ * An _envelope_ is the ID of a message, and a _component_ is the ID of one node's state. A state of the system is an
+ * array with the component of each node, and a bit set of the envelopes in flight (32 to a word). For each component,
+ * this class caches a _mask_: a bit set of the envelopes that are irrelevant to it. The search keeps discovering new
+ * envelopes, so masks are extended on demand.
  */
 export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly system: System<P, Env, History>
@@ -17,7 +20,7 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
   private readonly bitsStart: number
   private readonly masks: Int32Array[] = []
   /** For each component, the number of envelopes that its mask covers. */
-  private readonly examined: number[] = []
+  private readonly coveredCounts: number[] = []
 
   constructor(system: System<P, Env, History>, transitions: Transitions<P, Env, History>, bitsStart: number) {
     this.system = system
@@ -32,26 +35,29 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
   drop(state: Int32Array, before: number, transition: Transition): void {
     // The bits to clear are cached in the transition, and computed again once the search has found more envelopes.
     const { size } = this.transitions.envelopes
-    let newlyIrrelevant = transition.newlyIrrelevant
-    if (newlyIrrelevant === undefined || newlyIrrelevant.examined !== size) {
-      newlyIrrelevant = { examined: size, words: this.newlyIrrelevant(before, transition.component) }
-      transition.newlyIrrelevant = newlyIrrelevant
+    let cached = transition.newlyIrrelevant
+    if (cached === undefined || cached.examined !== size) {
+      cached = { examined: size, words: this.addedBits(before, transition.component) }
+      transition.newlyIrrelevant = cached
     }
 
-    const { words } = newlyIrrelevant
+    // `words` is a flat list of pairs: the index of a word, and then the bits to clear in it.
+    const { words } = cached
     for (let i = 0; i < words.length; i += 2) {
       const word = this.bitsStart + (words[i] ?? 0)
       state[word] = (state[word] ?? 0) & ~(words[i + 1] ?? 0)
     }
   }
 
-  /** Returns the bits that only the later mask has, as pairs of a word's index and its bits. */
-  private newlyIrrelevant(before: number, after: number): number[] {
+  /**
+   * Returns the bits that the mask of `after` has and that of `before` lacks, as pairs of a word's index and its bits.
+   */
+  private addedBits(before: number, after: number): number[] {
     const maskBefore = this.mask(before)
     const words: number[] = []
     for (const [word, bits] of this.mask(after).entries()) {
-      const newlyIrrelevant = bits & ~(maskBefore[word] ?? 0)
-      if (newlyIrrelevant !== 0) words.push(word, newlyIrrelevant)
+      const added = bits & ~(maskBefore[word] ?? 0)
+      if (added !== 0) words.push(word, added)
     }
     return words
   }
@@ -66,17 +72,17 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
   /** Returns a component's mask, after extending it to the envelopes that are new since the last call. */
   private mask(component: number): Int32Array {
     const { size } = this.transitions.envelopes
-    const examined = this.examined[component] ?? 0
-    if (examined === size) return this.masks[component] ?? new Int32Array(0)
+    const covered = this.coveredCounts[component] ?? 0
+    if (covered === size) return this.masks[component] ?? new Int32Array(0)
 
     const mask = new Int32Array((size + 31) >>> 5)
     mask.set(this.masks[component] ?? new Int32Array(0))
-    for (let envelope = examined; envelope < size; envelope++)
+    for (let envelope = covered; envelope < size; envelope++)
       if (this.isIrrelevant(component, envelope))
         mask[envelope >>> 5] = (mask[envelope >>> 5] ?? 0) | (1 << (envelope & 31))
 
     this.masks[component] = mask
-    this.examined[component] = size
+    this.coveredCounts[component] = size
     return mask
   }
 
@@ -89,10 +95,12 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
     const { from, to, message } = transitions.envelopes.value(envelope)
     const view = transitions.view(component)
     if (view.id !== to || system.dead === undefined) return false
-    // A node has a journal while it may still lose records. It would then go back to a state in which the message
-    // matters.
+
+    // A node has a journal while its disk may still lose records. Such a loss could take it back to an old state, in
+    // which the message matters again.
     if (transitions.image(component).journal !== undefined) return false
 
+    // With symmetry reduction, this also checks that the answer of `dead` does not depend on node names.
     const isDeadIn = (state: StateOf<P>): boolean =>
       underAllRenamings(
         '`irrelevant`',
@@ -109,11 +117,15 @@ export class NotIrrelevant extends Error {
   override readonly name = 'NotIrrelevant'
 }
 
-/** Checks irrelevant messages against the handlers: their delivery must have no effect, now or after any later event. */
+/**
+ * Verifies `System.dead` instead of trusting it. A message that it calls irrelevant must have no effect when delivered,
+ * and must stay irrelevant after every event. The search calls `checkState`, and then `checkSuccessor` for each
+ * successor of that state.
+ */
 export class IrrelevanceCheck<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly transitions: Transitions<P, Env, History>
   private readonly irrelevantEnvelopes: IrrelevantEnvelopes<P, Env, History>
-  /** The irrelevant envelopes in the state that `examine` saw last. */
+  /** The irrelevant envelopes in the state that `checkState` saw last. */
   private irrelevant: readonly number[] = []
 
   constructor(transitions: Transitions<P, Env, History>, irrelevantEnvelopes: IrrelevantEnvelopes<P, Env, History>) {
@@ -121,18 +133,18 @@ export class IrrelevanceCheck<P extends Participant, Env extends EnvironmentOf<P
     this.irrelevantEnvelopes = irrelevantEnvelopes
   }
 
-  /** Checks all envelopes that may be delivered in a state. Throws `NotIrrelevant`. */
-  examine(state: Int32Array, ready: readonly number[]): void {
+  /** Throws `NotIrrelevant` if delivering an irrelevant one of these envelopes has an effect (is not `idle`). */
+  checkState(state: Int32Array, deliverable: readonly number[]): void {
     const { envelopes } = this.transitions
-    this.irrelevant = ready.filter((envelope) => this.irrelevantEnvelopes.has(state, envelope))
+    this.irrelevant = deliverable.filter((envelope) => this.irrelevantEnvelopes.has(state, envelope))
     for (const envelope of this.irrelevant) {
-      const outcomes = this.transitions.delivery(state[envelopes.to(envelope)] ?? 0, envelope)
+      const outcomes = this.transitions.deliveryTransitions(state[envelopes.to(envelope)] ?? 0, envelope)
       if (outcomes.some(({ idle }) => !idle)) throw new NotIrrelevant(this.text(envelope, 'its delivery has an effect'))
     }
   }
 
-  /** Checks the state after one more event at a node. Throws `NotIrrelevant`. */
-  after(next: Int32Array): void {
+  /** Throws `NotIrrelevant` if an envelope that was irrelevant before the event is no longer irrelevant in `next`. */
+  checkSuccessor(next: Int32Array): void {
     for (const envelope of this.irrelevant)
       if (!this.irrelevantEnvelopes.has(next, envelope))
         throw new NotIrrelevant(this.text(envelope, 'it became relevant again'))

@@ -4,24 +4,27 @@ import { encode } from '../encoding.ts'
 import { unordered, type Image, type Outcome } from './image.ts'
 
 /**
- * One permutation of the node names, such as "swap a and b", for symmetry reduction. It renames every string that
- * equals a node's name in a state, message or record. A _slot_ is a node's index in `System.nodes`.
+ * One permutation of the node names, such as "swap a and b". The model checker uses these for _symmetry reduction_: if
+ * two states differ only by such a permutation, it explores just one of them.
+ *
+ * Renaming replaces every string that equals a node's name. A _slot_ is a node's index in `System.nodes`.
  */
 export class Names {
   private readonly nodes: readonly NodeId[]
-  private readonly order: readonly number[]
-  private readonly sets: readonly string[]
+  /** For each slot, the slot that its node moves to. */
+  private readonly newSlots: readonly number[]
+  /** The names of the fields that represent a set of nodes as a sorted list. */
+  private readonly setFields: readonly string[]
 
-  /** `order` maps each slot to its new slot. `sets` names the fields that hold sorted lists of nodes. */
-  constructor(nodes: readonly NodeId[], order: readonly number[], sets: readonly string[]) {
+  constructor(nodes: readonly NodeId[], newSlots: readonly number[], setFields: readonly string[]) {
     this.nodes = nodes
-    this.order = order
-    this.sets = sets
+    this.newSlots = newSlots
+    this.setFields = setFields
   }
 
   /** Returns a node's new slot. */
   slot(slot: number): number {
-    return this.order[slot] ?? slot
+    return this.newSlots[slot] ?? slot
   }
 
   /** Returns a node's new name. Any other string is returned unchanged. */
@@ -31,32 +34,35 @@ export class Names {
   }
 
   /**
-   * Returns a copy with the nodes renamed in all strings and keys. Lists keep their order, except for those that `sets`
-   * names, which are sorted again.
+   * Returns a copy with the nodes renamed in all strings and keys. Lists keep their order, except for those in
+   * `setFields`, which are sorted again.
    */
-  in<T>(value: T): T {
-    return this.renamed(value) as T
+  rename<T>(value: T): T {
+    return this.renameDeeply(value) as T
   }
 
-  /** Like `in`, for an image (a node's memory, timers and disk). It also sorts the timers and held messages again. */
+  /**
+   * Like `rename`, for an image (a node's memory, timers and disk). It also sorts the timers and held messages again.
+   */
   image<State, Message, Durable>(image: Image<State, Message, Durable>): Image<State, Message, Durable> {
-    const renamed = this.in(image)
+    const renamed = this.rename(image)
     if (renamed.phase !== 'up') return renamed
     return { ...renamed, timers: renamed.timers.toSorted(), held: unordered(renamed.held) }
   }
 
-  private renamed(value: unknown): unknown {
+  private renameDeeply(value: unknown): unknown {
     if (typeof value === 'string') return this.node(value)
     if (typeof value !== 'object' || value === null || isInstance(value, Uint8Array)) return value
-    if (Array.isArray(value)) return value.map((item: unknown) => this.renamed(item))
+    if (Array.isArray(value)) return value.map((item: unknown) => this.renameDeeply(item))
 
-    const entries = Object.entries(value).map(([key, field]) => [this.node(key), this.field(key, field)])
+    const entries = Object.entries(value).map(([key, field]) => [this.node(key), this.renameField(key, field)])
     return Object.fromEntries(entries)
   }
 
-  private field(key: string, value: unknown): unknown {
-    if (!Array.isArray(value) || !this.sets.includes(key)) return this.renamed(value)
+  private renameField(key: string, value: unknown): unknown {
+    if (!Array.isArray(value) || !this.setFields.includes(key)) return this.renameDeeply(value)
 
+    // A list that is not sorted may have a meaningful order, which sorting it would destroy.
     const isSorted = value.every((item, i) => i === 0 || value[i - 1] < item)
     if (!isSorted)
       throw new NamesMatter(`symmetry cannot be used: ${key} is declared a set, but ${encode(value)} is not sorted`)
@@ -74,8 +80,9 @@ export class NamesMatter extends Error {
 }
 
 /**
- * Evaluates a condition without renaming and under every renaming, and returns the result. Throws `NamesMatter`, which
- * names `what`, if the results differ.
+ * Evaluates a condition, and checks that its result does not depend on node names. `evaluate` is called once without
+ * renaming and once for each renaming, and must pass its inputs through the function that it is given. If the results
+ * differ, this throws `NamesMatter`, whose message calls the condition `what`.
  */
 export function underAllRenamings(
   what: string,
@@ -84,7 +91,7 @@ export function underAllRenamings(
 ): boolean {
   const result = evaluate((value) => value)
   for (const names of renamings)
-    if (evaluate((value) => names.in(value)) !== result)
+    if (evaluate((value) => names.rename(value)) !== result)
       throw new NamesMatter(`symmetry cannot be used: ${what} depends on node names`)
   return result
 }
@@ -92,9 +99,9 @@ export function underAllRenamings(
 /** Returns a text for comparing outcomes, after renaming them if `names` is given. The order of sends is ignored. */
 export function outcomesText(outcomes: readonly Outcome<unknown, unknown, unknown>[], names?: Names): string {
   const texts = outcomes.map((outcome) => {
-    const { sends, outputs } = names === undefined ? outcome : names.in(outcome)
+    const { sends, outputs } = names === undefined ? outcome : names.rename(outcome)
     const image = names === undefined ? outcome.image : names.image(outcome.image)
-    // The text of a failure contains names.
+    // A failure's description mentions nodes within a longer string, which renaming misses. Only its property is used.
     if (image.phase === 'failed') return `failed: ${image.property}`
     return `${encode(image)} ${sends.map(encode).toSorted().join(' ')} ${encode(outputs)}`
   })

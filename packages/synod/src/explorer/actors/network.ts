@@ -4,13 +4,12 @@ import { PairMap } from '../pair-map.ts'
 import { widened } from '../symmetry.ts'
 import type { NetworkKind } from './system.ts'
 
-/**
- * A network's position in a state. `slot` is the index of the first integer (slot) that it owns, and `bits` is the
- * index at which the bit set of envelopes begins.
- */
-export interface Place {
-  readonly slot: number
-  readonly bits: number
+/** A model checker's state is an array of integers, called _slots_. This says which of them belong to the network. */
+export interface Layout {
+  /** The index of the first of the network's own slots. */
+  readonly firstSlot: number
+  /** The index at which the bit set of messages in flight begins. It has 32 bits per slot, and ends with the state. */
+  readonly bitsStart: number
 }
 
 /**
@@ -21,10 +20,13 @@ export interface Place {
 export interface Network {
   /** The number of slots that the network needs. */
   readonly slots: number
-  /** Whether a delivery without any effect is a transition, because it unblocks the next message in its queue. */
-  readonly countsAll: boolean
+  /**
+   * Whether messages wait in queues. Even a delivery that its recipient ignores then changes the state, because it lets
+   * the next message through.
+   */
+  readonly hasQueues: boolean
   /** Writes the envelopes that may be delivered to `list`, in order, and returns their number. */
-  ready(state: Int32Array, list: number[]): number
+  listDeliverable(state: Int32Array, list: number[]): number
   /** Adds an envelope. Returns `state`, or a longer copy if it had to grow. */
   put(state: Int32Array, envelope: number): Int32Array
   /** Updates the network for the delivery of an envelope. Most networks remove it, just as `lose` does. */
@@ -34,12 +36,15 @@ export interface Network {
   losePair(state: Int32Array, pair: number): void
 }
 
-/** The envelope lookups that networks need. A _copy_ is a further ID for an identical message, to count it twice. */
+/**
+ * What networks need to know about envelopes. To have the same message in flight twice, a network uses a _copy_: a
+ * further ID for an identical message. An envelope and its copies form a chain.
+ */
 export interface Envelopes {
   /** Returns the ID of the envelope's next copy, creating it if necessary. */
-  anotherCopy(envelope: number): number
+  findOrCreateCopy(envelope: number): number
   /** Returns the ID of the envelope's next copy, or -1 if it has none. */
-  copyOf(envelope: number): number
+  findCopy(envelope: number): number
   isCopy(envelope: number): boolean
   /** Returns the index of the envelope's sender and receiver pair. */
   pair(envelope: number): number
@@ -47,42 +52,42 @@ export interface Envelopes {
   between(pair: number): readonly number[]
 }
 
-/** `pairs` is the number of pairs of a sender and a recipient. */
-export function createNetwork(kind: NetworkKind, place: Place, envelopes: Envelopes, pairs: number): Network {
+/** `pairs` is the number of ordered pairs of nodes, each of which is a possible sender and recipient. */
+export function createNetwork(kind: NetworkKind, layout: Layout, envelopes: Envelopes, pairs: number): Network {
   switch (kind) {
     case 'set':
-      return new SetNetwork(place, envelopes)
+      return new SetNetwork(layout, envelopes)
     case 'duplicating':
-      return new DuplicatingNetwork(place, envelopes)
+      return new DuplicatingNetwork(layout, envelopes)
     case 'multiset':
-      return new MultisetNetwork(place, envelopes)
+      return new MultisetNetwork(layout, envelopes)
     case 'ordered':
-      return new OrderedNetwork(place, envelopes, pairs)
+      return new OrderedNetwork(layout, envelopes, pairs)
   }
 }
 
 /**
- * A network that merges identical messages. Envelope n is in flight if bit n of the bit set is 1. Interning the whole
- * set instead would create a new value for nearly every state.
+ * A network that merges identical messages. Envelope n is in flight if bit n of the state's bit set is 1. Storing each
+ * set once and referring to it by an ID would save nothing, because nearly every state has a set of its own.
  */
 class SetNetwork implements Network {
   readonly slots: number = 0
-  readonly countsAll: boolean = false
-  protected readonly place: Place
+  readonly hasQueues: boolean = false
+  protected readonly layout: Layout
   protected readonly envelopes: Envelopes
 
-  constructor(place: Place, envelopes: Envelopes) {
-    this.place = place
+  constructor(layout: Layout, envelopes: Envelopes) {
+    this.layout = layout
     this.envelopes = envelopes
   }
 
-  ready(state: Int32Array, list: number[]): number {
+  listDeliverable(state: Int32Array, list: number[]): number {
     return this.listAll(state, list)
   }
 
   /** Writes every envelope whose bit is set to `list`, and returns their number. */
   protected listAll(state: Int32Array, list: number[]): number {
-    const start = this.place.bits
+    const start = this.layout.bitsStart
     let count = 0
     for (let word = start; word < state.length; word++) {
       // Each round takes the lowest bit that is set, and then clears it.
@@ -94,7 +99,7 @@ class SetNetwork implements Network {
   }
 
   put(state: Int32Array, envelope: number): Int32Array {
-    const word = this.place.bits + (envelope >>> 5)
+    const word = this.layout.bitsStart + (envelope >>> 5)
     const wide = word < state.length ? state : widened(state, word + 1)
     wide[word] = (wide[word] ?? 0) | (1 << (envelope & 31))
     return wide
@@ -109,35 +114,41 @@ class SetNetwork implements Network {
   }
 
   protected clear(state: Int32Array, envelope: number): void {
-    const word = this.place.bits + (envelope >>> 5)
+    const word = this.layout.bitsStart + (envelope >>> 5)
     state[word] = (state[word] ?? 0) & ~(1 << (envelope & 31))
   }
 
   losePair(state: Int32Array, pair: number): void {
-    const { bits } = this.place
+    const bits = this.layout.bitsStart
     const between = this.envelopes.between(pair)
     const words = Math.min(between.length, state.length - bits)
     for (let word = 0; word < words; word++) state[bits + word] = (state[bits + word] ?? 0) & ~(between[word] ?? 0)
   }
 
   protected has(state: Int32Array, envelope: number): boolean {
-    return (((state[this.place.bits + (envelope >>> 5)] ?? 0) >>> (envelope & 31)) & 1) === 1
+    return (((state[this.layout.bitsStart + (envelope >>> 5)] ?? 0) >>> (envelope & 31)) & 1) === 1
   }
 }
 
-/** Delivery removes nothing. The last delivered envelope is remembered, so that its delivery shows in the state. */
+/**
+ * A network that may deliver each message any number of times, so a delivery leaves the message in flight. Its one slot
+ * holds the last delivered envelope, so that a delivery still shows in the state.
+ */
 class DuplicatingNetwork extends SetNetwork {
   override readonly slots: number = 1
 
   override deliver(state: Int32Array, envelope: number): void {
     // The ID is stored plus 1, because 0 means that nothing has been delivered yet.
-    state[this.place.slot] = envelope + 1
+    state[this.layout.firstSlot] = envelope + 1
   }
 }
 
-/** Counts in unary: a second copy of an envelope has a bit of its own, which exists only if it is needed. */
+/**
+ * A network that counts identical messages. If a message is in flight k times, the bits of the first k IDs in its chain
+ * are set: that of the original, and those of k - 1 copies.
+ */
 class MultisetNetwork extends SetNetwork {
-  override ready(state: Int32Array, list: number[]): number {
+  override listDeliverable(state: Int32Array, list: number[]): number {
     // Delivering a copy is the same event as delivering its original, so only originals are listed.
     const all = this.listAll(state, list)
     let count = 0
@@ -150,51 +161,56 @@ class MultisetNetwork extends SetNetwork {
 
   override put(state: Int32Array, envelope: number): Int32Array {
     let free = envelope
-    while (this.has(state, free)) free = this.envelopes.anotherCopy(free)
+    while (this.has(state, free)) free = this.envelopes.findOrCreateCopy(free)
     return super.put(state, free)
   }
 
-  /** Removes the last copy. */
+  /** Takes one of the identical messages out of flight, by clearing the last bit that is set in their chain. */
   override lose(state: Int32Array, envelope: number): void {
     let last = envelope
-    for (let next = last; next >= 0 && this.has(state, next); next = this.envelopes.copyOf(next)) last = next
+    let next = envelope
+    while (next >= 0 && this.has(state, next)) {
+      last = next
+      next = this.envelopes.findCopy(next)
+    }
     this.clear(state, last)
   }
 }
 
 /**
- * A network with a FIFO queue for each pair of nodes. The pair's slot holds the ID of that queue, which is 0 if empty.
+ * A network with a FIFO queue for each pair of nodes. It uses no bit set. Each distinct queue is stored once, in
+ * `queues`, and the pair's slot holds its ID. Adding or removing a message therefore replaces the ID.
  */
 class OrderedNetwork implements Network {
   readonly slots: number
-  readonly countsAll = true
-  private readonly place: Place
+  readonly hasQueues = true
+  private readonly layout: Layout
   private readonly envelopes: Envelopes
   private readonly queues = new Interner<readonly number[]>()
-  /** Maps a queue and an envelope to the queue with that envelope appended. */
+  /** Caches the ID of a queue with one envelope appended. A lookup returns -1 if there is no entry yet. */
   private readonly appended = new PairMap()
-  /** Maps a queue to the queue without its first envelope. */
+  /** Caches the ID of a queue without its first envelope. */
   private readonly withoutFirst: number[] = []
 
-  constructor(place: Place, envelopes: Envelopes, pairs: number) {
-    this.place = place
+  constructor(layout: Layout, envelopes: Envelopes, pairs: number) {
+    this.layout = layout
     this.envelopes = envelopes
     this.slots = pairs
     // The empty queue must have ID 0, because new states are zero-filled.
     this.queues.number([])
   }
 
-  ready(state: Int32Array, list: number[]): number {
+  listDeliverable(state: Int32Array, list: number[]): number {
     let count = 0
     for (let pair = 0; pair < this.slots; pair++) {
-      const queue = state[this.place.slot + pair] ?? 0
+      const queue = state[this.layout.firstSlot + pair] ?? 0
       if (queue !== 0) list[count++] = this.queues.value(queue)[0] ?? 0
     }
     return count
   }
 
   put(state: Int32Array, envelope: number): Int32Array {
-    const slot = this.place.slot + this.envelopes.pair(envelope)
+    const slot = this.layout.firstSlot + this.envelopes.pair(envelope)
     const queue = state[slot] ?? 0
     let appended = this.appended.get(queue, envelope)
     if (appended < 0) {
@@ -209,14 +225,15 @@ class OrderedNetwork implements Network {
     this.lose(state, envelope)
   }
 
+  /** Removes the head of the envelope's queue. Only the head can be delivered or lost, so that is the envelope. */
   lose(state: Int32Array, envelope: number): void {
-    const slot = this.place.slot + this.envelopes.pair(envelope)
+    const slot = this.layout.firstSlot + this.envelopes.pair(envelope)
     const queue = state[slot] ?? 0
     const rest = (this.withoutFirst[queue] ??= this.queues.number(this.queues.value(queue).slice(1)))
     state[slot] = rest
   }
 
   losePair(state: Int32Array, pair: number): void {
-    state[this.place.slot + pair] = 0
+    state[this.layout.firstSlot + pair] = 0
   }
 }

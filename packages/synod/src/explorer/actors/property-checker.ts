@@ -19,19 +19,27 @@ import type {
 } from './system.ts'
 import type { Transitions } from './transitions.ts'
 
-/** One of the user's properties. It has one of the functions `broken`, `brokenHistory`, `seen`, `sent` and `holds`. */
-type Test<P extends Participant, History> = SystemProperty<StateOf<P>, MessageOf<P>, History>
+/**
+ * One of the user's properties. The name of its function tells what it reads: `brokenHistory` reads the history (the
+ * recorded outputs of the nodes), `sent` reads a message in flight, and `broken`, `seen` and `holds` read the nodes
+ * together with the history.
+ */
+type UserProperty<P extends Participant, History> = SystemProperty<StateOf<P>, MessageOf<P>, History>
 
 /**
  * Checks the states of an `ActorSpace` against its properties. Most properties read only the _situation_, which is the
  * nodes and the history without the messages in flight. Each situation is checked once, however many states contain it.
  *
- * Sets of properties are bit masks, in the order of `properties`. A state _decides_ a property if it violates an
- * `always` property or satisfies any other, and a property is _open_ until some state has decided it.
+ * A state is an array of IDs. It begins with the ID of each node's state (a _component_), followed by that of the
+ * history. A state _decides_ a property if it violates an `always` property or satisfies any other, and a property is
+ * _open_ until some state has decided it. Sets of properties are bit masks, in which bit i stands for `properties[i]`.
+ *
+ * With symmetry reduction, each property is also evaluated with the nodes renamed, to verify that names do not matter.
  */
 export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>, History> {
+  /** The built-in properties, followed by the user's. */
   readonly properties: readonly Property[]
-  private readonly tests: readonly Test<P, History>[]
+  private readonly userProperties: readonly UserProperty<P, History>[]
   /** The names of the built-in properties, which fail inside a handler run: the assertions and the step properties. */
   private readonly builtInNames: readonly string[]
   private readonly transitions: Transitions<P, Env, History>
@@ -39,21 +47,24 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   /** Assigns an index to each situation. */
   private readonly knownSituations = new Fingerprints()
   /** Set when the cache runs out of memory. All later states are checked without it. */
-  private isFull = false
-  /** For each situation, the properties that it decides, and those that it was checked for. */
+  private isCacheFull = false
+  /** For each known situation, the properties that it decides. */
   private readonly decidedBySituation = new Numbers()
+  /** For each known situation, the properties that were open when it was checked. Only those were evaluated. */
   private readonly checkedMasks = new Numbers()
   /** For each history, the properties that it decides. */
   private readonly decidedByHistory: number[] = []
-  /** A reused buffer for the first slots of a state: one for each node, and one for the history. */
-  private readonly situation: Int32Array
+  /** A reused buffer for the IDs that make up a situation: one for each node, and a last one for the history. */
+  private readonly situationIds: Int32Array
   /** The history of every state in a system that records none, or has recorded nothing yet. */
-  private readonly initial: History
-  /** The properties that read the messages in flight, only the history, and the whole situation. */
+  private readonly initialHistory: History
+  /** The properties that read the messages in flight. */
   private readonly networkMask: number
+  /** The properties that read only the history. */
   private readonly historyMask: number
+  /** The properties that read the whole situation. */
   private readonly situationMask: number
-  /** Every renaming of the nodes for symmetry reduction. The first is the identity, as undefined. */
+  /** Undefined, which stands for the original names, followed by every renaming of the nodes. */
   private readonly allNames: readonly (Names | undefined)[]
   /** Caches the renamed node views, by renaming and component. */
   private readonly views: SituationNode<StateOf<P>>[][] = []
@@ -63,24 +74,24 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     transitions: Transitions<P, Env, History>,
     histories: Interner<History>,
   ) {
-    this.tests = system.properties ?? []
+    this.userProperties = system.properties ?? []
     this.builtInNames = [failedAssertion, ...(system.steps ?? []).map(({ name }) => name)]
     this.properties = checkPropertyCount([
       ...this.builtInNames.map((name) => ({ name, kind: 'always', builtIn: true }) as const),
-      ...this.tests.map(({ name, kind }) => ({ name, kind })),
+      ...this.userProperties.map(({ name, kind }) => ({ name, kind })),
     ])
 
     this.transitions = transitions
     this.allNames = [undefined, ...transitions.renamings]
     this.histories = histories
-    this.situation = new Int32Array(system.nodes.length + 1)
-    this.initial = system.history?.initial as History
+    this.situationIds = new Int32Array(system.nodes.length + 1)
+    this.initialHistory = system.history?.initial as History
 
-    const maskOfTestsWith = (key: string): number =>
-      this.tests.reduce((all, test, i) => (key in test ? all | this.bit(i) : all), 0)
-    this.networkMask = maskOfTestsWith('sent')
-    this.historyMask = maskOfTestsWith('brokenHistory')
-    this.situationMask = maskOfTestsWith('seen') | maskOfTestsWith('broken') | maskOfTestsWith('holds')
+    const maskOfPropertiesWith = (key: string): number =>
+      this.userProperties.reduce((all, property, i) => (key in property ? all | this.bit(i) : all), 0)
+    this.networkMask = maskOfPropertiesWith('sent')
+    this.historyMask = maskOfPropertiesWith('brokenHistory')
+    this.situationMask = maskOfPropertiesWith('seen') | maskOfPropertiesWith('broken') | maskOfPropertiesWith('holds')
   }
 
   /** The number of distinct situations so far. */
@@ -88,13 +99,14 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     return this.knownSituations.size
   }
 
+  /** Whether some open property needs the messages in flight, which the caller must then decode for `check`. */
   readsNetwork(open: number): boolean {
     return (open & this.networkMask) !== 0
   }
 
   /** Returns the open properties that a state decides. `sent` lists its messages in flight, if `readsNetwork(open)`. */
   check(state: Int32Array, open: number, sent: readonly Envelope<MessageOf<P>>[]): number {
-    const history = state[this.situation.length - 1] ?? 0
+    const history = state[this.situationIds.length - 1] ?? 0
     let decided = (this.decidedByHistory[history] ??= this.checkHistory(history))
     if (this.transitions.anyFailed) decided |= this.checkFailures(state)
     if (this.readsNetwork(open)) decided |= this.checkNetwork(sent)
@@ -104,13 +116,13 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   /** Describes how a state decides a property. */
   text(state: Int32Array, property: number): string {
-    const test = this.tests[property - this.builtInNames.length]
-    // The built-in properties come first, and have no test.
-    if (test === undefined) return this.findFailedNode(state)?.text ?? ''
+    // The built-in properties come first, so the index is negative for them. Their text is stored in the failed node.
+    const userProperty = this.userProperties[property - this.builtInNames.length]
+    if (userProperty === undefined) return this.findFailedNode(state)?.text ?? ''
 
     const { history, nodes } = this.decoded(state)
-    if ('brokenHistory' in test) return test.brokenHistory(history) ?? ''
-    return 'broken' in test ? (test.broken({ history, nodes }) ?? '') : test.name
+    if ('brokenHistory' in userProperty) return userProperty.brokenHistory(history) ?? ''
+    return 'broken' in userProperty ? (userProperty.broken({ history, nodes }) ?? '') : userProperty.name
   }
 
   /** Returns the bit of the built-in property that a node of this state has violated, or 0 if there is none. */
@@ -119,84 +131,105 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     return failed === undefined ? 0 : 1 << this.builtInNames.indexOf(failed.property)
   }
 
+  // The functions of properties are the user's code. `notPromise` and `violationOf` return their result, but throw if
+  // it has the wrong type, such as a promise. Their other arguments name the function for that error.
+
   private checkNetwork(sent: readonly Envelope<MessageOf<P>>[]): number {
-    return this.decideEach(this.networkMask, (test, names) => {
-      if (!('sent' in test)) return false
+    return this.decideEach(this.networkMask, (property, names) => {
+      if (!('sent' in property)) return false
       return sent.some(({ message }) =>
-        notPromise(test.sent(names === undefined ? message : names.in(message)), 'the property', test.name),
+        notPromise(property.sent(names === undefined ? message : names.rename(message)), 'the property', property.name),
       )
     })
   }
 
-  private checkHistory(number: number): number {
-    return this.decideEach(this.historyMask, (test, names) => {
-      if (!('brokenHistory' in test)) return false
-      return violationOf(test.brokenHistory(this.history(number, names)), 'the property', test.name) !== undefined
+  private checkHistory(historyId: number): number {
+    return this.decideEach(this.historyMask, (property, names) => {
+      if (!('brokenHistory' in property)) return false
+      const violation = violationOf(
+        property.brokenHistory(this.history(historyId, names)),
+        'the property',
+        property.name,
+      )
+      return violation !== undefined
+    })
+  }
+
+  /** Returns the open properties that the state's situation decides. Uses the cache for as long as it has memory. */
+  private checkSituation(state: Int32Array, open: number): number {
+    const { situationIds } = this
+    for (let slot = 0; slot < situationIds.length; slot++) situationIds[slot] = state[slot] ?? 0
+    if (this.isCacheFull) return this.evaluateSituation(state, open)
+
+    try {
+      return this.lookUpOrEvaluate(state, open)
+    } catch (error) {
+      if (!(error instanceof OutOfMemory)) throw error
+      this.isCacheFull = true
+      return this.evaluateSituation(state, open)
+    }
+  }
+
+  /** Looks up the situation in `situationIds`. If the cache cannot answer, evaluates the situation and caches that. */
+  private lookUpOrEvaluate(state: Int32Array, open: number): number {
+    const { decidedBySituation, checkedMasks } = this
+    // Reserve memory first, so that a situation never becomes known without room for its result.
+    decidedBySituation.reserve(1)
+    checkedMasks.reserve(1)
+
+    // `add` returns the index of a new situation, or the complement (`~`) of a known one's index, which is negative.
+    const added = this.knownSituations.add(this.situationIds)
+    if (added >= 0) {
+      const decided = this.evaluateSituation(state, open)
+      decidedBySituation.push(decided)
+      checkedMasks.push(open)
+      return decided
+    }
+
+    const index = ~added
+    const unchecked = open & this.situationMask & ~checkedMasks.at(index)
+    if (unchecked === 0) return decidedBySituation.at(index)
+
+    // The caller asks about properties that were not evaluated last time.
+    const decidedNow = this.evaluateSituation(state, open)
+    decidedBySituation.set(index, decidedNow)
+    checkedMasks.set(index, open)
+    return decidedNow
+  }
+
+  private evaluateSituation(state: Int32Array, open: number): number {
+    const situations = this.allNames.map((names) => this.decoded(state, names))
+    return this.decideEach(open & this.situationMask, (property, names) => {
+      const decoded = present(situations[this.allNames.indexOf(names)], 'the state must be decoded for every renaming')
+      if ('broken' in property)
+        return violationOf(property.broken(decoded), 'the property', property.name) !== undefined
+      if ('holds' in property) return notPromise(property.holds(decoded), 'the property', property.name)
+      return 'seen' in property && notPromise(property.seen(decoded), 'the property', property.name)
     })
   }
 
   /**
-   * Like `decideSituation`, but answers from the cache if the situation was already checked for all open properties.
+   * Calls `decides` for each of the user's properties in the mask `among`, and returns the mask of those for which it
+   * is true. Throws `NamesMatter` if it answers differently under a renaming of the nodes.
    */
-  private checkSituation(state: Int32Array, open: number): number {
-    const { situation, decidedBySituation, checkedMasks } = this
-    for (let slot = 0; slot < situation.length; slot++) situation[slot] = state[slot] ?? 0
-    if (this.isFull) return this.decideSituation(state, open)
-
-    try {
-      // Reserve memory first, so that a combination is never recorded without its result.
-      decidedBySituation.reserve(1)
-      checkedMasks.reserve(1)
-      // For a known situation, `add` returns the complement (`~`) of its index, which is negative.
-      const index = this.knownSituations.add(situation)
-      const isKnown = index < 0
-      if (isKnown) {
-        const unchecked = open & this.situationMask & ~checkedMasks.at(~index)
-        if (unchecked === 0) return decidedBySituation.at(~index)
-      }
-
-      const decided = this.decideSituation(state, open)
-      if (isKnown) {
-        decidedBySituation.set(~index, decided)
-        checkedMasks.set(~index, open)
-      } else {
-        decidedBySituation.push(decided)
-        checkedMasks.push(open)
-      }
-      return decided
-    } catch (error) {
-      if (!(error instanceof OutOfMemory)) throw error
-      this.isFull = true
-      return this.decideSituation(state, open)
-    }
-  }
-
-  private decideSituation(state: Int32Array, open: number): number {
-    const situations = this.allNames.map((names) => this.decoded(state, names))
-    return this.decideEach(open & this.situationMask, (test, names) => {
-      const decoded = present(situations[this.allNames.indexOf(names)], 'the state must be decoded for every renaming')
-      if ('broken' in test) return violationOf(test.broken(decoded), 'the property', test.name) !== undefined
-      if ('holds' in test) return notPromise(test.holds(decoded), 'the property', test.name)
-      return 'seen' in test && notPromise(test.seen(decoded), 'the property', test.name)
-    })
-  }
-
-  /** Returns the decided properties as a bit mask. Throws `NamesMatter` if a renaming changes the result. */
-  private decideEach(among: number, decides: (test: Test<P, History>, names: Names | undefined) => boolean): number {
+  private decideEach(
+    among: number,
+    decides: (property: UserProperty<P, History>, names: Names | undefined) => boolean,
+  ): number {
     let bits = 0
-    for (const [i, test] of this.tests.entries()) {
+    for (const [i, property] of this.userProperties.entries()) {
       if ((among & this.bit(i)) === 0) continue
-      const decided = decides(test, undefined)
+      const decided = decides(property, undefined)
       if (decided) bits |= this.bit(i)
       for (const names of this.transitions.renamings)
-        if (decides(test, names) !== decided)
-          throw new NamesMatter(`symmetry cannot be used: the property "${test.name}" depends on node names`)
+        if (decides(property, names) !== decided)
+          throw new NamesMatter(`symmetry cannot be used: the property "${property.name}" depends on node names`)
     }
     return bits
   }
 
   private findFailedNode(state: Int32Array): { readonly property: string; readonly text: string } | undefined {
-    for (let slot = 0; slot < this.situation.length - 1; slot++) {
+    for (let slot = 0; slot < this.situationIds.length - 1; slot++) {
       const image = this.transitions.image(state[slot] ?? 0)
       if (image.phase === 'failed') return image
     }
@@ -205,25 +238,28 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   /** Turns a state's IDs into the values that properties read, with the nodes renamed if `names` is given. */
   private decoded(state: Int32Array, names?: Names): Situation<StateOf<P>, History> {
-    const historySlot = this.situation.length - 1
+    const historySlot = this.situationIds.length - 1
     const nodes: SituationNode<StateOf<P>>[] = []
-    for (let slot = 0; slot < historySlot; slot++) nodes[names?.slot(slot) ?? slot] = this.view(state[slot] ?? 0, names)
+    for (let slot = 0; slot < historySlot; slot++) {
+      const renamedSlot = names?.slot(slot) ?? slot
+      nodes[renamedSlot] = this.view(state[slot] ?? 0, names)
+    }
     return { nodes, history: this.history(state[historySlot] ?? 0, names) }
   }
 
   private view(component: number, names: Names | undefined): SituationNode<StateOf<P>> {
     if (names === undefined) return this.transitions.view(component)
     const views = (this.views[this.transitions.renamings.indexOf(names)] ??= [])
-    return (views[component] ??= names.in(this.transitions.view(component)))
+    return (views[component] ??= names.rename(this.transitions.view(component)))
   }
 
-  private history(number: number, names?: Names): History {
-    const history = this.histories.size === 0 ? this.initial : this.histories.value(number)
-    return names === undefined ? history : names.in(history)
+  private history(id: number, names?: Names): History {
+    const history = this.histories.size === 0 ? this.initialHistory : this.histories.value(id)
+    return names === undefined ? history : names.rename(history)
   }
 
   /** Returns the bit of the user's property with this index. */
-  private bit(test: number): number {
-    return 1 << (this.builtInNames.length + test)
+  private bit(index: number): number {
+    return 1 << (this.builtInNames.length + index)
   }
 }

@@ -1,11 +1,17 @@
+// The types with which a user describes a system to the model checker. The checker runs the protocol's own code on each
+// node, and tries every order of the possible events: deliveries, timeouts, crashes and so on.
+
 import type { Environment, NodeId, Protocol, TimerName } from '../../core/index.ts'
 
 /** Any class that implements the `Protocol` contract. */
 export type Participant = Protocol<unknown, never, never>
+/** The protocol's state in memory. */
 export type StateOf<P extends Participant> = P['state']
+/** The messages that the protocol's nodes exchange. */
 export type MessageOf<P extends Participant> = Parameters<P['receive']>[0]
+/** The records that the protocol writes to disk, and restores its state from after a restart. */
 export type DurableOf<P extends Participant> = Parameters<P['restore']>[0]
-/** The environment of a protocol class. */
+/** The object through which the protocol sends messages, sets timers and writes records. */
 export type EnvironmentOf<P extends Participant> = Environment<MessageOf<P>, DurableOf<P>>
 
 /** Describes a system for `ActorSpace`: its nodes, its network, the possible events, and the properties to check. */
@@ -14,8 +20,9 @@ export interface System<P extends Participant, Env extends EnvironmentOf<P>, His
   /** Creates the protocol instance. It is called once per node, because the search swaps the instance's `state`. */
   readonly make: (env: Env, self: NodeId) => P
   /**
-   * The names of additional environment methods, such as `led`. Each call is an `Output` that `history` can record.
-   * `decide` is always provided.
+   * The names of the methods that `Env` adds to the standard environment, such as a method with which a node reports
+   * that it has become leader. The checker provides them, and turns each call into an `Output` that `history` can
+   * record. `decide` is always provided.
    */
   readonly abilities?: readonly (keyof Env & string)[]
   /** Returns the records on a node's disk before its first start. Default: none. */
@@ -43,9 +50,9 @@ export interface System<P extends Participant, Env extends EnvironmentOf<P>, His
   readonly steps?: readonly StepProperty<StateOf<P>>[]
   readonly bounds?: Bounds<P>
   /**
-   * A fixed sequence of events to run before the search, for reaching distant states. A list of strings selects the
-   * first event whose text contains them all. These events count toward the bounds, but messages may be lost even if
-   * `bounds.losses` is 0.
+   * Steps with which every run begins, for reaching states that are too distant for the search alone. Each event has a
+   * text, such as "a crashes", and a list of strings takes the first possible event whose text contains them all. These
+   * events count toward the bounds, but they may lose messages even if `bounds.losses` is 0.
    */
   readonly before?: readonly (readonly string[] | RepeatedEvents)[]
   /**
@@ -64,8 +71,8 @@ export interface System<P extends Participant, Env extends EnvironmentOf<P>, His
    */
   readonly symmetric?: boolean
   /**
-   * If true, a delivery that has no effect is still a transition, and removes the message. By default the message stays
-   * in flight, unless there is an `eventually` property.
+   * What happens if a node ignores a message. If true, the delivery is still a transition, and removes the message. By
+   * default the search skips that delivery and the message stays in flight, unless there is an `eventually` property.
    */
   readonly everyDelivery?: boolean
   /**
@@ -107,8 +114,9 @@ export interface Bounds<P extends Participant> {
   /** The total number of crashes, across all nodes. Default: 0. */
   readonly crashes?: number
   /**
-   * The number of messages that may be lost, or `any`. Default: 0. A message may also never be delivered, which has the
-   * same effect unless it blocks a queue.
+   * The number of messages that may be lost, or `any`. Default: 0. Even then, the search includes runs that never
+   * deliver a message. That has the same effect as a loss, except on an `ordered` network, where the message blocks its
+   * queue.
    */
   readonly losses?: number | 'any'
   /** The number of deliveries that may leave a duplicate in flight. Default: 0. */
@@ -189,9 +197,10 @@ export interface Situation<State, History> {
 /**
  * A property of an `ActorSpace`. An `always` property is an invariant, and a `sometimes` property is a coverage goal.
  *
- * An `eventually` property requires that from every reachable state, each fair run reaches a state in which it holds.
- * Fairness is weak: a delivery, sync, timeout, restart or input that stays possible does happen. Crashes, losses,
- * duplicates and Byzantine messages need not happen, and `choose` may always return the worst alternative.
+ * An `eventually` property requires that from every reachable state, each fair run reaches a state in which it holds. A
+ * run is _fair_ if no delivery, sync, timeout, restart or input stays possible forever without happening (weak
+ * fairness). Crashes, losses, duplicates and Byzantine messages need not happen, and a protocol's random choices
+ * (`choose`) may always turn out in the worst way.
  */
 export type SystemProperty<State, Message, History> =
   | {

@@ -5,7 +5,7 @@ import { Interner } from '../interner.ts'
 import { PairMap } from '../pair-map.ts'
 import { Pool } from '../pool.ts'
 import { permutations } from '../symmetry.ts'
-import { Budget, type Cost } from './budget.ts'
+import { Budget, type Counter } from './budget.ts'
 import { Directory } from './directory.ts'
 import type { Image, LostRecords, NodeEvent } from './image.ts'
 import { Names, NamesMatter, outcomesText, underAllRenamings } from './names.ts'
@@ -23,42 +23,44 @@ import type {
 
 type ImageOf<P extends Participant> = Image<StateOf<P>, MessageOf<P>, DurableOf<P>>
 
-/** A sparse bit set of envelopes, which covers the first `examined` of them. */
+/** The messages that can no longer affect a node after a transition, as a sparse bit set of envelope IDs. */
 export interface NewlyIrrelevant {
+  /** How many envelopes were known when the set was computed. It is out of date once there are more. */
   readonly examined: number
   /** Pairs of a word's index and its bits, for the words that are not zero. */
   readonly words: readonly number[]
 }
 
-/** One outcome of an event at a node, as interned IDs. */
+/** One outcome of an event at a node. Values appear as their IDs, which `Transitions` explains. */
 export interface Transition {
-  /** The node's next component. */
+  /** The ID of the node's next state. */
   readonly component: number
-  /** The sent envelopes. */
+  /** The IDs of the messages that the node sends. */
   readonly sends: readonly number[]
-  /** The ID of the outputs for the history, or -1 if there are none. */
+  /** The ID of the list of the node's outputs, such as a decision, or -1 if there are none. */
   readonly outputs: number
   /** Whether the event had no effect: the node is unchanged, and has neither sent nor output anything. */
   readonly idle: boolean
   /** Whether the node's next state is beyond `Bounds.within`, so that the search must skip the transition. */
   readonly beyond: boolean
-  /** The messages that this transition makes irrelevant. Computed on demand. */
+  /** A cache that belongs to `IrrelevantEnvelopes`, which fills it on first use. */
   newlyIrrelevant: NewlyIrrelevant | undefined
 }
 
 /** A local event: any event on one node other than the delivery of a message in flight. */
 export interface LocalEvent<Message> {
+  /** The node's index in `System.nodes`. */
   readonly slot: number
   readonly event: NodeEvent<Message>
-  /** Undefined if the event may happen any number of times. */
-  readonly cost: Cost | undefined
+  /** The counter that limits the event, or undefined if it may happen any number of times. */
+  readonly counter: Counter | undefined
 }
 
-/** A local event that is possible for one component, with its transitions once they are computed. */
-export interface Happening {
+/** A local event that is possible in one state of a node, with its transitions once they are computed. */
+export interface PossibleEvent {
   /** The local event's ID. */
   readonly number: number
-  readonly cost: Cost | undefined
+  readonly counter: Counter | undefined
   /** Whether the event ends the node's process. */
   readonly isCrash: boolean
   transitions: readonly Transition[] | undefined
@@ -90,19 +92,22 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   /** Whether any transition so far has left a node failed. */
   anyFailed = false
   readonly budget: Budget
-  /** All renamings except the identity. Empty without symmetry reduction. */
+  /** For symmetry reduction, every permutation of the node names except the identity. Otherwise empty. */
   readonly renamings: readonly Names[]
   private readonly system: System<P, Env, History>
   private readonly runners: readonly HandlerRunner<P, Env, History>[]
   private readonly components = new Interner<Component<P>>()
+  /** Lets equal parts of different images share their memory. */
   private readonly images = new Pool()
-  /** The caches of `view` and `localEvents` (below) are indexed by component. */
-  private readonly views: SituationNode<StateOf<P>>[] = []
   private readonly localEventIds = new Interner<LocalEvent<MessageOf<P>>>()
-  private readonly localEventsOf: (readonly Happening[])[] = []
+  /** Caches the results of `view`, by component. */
+  private readonly views: SituationNode<StateOf<P>>[] = []
+  /** Caches the results of `possibleEvents`, by component. */
+  private readonly possibleEventsByComponent: (readonly PossibleEvent[])[] = []
   /**
-   * Maps a component and an event to an index in `results`. An event's key is its envelope, or the complement (`~`) of
-   * a local event's ID, which is negative and so never collides with an envelope.
+   * Caches the transitions: maps a component and an event's key to an index in `results`, or to -1 if there is no
+   * entry. The key of a delivery is its envelope. The key of a local event is the complement (`~`) of its ID, which is
+   * negative and so never equals an envelope.
    */
   private readonly resultIndexes = new PairMap()
   private readonly results: (readonly Transition[])[] = [[]]
@@ -141,6 +146,8 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   /** The component of a node before its first start. */
   neverStarted(slot: number): number {
     const image = this.runner(slot).neverStarted()
+
+    // Symmetry reduction requires that all nodes begin alike, apart from their names.
     for (const names of this.renamings) {
       const otherImage = this.runner(names.slot(slot)).neverStarted()
       if (encode(names.image(image)) !== encode(otherImage))
@@ -164,7 +171,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
    * Returns the transitions of a delivery: one for each combination of the handler's random choices, or none if the
    * node is not up.
    */
-  delivery(component: number, envelope: number): readonly Transition[] {
+  deliveryTransitions(component: number, envelope: number): readonly Transition[] {
     this.lookups++
     const known = this.resultIndexes.get(component, envelope)
     if (known >= 0) return this.results[known] ?? []
@@ -173,8 +180,8 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return this.run(component, envelope, { type: 'deliver', from, message })
   }
 
-  /** Like `delivery`, for the local event with this ID. */
-  happening(component: number, localEvent: number): readonly Transition[] {
+  /** Like `deliveryTransitions`, for the local event with this ID. */
+  localTransitions(component: number, localEvent: number): readonly Transition[] {
     this.lookups++
     const known = this.resultIndexes.get(component, ~localEvent)
     if (known >= 0) return this.results[known] ?? []
@@ -182,16 +189,19 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return this.run(component, ~localEvent, this.localEvent(localEvent).event)
   }
 
-  /** Returns a node's possible local events. */
-  localEvents(component: number): readonly Happening[] {
-    return (this.localEventsOf[component] ??= this.eventsAt(component))
+  /** Returns the local events that are possible in this state of a node. */
+  possibleEvents(component: number): readonly PossibleEvent[] {
+    return (this.possibleEventsByComponent[component] ??= this.createPossibleEvents(component))
   }
 
-  /** Like `happening`, for a result of `localEvents`. It keeps the transitions there, which saves a hash lookup. */
-  transitionsOf(happening: Happening, component: number): readonly Transition[] {
-    if (happening.transitions === undefined) happening.transitions = this.happening(component, happening.number)
+  /**
+   * A faster `localTransitions` for the search's inner loop. It takes an entry of `possibleEvents(component)`, and
+   * keeps the transitions in that entry, which saves a hash lookup the next time.
+   */
+  transitionsOf(possible: PossibleEvent, component: number): readonly Transition[] {
+    if (possible.transitions === undefined) possible.transitions = this.localTransitions(component, possible.number)
     else this.lookups++
-    return happening.transitions
+    return possible.transitions
   }
 
   localEvent(id: number): LocalEvent<MessageOf<P>> {
@@ -206,14 +216,14 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return image.timers.map((timer) => this.localEventId(slot, { type: 'timeout', timer }, this.budget.timer(timer)))
   }
 
-  private localEventId(slot: number, event: NodeEvent<MessageOf<P>>, cost: Cost | undefined): number {
-    return this.localEventIds.number({ slot, event, cost }, encode([slot, event]))
+  private localEventId(slot: number, event: NodeEvent<MessageOf<P>>, counter: Counter | undefined): number {
+    return this.localEventIds.number({ slot, event, counter }, encode([slot, event]))
   }
 
   /** Returns the transitions of a node's first start. */
   firstStarts(slot: number): readonly Transition[] {
-    const number = this.localEventId(slot, { type: 'restart' }, undefined)
-    return this.happening(this.neverStarted(slot), number)
+    const restart = this.localEventId(slot, { type: 'restart' }, undefined)
+    return this.localTransitions(this.neverStarted(slot), restart)
   }
 
   /** Runs the handler, interns its outcomes, and caches them under `key`. */
@@ -224,7 +234,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     this.checkSymmetry(slot, image, event, outcomes)
 
     const transitions = outcomes.map(({ image: nextImage, sends: allSends, outputs }): Transition => {
-      // A Byzantine node can already send all of its messages, so it learns nothing from those that it receives.
+      // Messages to a Byzantine node are dropped. It runs no protocol, and may send any of its messages regardless.
       const sends = allSends.filter(({ to }) => !Object.hasOwn(byzantine, to))
       const nextComponent = this.component(slot, nextImage)
       if (nextImage.phase === 'failed') this.anyFailed = true
@@ -245,7 +255,10 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return transitions
   }
 
-  /** Checks that every renaming gives the same result, because the renamed states are never visited. */
+  /**
+   * Symmetry reduction never visits the renamed versions of a state, on the assumption that they behave alike. This
+   * checks the assumption: the renamed node must handle the renamed event with the renamed outcomes.
+   */
   private checkSymmetry(
     slot: number,
     image: ImageOf<P>,
@@ -253,7 +266,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     outcomes: Parameters<typeof outcomesText>[0],
   ): void {
     for (const names of this.renamings) {
-      const renamedOutcomes = this.runner(names.slot(slot)).outcomes(names.image(image), names.in(event))
+      const renamedOutcomes = this.runner(names.slot(slot)).outcomes(names.image(image), names.rename(event))
       if (outcomesText(renamedOutcomes) === outcomesText(outcomes, names)) continue
       throw new NamesMatter(
         `symmetry cannot be used: ${this.nodeAt(slot)}'s handling of ${encode(event)} depends on node names. If a field holds a sorted list of nodes, add it to \`sets\`.`,
@@ -279,28 +292,28 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     )
   }
 
-  private eventsAt(component: number): Happening[] {
+  private createPossibleEvents(component: number): PossibleEvent[] {
     const { slot, image } = this.components.value(component)
 
-    return this.possibleEvents(image).map(({ event, cost }) => ({
-      number: this.localEventId(slot, event, cost),
-      cost,
+    return this.listLocalEvents(image).map(({ event, counter }) => ({
+      number: this.localEventId(slot, event, counter),
+      counter,
       isCrash: event.type === 'crash' || event.type === 'damage',
       transitions: undefined,
     }))
   }
 
   /** Lists the local events of a node with this image. Their order is the order in which a search tries them. */
-  private possibleEvents(image: ImageOf<P>): Omit<LocalEvent<MessageOf<P>>, 'slot'>[] {
+  private listLocalEvents(image: ImageOf<P>): Omit<LocalEvent<MessageOf<P>>, 'slot'>[] {
     const { inputs = [], damage } = this.system.bounds ?? {}
     const { recovers = true, byzantine = {} } = this.system
     const { budget } = this
-    if (image.phase === 'down' && recovers) return [{ event: { type: 'restart' }, cost: undefined }]
+    if (image.phase === 'down' && recovers) return [{ event: { type: 'restart' }, counter: undefined }]
     if (image.phase !== 'up') return []
 
     const events: Omit<LocalEvent<MessageOf<P>>, 'slot'>[] = []
-    const add = (event: NodeEvent<MessageOf<P>>, cost?: Cost): void => {
-      events.push({ event, cost })
+    const add = (event: NodeEvent<MessageOf<P>>, counter?: Counter): void => {
+      events.push({ event, counter })
     }
 
     if (image.unsynced.length > 0) add({ type: 'sync' })
@@ -310,6 +323,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     for (const input of inputs.keys()) add({ type: 'input', input }, budget.input(input))
 
     if (budget.crash !== undefined) add({ type: 'crash' }, budget.crash)
+    // Only a node whose disk may still be damaged keeps a journal.
     if (image.journal !== undefined) {
       for (const lost of possibleLosses(image.journal.length, damage?.gaps === true)) add({ type: 'damage', ...lost })
     }

@@ -1,3 +1,10 @@
+// The published specifications that `synod explore` offers. verify/state-counts.md compares their state counts with the
+// published ones.
+//
+// Each model has `bounds`, which become flags of the command, and a function `space` that builds its state space from
+// their values. A bound is either `integer(description, default, least, most)`, or `toggle(description, default)`. A
+// toggle is 0 or 1 on the command line, and reaches `space` as a boolean.
+
 import { ActorSpace } from '../actors/actor-space.ts'
 import { describeModel, integer, toggle, type Explorable } from '../explorable.ts'
 import { ModelSpace } from '../model-space.ts'
@@ -16,11 +23,11 @@ import { twoPhaseCommit } from './two-phase-commit.ts'
 
 const symmetry = toggle('1: merge states that differ only in node names')
 
-/** A model of a register, with `servers` servers by default. */
+/** Describes one of the models of a register, which all have the same bounds. */
 function register(
   name: string,
   description: string,
-  servers: number,
+  { defaultServers }: { readonly defaultServers: number },
   space: (bounds: RegisterBounds) => Space,
 ): Explorable {
   return describeModel({
@@ -28,35 +35,32 @@ function register(
     description,
     bounds: {
       clients: integer('Number of clients; each writes a value and then reads', 2),
-      servers: integer('Number of servers', servers),
+      servers: integer('Number of servers', defaultServers),
       ordered: toggle('1: messages between two nodes arrive in order'),
     },
+    // A `multiset` network delivers each message once, in any order.
     space: ({ ordered, ...bounds }) => space({ ...bounds, network: ordered ? 'ordered' : 'multiset' }),
   })
 }
 
-/**
- * The published specifications that `synod explore` offers. verify/state-counts.md compares their state counts with the
- * published ones. Each bound is a flag: `integer(description, default, least, most)`, or `toggle(description, default)`
- * for one that is 0 or 1.
- */
+/** The models, in the order in which the command lists them. */
 export const catalogue: readonly Explorable[] = [
   register(
     'paxos-register',
     'A register built on single-decree Paxos, with no lost or duplicate messages',
-    3,
+    { defaultServers: 3 },
     (bounds) => new ActorSpace(paxosRegister(bounds)),
   ),
   register(
     'abd-register',
     'A register without consensus (Attiya, Bar-Noy and Dolev)',
-    2,
+    { defaultServers: 2 },
     (bounds) => new ActorSpace(abdRegister(bounds)),
   ),
   register(
     'single-copy-register',
     'An unreplicated register, which is not linearizable with two servers',
-    1,
+    { defaultServers: 1 },
     (bounds) => new ActorSpace(singleCopyRegister(bounds)),
   ),
   describeModel({

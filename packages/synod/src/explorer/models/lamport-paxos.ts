@@ -1,7 +1,7 @@
 import type { Model, ModelState, Take } from '../model.ts'
 import { majorities, upTo } from './quorums.ts'
 
-/** The acceptor's last vote. Its ballot is -1 if the acceptor has not voted. */
+/** An acceptor's last vote. Before the first one, its ballot is -1 and it has no value. */
 interface Vote {
   readonly ballot: number
   readonly value: number | undefined
@@ -20,10 +20,12 @@ type Message =
   | { readonly type: '2a'; readonly ballot: number; readonly value: number }
   | { readonly type: '2b'; readonly ballot: number; readonly acceptor: number; readonly value: number }
 
+/** `processes` holds the acceptors, and `messages` every message that was ever sent. Nothing else is shared. */
 type State = ModelState<Acceptor, null, Message>
 
 export interface LamportPaxosBounds {
   readonly acceptors: number
+  /** The number of values that may be proposed. They are numbered from 0. */
   readonly values: number
   /** The highest ballot, counting from 0. */
   readonly maxBallot: number
@@ -47,9 +49,14 @@ export function lamportPaxos({ acceptors, values, maxBallot }: LamportPaxosBound
 
         const isProposed = state.messages.some((message) => message.type === '2a' && message.ballot === ballot)
         if (isProposed) continue
-        for (const value of upTo(values - 1))
-          for (let times = waysToPropose(state, ballot, value, quorums); times > 0; times--)
+
+        // This model reproduces the numbers of TLC, the model checker of TLA+. TLC generates the same successor once
+        // for each way to justify an action, so the action is declared that many times.
+        for (const value of upTo(values - 1)) {
+          const ways = waysToPropose(state, ballot, value, quorums)
+          for (let way = 0; way < ways; way++)
             take(`2a in ${ballot}, value ${value}`, { sends: [{ type: '2a', ballot, value }] })
+        }
       }
 
       for (const message of state.messages) respond(state, message, take)
@@ -61,7 +68,10 @@ export function lamportPaxos({ acceptors, values, maxBallot }: LamportPaxosBound
   }
 }
 
-/** Takes the action of each acceptor that can respond to a message: a promise for a 1a, or a vote for a 2a. */
+/**
+ * Declares the action of each acceptor that can respond to a message: a promise for a 1a, or a vote for a 2a.
+ * `process: [i, next]` gives acceptor i a new state.
+ */
 function respond(state: State, message: Message, take: Take<Acceptor, null, Message>): void {
   for (const [i, { maxBal, vote }] of state.processes.entries()) {
     const { ballot } = message
@@ -79,20 +89,18 @@ function respond(state: State, message: Message, take: Take<Acceptor, null, Mess
 }
 
 /**
- * Returns in how many ways phase 2a may propose a value, or 0 if it may not. The count matters because TLC, whose
- * numbers we reproduce, generates a successor for each way. A quorum of promises contributes one way for each of its
- * highest votes that is for the value, or a single way if it has not voted.
+ * Returns in how many ways phase 2a can justify proposing a value, or 0 if it cannot. It needs promises from a whole
+ * quorum. If none of those reports a vote, the quorum justifies any value, in one way. Otherwise, each report of a vote
+ * for this value in the highest reported ballot is one way.
  */
 function waysToPropose({ messages }: State, ballot: number, value: number, quorums: readonly number[][]): number {
-  const promises = messages.filter((message) => message.type === '1b' && message.ballot === ballot)
+  const promises = messages.filter((message) => message.type === '1b').filter((promise) => promise.ballot === ballot)
   let ways = 0
   for (const quorum of quorums) {
-    const quorumPromises = promises.filter((message) => message.type === '1b' && quorum.includes(message.acceptor))
+    const quorumPromises = promises.filter(({ acceptor }) => quorum.includes(acceptor))
     if (quorumPromises.length < quorum.length) continue
 
-    const votes = quorumPromises.flatMap((message) =>
-      message.type === '1b' && message.vote.ballot >= 0 ? [message.vote] : [],
-    )
+    const votes = quorumPromises.map(({ vote }) => vote).filter((vote) => vote.ballot >= 0)
     const highest = Math.max(...votes.map((vote) => vote.ballot))
     if (votes.length === 0) ways++
     else ways += votes.filter((vote) => vote.ballot === highest && vote.value === value).length
@@ -113,6 +121,7 @@ function chosen({ messages }: State, acceptors: number): number[] {
   return [...values]
 }
 
+/** Returns the check for agreement, which describes the violation if two values are chosen. */
 function disagreement(acceptors: number): (state: State) => string | undefined {
   return (state) => {
     const values = chosen(state, acceptors)

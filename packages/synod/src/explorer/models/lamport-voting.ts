@@ -1,4 +1,4 @@
-import type { Model, ModelRenaming, ModelState } from '../model.ts'
+import type { Model, ModelRenaming, ModelState, Take } from '../model.ts'
 import { permutations } from '../symmetry.ts'
 import { majorities, upTo } from './quorums.ts'
 
@@ -14,28 +14,49 @@ interface Acceptor {
   readonly votes: readonly Vote[]
 }
 
+/** `processes` holds the acceptors. There is no shared state, and there are no messages. */
 type State = ModelState<Acceptor, null, never>
 
 export interface VotingBounds {
   readonly acceptors: number
+  /** The number of values that acceptors can vote for. They are numbered from 0. */
   readonly values: number
   /** The highest ballot, counting from 0. */
   readonly maxBallot: number
-  /** Enables symmetry reduction over acceptors and values. */
+  /** Merges states that differ only in how the acceptors and the values are numbered. */
   readonly symmetric?: boolean
 }
 
 /**
- * Lamport's Voting, the specification that Paxos implements: acceptors see each other's votes, and vote only for safe
- * values.
+ * Lamport's Voting, the specification that Paxos implements. Acceptors see each other's votes directly. A value is
+ * _chosen_ once a majority has voted for it in one ballot. An acceptor votes only for a value that is _safe_, which
+ * means that no other value was or can still be chosen in a lower ballot.
  */
 export function lamportVoting({ acceptors, values, maxBallot, symmetric }: VotingBounds): Model<Acceptor, null, never> {
   const quorums = majorities(acceptors)
+
+  // Declares an action for each value that acceptor i may vote for in this ballot.
+  const takeVotes = (
+    state: State,
+    i: number,
+    acceptor: Acceptor,
+    ballot: number,
+    take: Take<Acceptor, null, never>,
+  ): void => {
+    for (const value of upTo(values - 1)) {
+      if (isContested(state, ballot, value)) continue
+      if (!quorums.some((quorum) => showsSafe(state, quorum, ballot, value))) continue
+
+      const votes = [...acceptor.votes, { ballot, value }].toSorted((a, b) => a.ballot - b.ballot)
+      take(`${i} votes for ${value} in ${ballot}`, { process: [i, { maxBal: ballot, votes }] })
+    }
+  }
+
   return {
     initial: [
       { processes: Array.from({ length: acceptors }, () => ({ maxBal: -1, votes: [] })), shared: null, messages: [] },
     ],
-    // `take` declares each action that is enabled in this state, with its name and its changes.
+    // `take` declares each action that is enabled in this state. `process: [i, next]` gives acceptor i a new state.
     actions(state, take) {
       for (const [i, acceptor] of state.processes.entries()) {
         for (const ballot of upTo(maxBallot)) {
@@ -43,16 +64,8 @@ export function lamportVoting({ acceptors, values, maxBallot, symmetric }: Votin
             take(`${i} enters ballot ${ballot}`, { process: [i, { ...acceptor, maxBal: ballot }] })
 
           // An acceptor votes once per ballot, and never in a ballot below the one that it has entered.
-          if (acceptor.maxBal > ballot || valueAt(acceptor, ballot) !== undefined) continue
-          for (const value of upTo(values - 1)) {
-            // A ballot is contested if any acceptor has voted for another value in it.
-            const isContested = state.processes.some((other) => (valueAt(other, ballot) ?? value) !== value)
-            const isSafe = !isContested && quorums.some((quorum) => showsSafe(state, quorum, ballot, value))
-            if (!isSafe) continue
-
-            const votes = [...acceptor.votes, { ballot, value }].toSorted((a, b) => a.ballot - b.ballot)
-            take(`${i} votes for ${value} in ${ballot}`, { process: [i, { maxBal: ballot, votes }] })
-          }
+          const mayVote = ballot >= acceptor.maxBal && valueAt(acceptor, ballot) === undefined
+          if (mayVote) takeVotes(state, i, acceptor, ballot, take)
         }
       }
     },
@@ -77,6 +90,15 @@ function valueAt({ votes }: Acceptor, ballot: number): number | undefined {
   return votes.find((vote) => vote.ballot === ballot)?.value
 }
 
+/** Whether some acceptor has voted for another value in this ballot. */
+function isContested({ processes }: State, ballot: number, value: number): boolean {
+  return processes.some((acceptor) => {
+    const voted = valueAt(acceptor, ballot)
+    return voted !== undefined && voted !== value
+  })
+}
+
+/** Whether all acceptors of some quorum have voted for the value in this ballot. */
 function isChosen({ processes }: State, quorums: readonly number[][], ballot: number, value: number): boolean {
   return quorums.some((quorum) =>
     processes.every((acceptor, i) => !quorum.includes(i) || valueAt(acceptor, ballot) === value),
@@ -99,7 +121,10 @@ function showsSafe({ processes }: State, quorum: readonly number[], ballot: numb
   return members.some((acceptor) => valueAt(acceptor, highest) === value)
 }
 
-/** Every combination of a permutation of the acceptors with one of the values, except the identity. */
+/**
+ * Lists every way to renumber the acceptors and the values, except the one that changes nothing. In a renaming,
+ * `number` gives an acceptor's new index, and the other functions rewrite the parts of the state.
+ */
 function renamings(acceptors: number, values: number): ModelRenaming<Acceptor, null, never>[] {
   const all = permutations(acceptors).flatMap((order) =>
     permutations(values).map((valueOrder): ModelRenaming<Acceptor, null, never> => ({

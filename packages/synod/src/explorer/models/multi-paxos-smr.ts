@@ -1,13 +1,16 @@
-// A port of the specification MultiPaxos-SMR from the TLA+ examples, for comparing state counts with TLC's. Each
-// function after `multiPaxosSmr` that returns `Changed | undefined` is one action of replica `i`. It returns the
-// action's effect, or undefined if the action is not enabled.
+// A port of the specification MultiPaxos-SMR from the TLA+ examples, for comparing state counts with those of TLC, the
+// model checker of TLA+. The field names are the specification's, in which `bal` is short for ballot.
+//
+// A state consists of the replicas (`processes`), the clients (`shared`), and every message that was ever sent. Most
+// functions below are one action of replica `i`. They return the action's `Effect`, or undefined if it is not enabled.
 
 import type { Change, Model, ModelRenaming, ModelState } from '../model.ts'
 import { permutations } from '../symmetry.ts'
 
-/** A write, whose value is its name, or a read. */
+/** A command's name, such as `write 1` or `read 1`. A write stores its own name as the register's value. */
 type Command = string
 
+/** A replica's last vote in one slot. Ballot 0 means that it has not voted. */
 interface Vote {
   readonly ballot: number
   readonly command: Command | undefined
@@ -21,6 +24,7 @@ interface Instance {
 }
 
 interface Replica {
+  /** The index of the replica that this one regards as the leader. */
   readonly leader: number | undefined
   /** The value of the last write. */
   readonly value: Command | undefined
@@ -30,8 +34,9 @@ interface Replica {
   readonly balPrepared: number
   /** The highest ballot that the replica has seen. */
   readonly balMaxKnown: number
+  /** The log, which has one slot for each command. */
   readonly instances: readonly Instance[]
-  /** The replica has seen that everything is done. */
+  /** Set once all commands have been answered. The replica then takes no further action. */
   readonly done: boolean
 }
 
@@ -41,6 +46,7 @@ type Observed =
   | { readonly type: 'answer'; readonly command: Command; readonly was: Command | undefined }
 
 interface Clients {
+  /** The commands that have not been answered yet. */
   readonly pending: readonly Command[]
   readonly observed: readonly Observed[]
 }
@@ -59,7 +65,9 @@ type Message =
   | { readonly type: 'commitNotice'; readonly upTo: number }
 
 type State = ModelState<Replica, Clients, Message>
-type Changed = Change<Replica, Clients, Message>
+
+/** What an action changes: `process: [i, next]` replaces a replica, `shared` the clients, and `sends` adds messages. */
+type Effect = Change<Replica, Clients, Message>
 
 export interface MultiPaxosBounds {
   readonly replicas: number
@@ -101,6 +109,7 @@ export function multiPaxosSmr({
         messages: [],
       },
     ],
+    // `take` declares each action that is enabled in this state, with its name and its effect.
     actions(state, take) {
       const { pending, observed } = state.shared
       // Every command has been requested and answered, which makes two observed events each.
@@ -119,7 +128,7 @@ export function multiPaxosSmr({
         }
 
         for (const message of state.messages) {
-          const change = handle(replica, i, message)
+          const change = handleAsFollower(replica, i, message)
           if (change !== undefined) take(`${i} receives ${message.type}`, change)
         }
 
@@ -131,6 +140,7 @@ export function multiPaxosSmr({
         if (commit !== undefined) take(`${i} commits`, commit)
       }
     },
+    // The first permutation is the one that changes nothing.
     symmetry: permutations(replicas).slice(1).map(renaming),
   }
 }
@@ -139,7 +149,7 @@ function commandNames(kind: string, count: number): Command[] {
   return Array.from({ length: count }, (_, i) => `${kind} ${i + 1}`)
 }
 
-/** Slots that were in progress have to be prepared again. */
+/** When the leader changes, each slot that was being accepted goes back to being prepared. */
 function prepareAgain(instances: readonly Instance[]): Instance[] {
   return instances.map((instance) =>
     instance.status === 'accepting' ? { ...instance, status: 'preparing' } : instance,
@@ -155,9 +165,10 @@ function withChange(instances: readonly Instance[], slot: number, change: Partia
 }
 
 /**
- * The replica campaigns in a ballot, unless one already has. This stands for each replica having ballots of its own.
+ * The replica tries to become leader in a ballot, and replies to its own prepare message. In a real system, no two
+ * replicas use the same ballot. The model achieves that by allowing only ballots that no one has prepared yet.
  */
-function becomeLeader({ processes, messages }: State, i: number, ballot: number): Changed | undefined {
+function becomeLeader({ processes, messages }: State, i: number, ballot: number): Effect | undefined {
   const replica = processes[i]
   if (replica === undefined || replica.leader === i) return undefined
   if (messages.some((message) => message.type === 'prepare' && message.ballot === ballot)) return undefined
@@ -173,7 +184,7 @@ function becomeLeader({ processes, messages }: State, i: number, ballot: number)
 }
 
 /** How a follower handles one message. */
-function handle(replica: Replica, i: number, message: Message): Changed | undefined {
+function handleAsFollower(replica: Replica, i: number, message: Message): Effect | undefined {
   switch (message.type) {
     case 'prepare': {
       const { source, ballot } = message
@@ -209,7 +220,7 @@ function handle(replica: Replica, i: number, message: Message): Changed | undefi
   }
 }
 
-/** Commits the next slot, if it is in progress. */
+/** Commits the first uncommitted slot and applies its command, provided that the slot is being accepted. */
 function commitNextSlot(replica: Replica, i: number): { process: readonly [number, Replica] } | undefined {
   const slot = replica.commitUpTo
   const instance = replica.instances[slot]
@@ -221,7 +232,7 @@ function commitNextSlot(replica: Replica, i: number): { process: readonly [numbe
 }
 
 /** Once a majority has promised, the leader proposes each slot's highest voted command again. */
-function handlePrepareReplies({ processes, messages }: State, i: number, majority: number): Changed | undefined {
+function handlePrepareReplies({ processes, messages }: State, i: number, majority: number): Effect | undefined {
   const replica = processes[i]
   if (replica?.leader !== i || replica.balPrepared !== 0) return undefined
 
@@ -233,8 +244,9 @@ function handlePrepareReplies({ processes, messages }: State, i: number, majorit
 
   const instances = replica.instances.map((instance, slot): Instance => {
     const command = highestVoted(replies.flatMap((votes) => votes[slot] ?? []))
-    const continues = instance.status === 'preparing' || (instance.status === 'empty' && command !== undefined)
-    return { ...instance, status: continues ? 'accepting' : instance.status, command }
+    // A slot is proposed again if the leader had it in progress, or if only other replicas have voted in it.
+    const isProposedAgain = instance.status === 'preparing' || (instance.status === 'empty' && command !== undefined)
+    return { ...instance, status: isProposedAgain ? 'accepting' : instance.status, command }
   })
 
   return {
@@ -246,15 +258,15 @@ function handlePrepareReplies({ processes, messages }: State, i: number, majorit
 }
 
 /**
- * The command that was voted for in the highest ballot, or undefined if there is no vote, which ballot 0 stands for.
+ * Returns the command of the vote with the highest ballot, or undefined if no replica has voted.
  */
 function highestVoted(votes: readonly Vote[]): Command | undefined {
   const highest = votes.reduce((peak, vote) => (vote.ballot > peak.ballot ? vote : peak))
   return highest.ballot === 0 ? undefined : highest.command
 }
 
-/** A prepared leader proposes a pending command in its first empty slot. */
-function takeRequest({ processes, shared }: State, i: number): Changed | undefined {
+/** A prepared leader takes a pending command that is not in its log yet, and proposes it in its first empty slot. */
+function takeRequest({ processes, shared }: State, i: number): Effect | undefined {
   const replica = processes[i]
   if (replica?.leader !== i || replica.balPrepared !== replica.balMaxKnown) return undefined
 
@@ -277,7 +289,7 @@ function takeRequest({ processes, shared }: State, i: number): Changed | undefin
 }
 
 /** Once a majority has accepted the next slot, the leader commits it and responds to the client. */
-function handleAcceptReplies({ processes, shared, messages }: State, i: number, majority: number): Changed | undefined {
+function handleAcceptReplies({ processes, shared, messages }: State, i: number, majority: number): Effect | undefined {
   const replica = processes[i]
   if (replica?.leader !== i || replica.balPrepared !== replica.balMaxKnown) return undefined
 

@@ -12,7 +12,10 @@ interface State {
 
 type Env = Environment<Message, never>
 
-/** One of two nodes that count together. Each accepts only the message with its own count, and then increments it. */
+/**
+ * One of two nodes that count together: a sends ping 0, b answers pong 0, a sends ping 1, and so on. A node accepts
+ * only a message with its own count, and then increments that count. It has no disk and no timers.
+ */
 export class PingPong implements Protocol<State, Message, never> {
   state: State = { count: 0 }
   private readonly env: Env
@@ -55,12 +58,15 @@ export function pingPong({ maxCount, network, lossy }: PingPongBounds): System<P
       {
         kind: 'always',
         name: 'counts differ by one at most',
-        broken: ({ nodes: [a, b] }) =>
-          Math.abs((a?.state.count ?? 0) - (b?.state.count ?? 0)) > 1 ? 'they differ by more' : undefined,
+        broken: ({ nodes: [a, b] }) => {
+          const difference = Math.abs((a?.state.count ?? 0) - (b?.state.count ?? 0))
+          return difference > 1 ? 'they differ by more' : undefined
+        },
       },
     ],
     bounds: {
       ...(lossy && { losses: 'any' }),
+      // The nodes would count forever, so the search skips states beyond this limit, and its report says so.
       within: ({ count }) => count <= maxCount,
       withinText: `counts of ${maxCount}`,
     },

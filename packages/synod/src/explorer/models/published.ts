@@ -1,3 +1,6 @@
+// Other model checkers have published how many states they find in certain models. Finding the same numbers is a test
+// of ours. This file turns each published result into a search that should reproduce it.
+
 import { present } from '../../core/index.ts'
 import { ActorSpace } from '../actors/actor-space.ts'
 import type { SearchOptions } from '../search/search.ts'
@@ -14,8 +17,9 @@ export interface Published {
   readonly parameters: Readonly<Record<string, number | string>>
   readonly network?: string
   readonly symmetry?: string
-  /** The number of distinct states. `generated` also counts those that were reached again. */
+  /** The number of distinct states. */
   readonly distinct: number
+  /** The number of states generated, including those that were reached more than once. */
   readonly generated?: number
   readonly depth?: number
   /** The number of states when all that differ only in node names are merged. */
@@ -35,7 +39,8 @@ const names: Readonly<Record<string, string>> = {
 
 /** Returns a row's state space, and the search options that its publisher used. */
 export function publishedSpace(row: Published): { readonly space: Space; readonly options: SearchOptions } {
-  // This count ends at the first state that decides all properties, so it needs Stateright's order of deliveries.
+  // The model checker Stateright published this count for a search that stops early, at the first state that decides
+  // all properties together. How many states it has seen by then depends on the order in which it tries deliveries.
   if (row.id === 'stateright-single-copy-2c2s') {
     const system = { ...singleCopyRegister({ clients: 2, servers: 2 }), deliveryOrder: bySourceAndDestination }
     return { space: new ActorSpace(system), options: { stop: 'together' } }
@@ -49,11 +54,14 @@ export function publishedSpace(row: Published): { readonly space: Space; readonl
   return { space: model.space(chosenBy(row)), options: { stop: 'never' } }
 }
 
-/** Translates a row's parameters to ours. It covers all models at once, and each model reads only its own. */
+/**
+ * Translates a row's parameters to the bounds of our catalogue. It covers all models at once. A parameter that the row
+ * lacks becomes NaN, which does no harm, because each model reads only its own bounds.
+ */
 function chosenBy({ model, parameters, network = '', symmetry = 'none' }: Published): Chosen {
   const integer = (name: string): number => Number(parameters[name])
-  // Ballots are given as a range, such as `0..2` or `1..2`.
-  const ballots = String(parameters['ballots'] ?? '').split('..')[1]
+  // Some rows give the ballots as a range, such as `0..2`. The others have the parameter `maxBallot`.
+  const endOfBallotRange = String(parameters['ballots'] ?? '').split('..')[1]
   return {
     clients: integer('clients'),
     servers: integer('servers'),
@@ -67,8 +75,9 @@ function chosenBy({ model, parameters, network = '', symmetry = 'none' }: Publis
     participants: integer('n'),
     faults: integer('t'),
     liars: integer('f'),
+    // In the variant "no initial", the sender sends nothing.
     broadcast: model.endsWith('-no-initial') ? 0 : 1,
-    'max-ballot': ballots === undefined ? integer('maxBallot') : Number(ballots),
+    'max-ballot': endOfBallotRange === undefined ? integer('maxBallot') : Number(endOfBallotRange),
     'max-count': integer('maxNat'),
     duplicating: network.includes('unordered duplicating') ? 1 : 0,
     lossy: network.includes('lossy') ? 1 : 0,

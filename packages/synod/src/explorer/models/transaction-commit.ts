@@ -4,8 +4,9 @@ import type { Model } from '../model.ts'
 type Manager = 'working' | 'prepared' | 'committed' | 'aborted'
 
 /**
- * The specification that every protocol for transaction commit must implement (Gray and Lamport 2006, §2): resource
- * managers that see each other.
+ * The specification that every protocol for transaction commit must implement (Gray and Lamport 2006, §2). It has no
+ * messages: each resource manager sees the states of all others. One may commit only if all are prepared or committed,
+ * and may abort only if none has committed.
  */
 export function transactionCommit(managers: number): Model<Manager, null, never> {
   const processes = Array.from({ length: managers }, (): Manager => 'working')

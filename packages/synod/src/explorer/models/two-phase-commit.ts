@@ -1,10 +1,12 @@
 import type { Model, ModelRenaming, ModelState } from '../model.ts'
 import { permutations } from '../symmetry.ts'
 
-/** The state of a resource manager. */
+/** The state of a resource manager, which is one participant of the transaction. */
 type Manager = 'working' | 'prepared' | 'committed' | 'aborted'
 
-/** The transaction manager, with the resource managers that it knows to be prepared. */
+/**
+ * The state of the transaction manager, which coordinates. `prepared` lists the resource managers it has heard from.
+ */
 interface Transaction {
   readonly state: 'init' | 'committed' | 'aborted'
   readonly prepared: readonly number[]
@@ -12,11 +14,13 @@ interface Transaction {
 
 type Message = { readonly type: 'prepared'; readonly manager: number } | { readonly type: 'commit' | 'abort' }
 
+/** The resource managers are the `processes`, and the transaction manager is the `shared` part of the state. */
 type State = ModelState<Manager, Transaction, Message>
 
 /**
  * Two-phase commit, as Gray and Lamport specify it ("Consensus on Transaction Commit", 2006). Messages are never
- * removed.
+ * removed, so each may be received any number of times. `symmetric` merges states that differ only in how the resource
+ * managers are numbered.
  */
 export function twoPhaseCommit(managers: number, symmetric = false): Model<Manager, Transaction, Message> {
   const ids = Array.from({ length: managers }, (_, i) => i)
@@ -24,8 +28,8 @@ export function twoPhaseCommit(managers: number, symmetric = false): Model<Manag
 
   return {
     initial: [{ processes, shared: { state: 'init', prepared: [] }, messages: [] }],
-    // `take` declares each action that is enabled in this state. The resource managers are the processes, and the
-    // transaction manager is the shared state.
+    // `take` declares each action that is enabled in this state, with its name and its changes. `process: [i, next]`
+    // gives resource manager i a new state.
     actions({ processes: states, shared: transaction, messages }, take) {
       const isSent = (type: 'commit' | 'abort'): boolean => messages.some((message) => message.type === type)
       if (transaction.state === 'init') {
@@ -57,6 +61,7 @@ export function twoPhaseCommit(managers: number, symmetric = false): Model<Manag
       }
     },
     properties: [consistent, { kind: 'sometimes', name: 'all commit', seen: allManagersAre('committed') }],
+    // The first permutation is the one that changes nothing.
     ...(symmetric && { symmetry: permutations(managers).slice(1).map(renaming) }),
   }
 }
@@ -74,7 +79,7 @@ function allManagersAre(state: Manager): (world: State) => boolean {
   return ({ processes }) => processes.every((process) => process === state)
 }
 
-/** The specification never compares resource managers, so they may be renamed. */
+/** Gives each resource manager i the number `order[i]`. The specification treats them all alike, so this is safe. */
 function renaming(order: readonly number[]): ModelRenaming<Manager, Transaction, Message> {
   const number = (manager: number): number => order[manager] ?? manager
   return {

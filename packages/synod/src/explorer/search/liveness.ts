@@ -1,3 +1,13 @@
+// Checks `eventually` properties, which say that every fair run reaches a state in which they hold.
+//
+// An event is _due_ in a state if it must not be postponed forever, like the delivery of a message. A run is _fair_ if
+// no event stays due forever without happening (weak fairness).
+//
+// There are finitely many states, so a run that never satisfies the property ends up staying in one _component_: a
+// group of states that can all reach each other, and in none of which the property holds. A fair run can stay there,
+// unless some event is due in all of those states and none of the transitions among them takes it. A deadlock is the
+// simplest case: a single state in which nothing is due.
+
 import { present } from '../../core/index.ts'
 import type { Fingerprints } from '../fingerprints.ts'
 import { Interner } from '../interner.ts'
@@ -10,7 +20,9 @@ import { Pending } from './pending.ts'
 
 /** The results for a space's `eventually` properties. A property in neither list holds. */
 export interface Liveness {
+  /** The violated properties, each with a counterexample. */
   readonly findings: readonly Finding[]
+  /** The names of the properties that were neither proven nor refuted. */
   readonly unproven: readonly string[]
 }
 
@@ -22,12 +34,8 @@ export function unchecked({ properties }: Space): Liveness {
 /**
  * Checks the `eventually` properties after a complete search. Throws `OutOfMemory`.
  *
- * A run that violates one stays forever in a strongly connected component of the states in which it does not hold.
- * Such a run can be weakly fair unless some event is due in every state of the component, and none of the component's
- * own transitions takes it. A single state in which nothing is due is a deadlock.
- *
- * `known` assigns an index to each state that the search visited, and `parents` holds the index of each one's parent.
- * An event is _due_ in a state if a fair run cannot postpone it forever.
+ * `known` assigns an index to each state that the search visited, and `parents` holds the index of the state from which
+ * each was first reached.
  */
 export function checkLiveness(space: Space, known: Fingerprints, parents: Numbers): Liveness {
   const findings: Finding[] = []
@@ -36,15 +44,17 @@ export function checkLiveness(space: Space, known: Fingerprints, parents: Number
   for (const [property, { name, kind }] of space.properties.entries()) {
     if (kind !== 'eventually') continue
 
+    // The graph is expensive, so it is built only if there is such a property, and only once.
     graph ??= new WaitingStates(space, known)
-    // Without a fair component the property holds, unless the bounds have cut a run short before it could hold.
+    // Without a component in which a fair run can stay, the property holds, unless the bounds have cut a run short.
     const { fair, isCutShort } = fairComponent(graph, property)
     if (fair === undefined) {
       if (isCutShort) unproven.push(name)
       continue
     }
 
-    // The counterexample is a path to the component, followed by a loop within it.
+    // The counterexample is a path to the component, followed by a loop within it. The graph has only indexes, so the
+    // loop's events are run again to describe them.
     const entry = earliest(fair)
     const { start, steps, state } = pathTo(space, entry, parents, known)
     const loop = fairLoop(graph, new Set(fair), entry)
@@ -65,18 +75,24 @@ export function checkLiveness(space: Space, known: Fingerprints, parents: Number
   return { findings, unproven }
 }
 
-/** The transitions and due events of the states in which some `eventually` property does not hold. */
+/**
+ * The graph of the states that are still waiting for some `eventually` property to hold. A state is its index in the
+ * search, and an edge is a transition. The other states are vertices too, but have no edges.
+ */
 class WaitingStates implements Graph {
   readonly size: number
-  /** For each state, the properties that do not hold. */
+  /** For each state, a bit mask of the properties that do not hold. */
   private readonly unsatisfied: Int32Array
+  /** A state's edges have consecutive numbers, from its entry in `firstEdges` up to its entry in `endEdges`. */
   private readonly firstEdges: Int32Array
   private readonly endEdges: Int32Array
-  /** For each state, the ID in `lists` of its due events. */
-  private readonly dueLists: Int32Array
-  private readonly lists = new Interner<readonly number[]>()
-  /** For each edge, its target state and its event. */
+  /** Stores each distinct list of due events once, because many states have the same list. */
+  private readonly dueLists = new Interner<readonly number[]>()
+  /** For each state, the ID of its list in `dueLists`. */
+  private readonly dueListIds: Int32Array
+  /** For each edge, the state that it leads to. */
   private readonly targets = new Numbers()
+  /** For each edge, its event. */
   private readonly events = new Numbers()
 
   /** Visits all states again, because a search keeps only their fingerprints. */
@@ -85,28 +101,30 @@ class WaitingStates implements Graph {
     this.unsatisfied = zeros(this.size)
     this.firstEdges = zeros(this.size)
     this.endEdges = zeros(this.size)
-    this.dueLists = zeros(this.size)
+    this.dueListIds = zeros(this.size)
 
-    const all = bitsOf(space, ({ kind }) => kind === 'eventually')
+    const eventuallyMask = bitsOf(space, ({ kind }) => kind === 'eventually')
     const seen = zeros(this.size)
     const pending = new Pending()
-    const reach = (state: Int32Array): number => {
+    // Returns the state's index.
+    const queueIfNew = (state: Int32Array): number => {
       const index = known.find(state)
       if (seen[index] === 0) pending.push(state, index)
       seen[index] = 1
       return index
     }
 
-    space.starts(reach)
+    space.starts(queueIfNew)
     const state = new Int32Array(space.width)
     while (pending.size > 0) {
       const index = pending.shift(state)
-      const unsatisfied = all & ~space.judge(state, all)
+      // `judge` returns those of the given properties that hold.
+      const unsatisfied = eventuallyMask & ~space.judge(state, eventuallyMask)
       this.unsatisfied[index] = unsatisfied
       this.firstEdges[index] = this.targets.length
 
       space.successors(state, (next, event) => {
-        const target = reach(next)
+        const target = queueIfNew(next)
         if (unsatisfied === 0) return
         this.targets.push(target)
         this.events.push(event)
@@ -115,16 +133,17 @@ class WaitingStates implements Graph {
 
       if (unsatisfied === 0) continue
       const due = present(space.due?.(state), 'a space with an `eventually` property defines `due`')
-      this.dueLists[index] = this.lists.number(due, due.join())
+      this.dueListIds[index] = this.dueLists.number(due, due.join())
     }
   }
 
+  /** Whether the property with this index does not hold in the state. */
   awaits(state: number, property: number): boolean {
     return ((this.unsatisfied[state] ?? 0) & (1 << property)) !== 0
   }
 
   due(state: number): readonly number[] {
-    return this.lists.value(this.dueLists[state] ?? 0)
+    return this.dueLists.value(this.dueListIds[state] ?? 0)
   }
 
   firstEdge(state: number): number {
@@ -149,44 +168,64 @@ function earliest(states: readonly number[]): number {
   return states.reduce((a, b) => Math.min(a, b))
 }
 
-/**
- * Returns as `fair` the earliest component in which a fair run can stay while the property does not hold, or undefined
- * if there is none. `isCutShort` means that a run can leave some component only by events that the bounds exclude.
- */
-function fairComponent(
-  graph: WaitingStates,
-  property: number,
-): { readonly fair: readonly number[] | undefined; readonly isCutShort: boolean } {
-  let fair: readonly number[] | undefined
-  let first = Infinity
-  let isCutShort = false
-  for (const component of components(graph, (state) => graph.awaits(state, property))) {
-    const members = new Set(component)
-    const takenInside = new Set<number>()
-    const possibleEvents = new Set<number>()
-    let alwaysDue: readonly number[] | undefined
-    for (const state of component) {
-      const due = graph.due(state)
-      alwaysDue = alwaysDue?.filter((event) => due.includes(event)) ?? due
-      for (let edge = graph.firstEdge(state); edge < graph.endEdge(state); edge++) {
-        possibleEvents.add(graph.event(edge))
-        if (members.has(graph.target(edge))) takenInside.add(graph.event(edge))
-      }
-    }
+interface FairComponent {
+  /** The states of the earliest component in which a fair run can stay, or undefined if there is no such component. */
+  readonly fair: readonly number[] | undefined
+  /** Whether fairness requires a run to leave some component, but only by events that the search's bounds exclude. */
+  readonly isCutShort: boolean
+}
 
-    // A run that stays in the component is unfair to the events that are always due there, but never taken inside it.
-    const neglected = (alwaysDue ?? []).filter((event) => !takenInside.has(event))
+/** Looks for a component in which a fair run can stay forever while the property does not hold. */
+function fairComponent(graph: WaitingStates, property: number): FairComponent {
+  let fair: readonly number[] | undefined
+  let earliestFairState = Infinity
+  let isCutShort = false
+
+  for (const component of components(graph, (state) => graph.awaits(state, property))) {
+    const { neglected, possible } = eventsOf(graph, component)
     if (neglected.length > 0) {
-      isCutShort ||= !neglected.some((event) => possibleEvents.has(event))
-    } else if (earliest(component) < first) {
+      // A fair run has to leave by a neglected event. If the search could take none of them, a bound was in the way.
+      isCutShort ||= !neglected.some((event) => possible.has(event))
+    } else if (earliest(component) < earliestFairState) {
       fair = component
-      first = earliest(component)
+      earliestFairState = earliest(component)
     }
   }
   return { fair, isCutShort }
 }
 
-/** Returns the edges of a cycle through `entry`, on which each event that is due at `entry` happens or ceases to be due. */
+interface ComponentEvents {
+  /** The events that are due in every state of the component, but that a run which stays in it never takes. */
+  readonly neglected: readonly number[]
+  /** The events of all edges that start in the component, wherever they lead. */
+  readonly possible: ReadonlySet<number>
+}
+
+function eventsOf(graph: WaitingStates, component: readonly number[]): ComponentEvents {
+  const members = new Set(component)
+  const takenInside = new Set<number>()
+  const possible = new Set<number>()
+  // The intersection of the states' due events so far. It is undefined before the first state.
+  let alwaysDue: readonly number[] | undefined
+
+  for (const state of component) {
+    const due = graph.due(state)
+    alwaysDue = alwaysDue?.filter((event) => due.includes(event)) ?? due
+    for (let edge = graph.firstEdge(state); edge < graph.endEdge(state); edge++) {
+      possible.add(graph.event(edge))
+      if (members.has(graph.target(edge))) takenInside.add(graph.event(edge))
+    }
+  }
+
+  const neglected = (alwaysDue ?? []).filter((event) => !takenInside.has(event))
+  return { neglected, possible }
+}
+
+/**
+ * Returns the edges of a cycle through `entry` that is fair if repeated forever. Only an event that is due at `entry`
+ * can be due all along the cycle. So for each such event, the cycle must take it, or pass a state in which it is not
+ * due.
+ */
 function fairLoop(graph: WaitingStates, members: ReadonlySet<number>, entry: number): number[] {
   const loop: number[] = []
   // An edge relieves the run of its duty to an event if it takes that event, or leads to a state where it is not due.

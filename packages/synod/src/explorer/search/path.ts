@@ -1,3 +1,6 @@
+// Reconstructs, describes and replays paths through a model checker's state space. A state is an array of integers, and
+// an event is a number. Both are valid only within one search, so a recorded path identifies its events by their texts.
+
 import { assert, present } from '../../core/index.ts'
 import type { Fingerprints } from '../fingerprints.ts'
 import type { Property, Space } from '../space.ts'
@@ -7,7 +10,10 @@ import type { Numbers } from '../numbers.ts'
 export interface Step {
   /** Describes the event. */
   readonly event: string
-  /** Distinguishes transitions with the same text, which occur when a handler makes random choices. */
+  /**
+   * A handler that makes random choices has several transitions with the same text. This is the position of the step's
+   * transition among those, from 0.
+   */
   readonly alternative: number
   /** The resulting state as text. */
   readonly state: string
@@ -44,9 +50,10 @@ export interface Path {
 }
 
 /**
- * Reconstructs the path to the state with this index. A search stores only each state's fingerprint and parent, so each
- * step's event is found by trying all successors. Symmetric states share one index, but the path keeps the node names
- * of its initial state.
+ * Reconstructs the path to the state with this index. To save memory, a search stores no states or events. It has only
+ * `known`, which finds a state's index by its fingerprint, and `parents`, the index of the state from which each was
+ * first reached. So this follows the parents back to the start, and then goes forward again, looking among each state's
+ * successors for the one with the next index.
  */
 export function pathTo(space: Space, index: number, parents: Numbers, known: Fingerprints): Path {
   // An initial state has the parent -1.
@@ -54,6 +61,8 @@ export function pathTo(space: Space, index: number, parents: Numbers, known: Fin
   for (let at = parents.at(index); at >= 0; at = parents.at(at)) indexes.push(at)
   indexes.reverse()
 
+  // With symmetry reduction, states that differ only in node names share the index of their representative. The path
+  // itself consists of the real successors, so that its node names stay consistent.
   const { representative = (state) => state } = space
   const hasIndex = (state: Int32Array, wanted: number): boolean => known.find(representative(state)) === wanted
   const first = initials(space).findIndex((start) => hasIndex(start, indexes[0] ?? 0))
@@ -89,6 +98,7 @@ export function stepTo(
   isWanted: (next: Int32Array, event: number) => boolean,
 ): { described: Step; next: Int32Array } {
   let found: { described: Step; next: Int32Array } | undefined
+  // How many transitions with each text have come so far.
   const timesSeen: Record<string, number> = {}
   space.successors(widened(space, state), (next, event) => {
     if (found !== undefined) return
@@ -104,9 +114,12 @@ export function stepTo(
 }
 
 /**
- * Replays a path from initial state number `start`, and returns the last state reached. The result's `at` is undefined
- * on success, the index of the first step that is no longer possible, or `'start'` if the initial state does not exist.
- * `passed` is called after each step.
+ * Replays a path from initial state number `start`, and returns the last state reached. `passed` is called after each
+ * step. The result's `at` tells where the replay failed:
+ *
+ * - undefined: nowhere, because all steps were taken.
+ * - A number: at the step with this index, which is not possible.
+ * - `'start'`: at once, because that initial state does not exist.
  */
 export function replay(
   space: Space,
@@ -144,7 +157,7 @@ function findStep(
   return found
 }
 
-/** Pads a state with zeros, because later states of the same space may be longer. */
+/** Pads a state with zeros to the space's current width, which grows as the search discovers more messages. */
 export function widened(space: Space, state: Int32Array): Int32Array {
   const wide = new Int32Array(Math.max(space.width, state.length))
   wide.set(state)

@@ -1,6 +1,7 @@
 import { present } from '../../core/index.ts'
 import { zeros } from '../memory.ts'
 
+/** The usual length of a chunk, in 32-bit words. */
 const chunkWords = 1 << 16
 
 /** The words of an entry apart from its state: its length twice, and its index. */
@@ -17,13 +18,19 @@ interface Chunk {
 }
 
 /**
- * The states that remain to be expanded: a queue for breadth-first search, or a stack for depth-first search. There may
- * be tens of millions, so they are stored in typed arrays. Each entry is its length, its index, the state without
- * trailing zeros, and its length again, so that it can be read from either end.
+ * The states that a search has found but not yet explored: a queue for breadth-first search, or a stack for depth-first
+ * search. A state is an array of integers. There may be tens of millions, so they are packed into large arrays, called
+ * chunks, as entries of this form:
+ *
+ * ```text
+ * length | the state's index | the state without its trailing zeros (`length` words) | length
+ * ```
+ *
+ * The length is at both ends, so that entries can be read from the front and from the back.
  */
 export class Pending {
   private readonly chunks: Chunk[] = []
-  /** The index of the first chunk that has not been released. */
+  /** The index of the first chunk in use. `shift` has emptied and released those before it. */
   private first = 0
   /** The memory of a released chunk, kept for reuse. */
   private spare: Int32Array | undefined
@@ -55,23 +62,23 @@ export class Pending {
   shift(state: Int32Array): number {
     const chunk = present(this.chunks[this.first], 'the queue must not be empty')
     const length = chunk.words[chunk.from] ?? 0
-    const index = read(chunk.words, chunk.from, length, state)
+    const index = readEntry(chunk.words, chunk.from, length, state)
     chunk.from += length + entryOverhead
     this.count--
-    if (chunk.from === chunk.to) this.dropFirst()
+    if (chunk.from === chunk.to) this.releaseFirstChunk()
     return index
   }
 
   /** Like `shift`, for the newest state. */
   pop(state: Int32Array): number {
     const last = present(this.chunks.at(-1), 'the queue must not be empty')
-    // The last chunk may have been reserved but never used.
+    // `reserve` may have added a chunk that was never used.
     if (last.from === last.to) this.chunks.pop()
 
     const chunk = present(this.chunks.at(-1), 'the queue must not be empty')
     const length = chunk.words[chunk.to - 1] ?? 0
     chunk.to -= length + entryOverhead
-    const index = read(chunk.words, chunk.to, length, state)
+    const index = readEntry(chunk.words, chunk.to, length, state)
     this.count--
     if (chunk.from === chunk.to) this.chunks.pop()
     return index
@@ -86,7 +93,8 @@ export class Pending {
   }
 
   /**
-   * Returns the last chunk if it has space for this many more words. Otherwise it adds one, in place of an empty one.
+   * Returns a chunk with space for this many more words: the last one, or else a new one. If the last chunk is empty
+   * but too small, the new one replaces it, so that there is never an empty chunk in the middle.
    */
   private chunkWithSpace(words: number): Chunk {
     const last = this.chunks.at(-1)
@@ -106,11 +114,13 @@ export class Pending {
     return spare
   }
 
-  /** Releases the first chunk. Released chunks are removed from the list in batches. */
-  private dropFirst(): void {
+  /** Releases the first chunk, and keeps its memory as the spare if it has the usual size. */
+  private releaseFirstChunk(): void {
     const words = this.chunks[this.first]?.words
     if (words?.length === chunkWords) this.spare = words
     this.first++
+
+    // Removing chunks from the list moves all the others, so that waits until many, or all, have been released.
     if (this.first < releasedChunksMax && this.first < this.chunks.length) return
 
     this.chunks.splice(0, this.first)
@@ -119,7 +129,8 @@ export class Pending {
 }
 
 /** Copies the state of the entry at offset `at` into `state`, and returns the entry's index. */
-function read(words: Int32Array, at: number, length: number, state: Int32Array): number {
+function readEntry(words: Int32Array, at: number, length: number, state: Int32Array): number {
+  // The state follows the two words with its length and its index.
   for (let i = 0; i < length; i++) state[i] = words[at + 2 + i] ?? 0
   for (let i = length; i < state.length; i++) state[i] = 0
   return words[at + 1] ?? 0

@@ -47,22 +47,29 @@ export function* walking(space: Space, options: WalkOptions = {}): Searching {
 
   const { generated, depth, ends, findings } = walker
   const { size: states, bytes } = known
+  // An `eventually` property can only be checked on the complete graph of states, so all of those stay unproven.
   const { unproven } = unchecked(space)
   return { states, generated, depth, ends, outOfMemory, complete: false, pending: 0, findings, unproven, bytes }
 }
 
-/** Runs one walk at a time, and accumulates the results. The counters are those of `SearchReport`. */
+/** Runs one walk at a time, and accumulates the results. */
 class Walker {
+  /** The distinct states that all walks have visited. They are only counted: a walk may visit a state again. */
   readonly known = new Fingerprints()
   readonly findings: Finding[] = []
+  /** The number of successors that were computed, whether or not a walk took them. */
   generated = 0
+  /** The number of states in the longest walk. */
   depth = 0
+  /** The number of walks that ended in a state without a successor. */
   ends = 0
   /** Whether a walk has violated an `always` property. */
   hasViolation = false
   private readonly space: Space
   private readonly stream: RandomState
+  /** Tracks which invariants have been violated, and which goals have been reached. */
   private readonly decided: Decided
+  /** The initial states. The first walk computes them, where running out of memory is handled. */
   private starts: readonly Int32Array[] = []
 
   constructor(space: Space, seed: number) {
@@ -78,11 +85,11 @@ class Walker {
     const start = this.starts.length === 1 ? 0 : choose(stream, this.starts.length)
     let state = present(this.starts[start], 'a space has an initial state')
 
+    // The position of each step among its state's successors, from which `describeWalk` can repeat the walk.
     const choices: number[] = []
-    for (;;) {
-      this.visit(state, start, choices)
-      if (this.hasViolation || choices.length === steps) return
+    this.visit(state, start, choices)
 
+    while (!this.hasViolation && choices.length !== steps) {
       const next = this.successors(state)
       if (next.length === 0) {
         this.ends++
@@ -92,6 +99,7 @@ class Walker {
       const chosen = choose(stream, next.length)
       choices.push(chosen)
       state = present(next[chosen], 'the chosen successor must exist')
+      this.visit(state, start, choices)
     }
   }
 
@@ -102,16 +110,19 @@ class Walker {
     const { space, findings, decided } = this
     const { representative = (same) => same } = space
     this.depth = Math.max(this.depth, choices.length + 1)
-    // The state is checked before it is stored, so it is checked even if there is no memory for it. A walk finds its
-    // way back by its choices, and needs no index of the state.
+
+    // Other searches record a state's index, to find the path to it later. A walk has its choices for that.
     const unusedIndex = 0
     this.hasViolation = decided.examine(state, unusedIndex, 'violation')
 
-    // Describe each property that this state is the first to decide.
-    while (findings.length < decided.indexes.length) {
-      const [property] = present(decided.indexes[findings.length], 'a decided property must lack its finding')
+    // Each property that this state is the first to decide has just been appended to `decisions`, and needs a finding.
+    while (findings.length < decided.decisions.length) {
+      const { property } = present(decided.decisions[findings.length], 'a decided property must lack its finding')
       findings.push(describeWalk(space, property, start, choices))
     }
+
+    // The state is stored last, so that it has been checked even if there is no memory for it. With symmetry reduction,
+    // states that differ only in node names have one representative, and count once.
     this.known.add(representative(state))
   }
 
@@ -131,8 +142,9 @@ function describeWalk(space: Space, property: number, start: number, choices: re
   let { state } = begin
 
   for (const choice of choices) {
-    let at = 0
-    const step = stepTo(space, state, () => at++ === choice)
+    // `stepTo` offers the successors in order, so counting them finds the chosen one.
+    let position = 0
+    const step = stepTo(space, state, () => position++ === choice)
     steps.push(step.described)
     state = step.next
   }

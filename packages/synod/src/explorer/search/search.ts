@@ -15,8 +15,13 @@ export interface SearchOptions {
   /** The search order. Breadth first finds the shortest counterexamples. Default: `breadth`. */
   readonly order?: 'breadth' | 'depth'
   /**
-   * When to stop: at the first `violation`, at the first state that decides all properties `together` (as Stateright
-   * does), or `never`. The state at which the search stops is not expanded. Default: `violation`.
+   * When to stop. The state at which the search stops is not expanded, which means that its successors are not
+   * generated. Default: `violation`.
+   *
+   * - `violation`: at the first state that violates an `always` property.
+   * - `together`: at the first state that violates all `always` properties and satisfies all `sometimes` properties at
+   *   once, as the model checker Stateright does.
+   * - `never`: only when all states have been visited.
    */
   readonly stop?: 'violation' | 'together' | 'never'
   /** Stops the search after about this many states. Every state found is still checked. Default: no limit. */
@@ -94,38 +99,43 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
   const decided = new Decided(space)
   const { known, pending } = frontier
 
-  // Expand states until none is left, one of them ends the search (`isDecided`), or a limit is reached (`!continues`).
-  let isDecided = false
-  let continues = frontier.begin()
-  for (let expanded = 1; pending.size > 0 && continues && !isDecided; expanded++) {
+  // Expand states until none is left, or until the `stop` option ends the search at one of them (`foundStopState`). The
+  // search also ends, with `mayContinue` false, if it runs out of memory, exceeds `maxStates` or is stopped by the
+  // caller.
+  let foundStopState = false
+  let mayContinue = frontier.begin()
+  for (let expanded = 1; pending.size > 0 && mayContinue; expanded++) {
     const index = frontier.take()
-    isDecided = decided.examine(frontier.state, index, stop)
-    if (isDecided) break
+    foundStopState = decided.examine(frontier.state, index, stop)
+    if (foundStopState) break
 
-    continues = frontier.expand(index, maxStates) && known.size <= maxStates
-    if (!continues || expanded % statesPerProgress !== 0) continue
+    mayContinue = frontier.expand(index, maxStates) && known.size <= maxStates
 
-    continues = frontier.flushBatch()
-    if (continues) continues = (yield { states: known.size, depth: frontier.depth }) !== false
+    if (mayContinue && expanded % statesPerProgress === 0) {
+      // The batch is flushed first, so that the report counts its states too.
+      mayContinue = frontier.flushBatch()
+      if (mayContinue) mayContinue = (yield { states: known.size, depth: frontier.depth }) !== false
+    }
   }
 
-  continues = frontier.flushBatch() && continues
-  // One more state is pending if there was no memory for its successors.
+  mayContinue = frontier.flushBatch() && mayContinue
+  // If memory ran out, the state that was being expanded has left the queue without being finished, so it counts too.
   const unexpanded = pending.size + (frontier.outOfMemory ? 1 : 0)
   const { depth } = frontier
 
-  // Unexpanded states are checked too, so that no counted state has an unreported violation.
-  for (let checked = 1; pending.size > 0 && !isDecided && !continues; checked++) {
+  // A search that was cut short still checks its pending states, so that no counted state has an unreported violation.
+  for (let checked = 1; pending.size > 0 && !foundStopState && !mayContinue; checked++) {
     const index = frontier.take()
-    isDecided = decided.examine(frontier.state, index, stop)
+    foundStopState = decided.examine(frontier.state, index, stop)
     if (checked % statesPerProgress === 0) yield { states: known.size, depth }
   }
 
-  const findings = decided.indexes.map(([property, index]) =>
-    finding(space, property, pathTo(space, index, frontier.parents, known)),
+  const findings = decided.decisions.map(({ property, stateIndex }) =>
+    finding(space, property, pathTo(space, stateIndex, frontier.parents, known)),
   )
-  const complete = continues && !isDecided
+  const complete = mayContinue && !foundStopState
 
+  // The `eventually` properties need the graph of all states. Until they are checked, they count as unproven.
   let liveness = unchecked(space)
   const violatesInvariant = findings.some(({ kind }) => kind === 'always')
   if (complete && !violatesInvariant) {
@@ -149,8 +159,11 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
 }
 
 /**
- * The states that were found, and those that are still to be expanded. A generated state first waits in `batch`. When
- * the batch is flushed, each new state gets the next index in `known`, and joins `pending`.
+ * The states that were found, and those that are still to be expanded.
+ *
+ * Looking up a state in `known` is mostly a wait for memory, and several lookups at once can wait together. So a
+ * generated state first goes into `batch`. When the batch is flushed, each new state gets the next index in `known`,
+ * and joins `pending`.
  */
 class Frontier {
   readonly known: Fingerprints
@@ -159,14 +172,17 @@ class Frontier {
   readonly pending = new Pending()
   /** The state that was taken last. */
   state: Int32Array
-  /** The counters of `SearchReport`. */
+  /** The number of states generated, including duplicates. */
   generated = 0
+  /** The number of breadth-first levels that have been begun. */
   depth = 0
+  /** The number of states without a successor. */
   ends = 0
   outOfMemory = false
   private readonly batch = new Batch()
   private readonly space: Space
   private readonly order: 'breadth' | 'depth'
+  /** Adds a generated state to the batch. This and the next function are fields to avoid a closure for each state. */
   private readonly visit: (found: Int32Array) => void
   private readonly generateSuccessors = (): void => this.space.successors(this.state, this.visit)
   /** The index of the state that is being expanded. */
@@ -183,6 +199,7 @@ class Frontier {
     const { representative } = space
     this.visit = (found) => {
       this.generated++
+      // With symmetry reduction, one representative stands for all states that differ only in node names.
       batch.push(representative === undefined ? found : representative(found), this.parent)
     }
   }
@@ -199,6 +216,8 @@ class Frontier {
     if (this.state.length < space.width) this.state = new Int32Array(space.width)
     const index = this.order === 'breadth' ? pending.shift(this.state) : pending.pop(this.state)
 
+    // Breadth first, states are taken in the order of their indexes. When a level begins, all of its states are known,
+    // and none of the next level is.
     if (index >= this.levelEnd) {
       this.depth++
       this.levelEnd = this.known.size
@@ -213,10 +232,11 @@ class Frontier {
     this.outOfMemory = !withinMemory(this.generateSuccessors)
     if (this.generated === generatedBefore) this.ends++
 
-    // The found states are looked up at once if the next step depends on which of them are new.
+    // The batch cannot wait if the search needs its states now: depth first, the next state comes from the batch, and
+    // the same holds if the queue is empty. At the end of a level, `take` needs the number of known states.
     const isNeededNow = this.order === 'depth' || pending.size === 0 || index + 1 >= this.levelEnd
-    const isDue = batch.count >= batchSize || known.size + batch.count > maxStates
-    return isNeededNow || isDue || this.outOfMemory ? this.flushBatch() : true
+    const isFull = batch.count >= batchSize || known.size + batch.count > maxStates
+    return isNeededNow || isFull || this.outOfMemory ? this.flushBatch() : true
   }
 
   /** Looks up the found states, and keeps the new ones for expansion. Returns false if memory ran out. */
@@ -230,9 +250,13 @@ class Frontier {
 
   private addBatch(): void {
     const { batch, known, parents, pending } = this
+    // The batch stores its states back to back in `words`. State i begins at `from(i)`, and ends at `ends[i]`.
+    const totalWords = batch.from(batch.count)
+
     // Reserve memory first, so that no state becomes known without being queued.
     parents.reserve(batch.count)
-    pending.reserve(batch.from(batch.count), batch.count)
+    pending.reserve(totalWords, batch.count)
+    // This writes each state's index to `batch.numbers`.
     known.addAll(batch)
 
     for (let i = 0; i < batch.count; i++) {
@@ -257,12 +281,14 @@ export function finding(space: Space, property: number, { start, steps, state }:
  * it, and a `sometimes` property by satisfying it.
  */
 export class Decided {
-  /** Pairs of a property's index and a state's index. */
-  readonly indexes: (readonly [number, number])[] = []
+  /** The indexes of each decided property and of the state that decided it, in the order of discovery. */
+  readonly decisions: { readonly property: number; readonly stateIndex: number }[] = []
   private readonly space: Space
-  /** Bit masks of properties: those that are not decided yet, the invariants, and those that `together` waits for. */
+  /** The properties that are not decided yet. In this mask and the next two, bit i stands for `space.properties[i]`. */
   private open: number
+  /** The `always` properties. */
   private readonly always: number
+  /** The properties that one state must decide for `stop: 'together'`: the user's, but not the built-in ones. */
   private readonly awaited: number
 
   constructor(space: Space) {
@@ -272,13 +298,16 @@ export class Decided {
     this.awaited = this.open & bitsOf(space, ({ builtIn }) => builtIn !== true)
   }
 
-  /** Checks a state; returns whether the search must stop at it. */
+  /** Records the open properties that a state decides, and returns whether the search must stop at that state. */
   examine(state: Int32Array, index: number, stop: SearchOptions['stop']): boolean {
-    // A mask in which all bits are set.
-    const allProperties = -1
-    const decided = this.space.judge(state, stop === 'together' ? allProperties : this.open)
+    // `together` must also know about the properties that earlier states have decided. -1 has all bits set.
+    const propertiesToCheck = stop === 'together' ? -1 : this.open
+    const decided = this.space.judge(state, propertiesToCheck)
     const newlyDecided = decided & this.open
-    for (let rest = newlyDecided; rest !== 0; rest &= rest - 1) this.indexes.push([lowestBit(rest), index])
+
+    // Each round takes the lowest bit that is set, and then clears it.
+    for (let rest = newlyDecided; rest !== 0; rest &= rest - 1)
+      this.decisions.push({ property: lowestBit(rest), stateIndex: index })
     this.open &= ~newlyDecided
 
     if (stop === 'together') return (decided & this.awaited) === this.awaited

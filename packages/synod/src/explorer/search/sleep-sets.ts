@@ -14,23 +14,24 @@ import type { Searching, SearchOptions, SearchReport } from './search.ts'
 /** A sorted list of event IDs. */
 type Events = readonly number[]
 
+/** Takes the place of the set of woken events in a state's first visit, which tries all events that do not sleep. */
+const firstVisit = -1
+
 /** Options for `searchWithSleepSets`. */
 export type SleepOptions = Pick<SearchOptions, 'maxStates' | 'seed'> & { readonly stop?: 'violation' | 'never' }
 
 const rules: Rules<SleepOptions> = { stop: oneOf('violation', 'never'), ...commonRules }
 
 /**
- * A depth-first search that visits the same states as `search`, with fewer transitions. If two events commute, it tries
- * only one of their orders (sleep sets, Godefroid 1996). Its counterexamples may not be the shortest.
+ * A depth-first search that visits the same states as `search`, with fewer transitions. If two events _commute_, which
+ * means that they lead to the same state in either order, it tries only one of the orders (sleep sets, Godefroid 1996).
+ * Its counterexamples may not be the shortest.
  */
 export function searchWithSleepSets(space: Space, options: SleepOptions = {}): SearchReport {
   return runToEnd(searchingWithSleepSets(space, options))
 }
 
-/**
- * Like `searchWithSleepSets`, but yields its progress so that the caller can stop it. If a state is reached again with
- * fewer sleeping events, the events that woke up are expanded.
- */
+/** Like `searchWithSleepSets`, but yields its progress so that the caller can stop it. */
 export function searchingWithSleepSets(space: Space, options: SleepOptions = {}): Searching {
   checkReleasedOptions('searchWithSleepSets', options, rules, searchAdvice)
   return new SleepSearch(space, options.seed).run(options.stop ?? 'violation', options.maxStates ?? Infinity)
@@ -39,21 +40,29 @@ export function searchingWithSleepSets(space: Space, options: SleepOptions = {})
 /**
  * An event _sleeps_ in a state if the search need not try it there. Suppose that events a and b commute, and a was
  * tried first. Then a sleeps in the state after b, because "b, then a" leads to the same state as "a, then b".
+ *
+ * Which events sleep depends on the path to the state. If another path reaches the same state, and an event that slept
+ * there does not sleep on that path, the event is _woken_. The state is then visited again, to try just the woken
+ * events.
  */
 class SleepSearch {
   private readonly space: Space
   private readonly independence: Independence
+  /** Assigns an index to each state that was found. */
   private readonly known: Fingerprints
+  /** For each state, the index of the state from which it was first reached. */
   private readonly parents = new Numbers()
+  /** The stack of states that wait for a visit. */
   private readonly pending = new Pending()
+  /** Stores each distinct set of events once, under an ID. */
   private readonly sets = new Interner<Events>()
-  /** For each state, the ID in `sets` of its sleeping events. */
+  /** For each state, the ID of the set of events that have slept there on every path so far. */
   private readonly sleepSetIds = new Numbers()
   /**
-   * A stack with two set IDs for each pending state: its sleeping events, and the events to expand. The latter is -1 on
-   * the state's first visit, which expands all events that are awake.
+   * Grows and shrinks with `pending`, by two set IDs for each visit: first the sleeping events, and then the woken
+   * ones, or `firstVisit`.
    */
-  private readonly tasks: number[] = []
+  private readonly visitSets: number[] = []
   private generated = 0
   private ends = 0
 
@@ -70,37 +79,39 @@ class SleepSearch {
 
     // Initial states have the parent -1, and no sleeping events.
     let hasMemory = withinMemory(() => space.starts((state) => this.reach(state, -1, none)))
-    let continues = hasMemory
-    let isDecided = false
+    // Becomes false if memory runs out, `maxStates` is exceeded, or the caller stops the search. The loop then goes on,
+    // but only to check the properties of the states that were already found.
+    let mayExpand = hasMemory
+    let foundStopState = false
     let unexpanded = 0
     let state = new Int32Array(space.width)
 
-    for (let taken = 1; pending.size > 0 && !isDecided; taken++) {
+    for (let taken = 1; pending.size > 0 && !foundStopState; taken++) {
       if (state.length < space.width) state = new Int32Array(space.width)
       const index = pending.pop(state)
-      const wokenId = this.tasks.pop() ?? -1
-      const isFirstVisit = wokenId < 0
-      const sleeping = this.sets.value(this.tasks.pop() ?? none)
+      const wokenId = this.visitSets.pop() ?? firstVisit
+      const sleeping = this.sets.value(this.visitSets.pop() ?? none)
+      const isFirstVisit = wokenId === firstVisit
 
-      // A found state is checked even if it is not expanded any more.
-      isDecided = isFirstVisit && decided.examine(state, index, stop)
-      continues &&= known.size <= maxStates
-      if (continues && !isDecided) {
+      // `examine` records the properties that the state violates or satisfies, and says whether the search must stop.
+      foundStopState = isFirstVisit && decided.examine(state, index, stop)
+      mayExpand &&= known.size <= maxStates
+      if (mayExpand && !foundStopState) {
         const woken = isFirstVisit ? undefined : this.sets.value(wokenId)
         hasMemory = withinMemory(() => this.expand(state, index, sleeping, woken))
-        continues = hasMemory
-      } else if (!continues && isFirstVisit) {
+        mayExpand = hasMemory
+      } else if (!mayExpand && isFirstVisit) {
         unexpanded++
       }
 
       if (taken % statesPerProgress === 0) {
         const reply = yield { states: known.size, depth: 0 }
-        if (reply === false) continues = false
+        if (reply === false) mayExpand = false
       }
     }
 
-    const findings = decided.indexes.map(([property, index]) =>
-      finding(space, property, pathTo(space, index, parents, known)),
+    const findings = decided.decisions.map(({ property, stateIndex }) =>
+      finding(space, property, pathTo(space, stateIndex, parents, known)),
     )
     return {
       states: known.size,
@@ -108,8 +119,9 @@ class SleepSearch {
       depth: 0,
       ends: this.ends,
       outOfMemory: !hasMemory,
-      complete: continues && !isDecided,
-      // One more state is pending if there was no memory for its successors.
+      complete: mayExpand && !foundStopState,
+      // If memory ran out, the state that was being expanded has left the stack without being finished, so it counts
+      // too.
       pending: unexpanded + pending.size + (hasMemory ? 0 : 1),
       findings,
       unproven: unchecked(space).unproven,
@@ -120,16 +132,17 @@ class SleepSearch {
   /** Follows the events that are awake in a state. If `woken` is given, it follows just those. */
   private expand(state: Int32Array, index: number, sleeping: Events, woken: Events | undefined): void {
     const tried: number[] = []
-    let count = 0
+    let successorCount = 0
     let lastEvent = -1
     let successorSleepSet = 0
 
     this.space.successors(state, (next, event) => {
-      count++
+      successorCount++
       if (sleeping.includes(event)) return
       if (woken !== undefined && !woken.includes(event)) return
 
-      // The outcomes of a random choice belong to one event.
+      // An event with a random choice has several successors, which arrive one after the other and share a sleep set.
+      // It consists of the events that sleep here or were tried before, if they commute with this event.
       if (event !== lastEvent) {
         if (lastEvent >= 0) tried.push(lastEvent)
         lastEvent = event
@@ -138,7 +151,7 @@ class SleepSearch {
       }
       this.reach(next, index, successorSleepSet)
     })
-    if (count === 0) this.ends++
+    if (successorCount === 0) this.ends++
   }
 
   /**
@@ -148,24 +161,28 @@ class SleepSearch {
   private reach(state: Int32Array, parent: number, sleeping: number): void {
     this.generated++
     // `add` returns the index of a new state, or the complement (`~`) of a known state's index, which is negative.
-    const index = this.known.add(state)
-    if (index >= 0) {
-      this.parents.push(parent)
-      this.sleepSetIds.push(sleeping)
-      this.pending.push(state, index)
-      this.tasks.push(sleeping, -1)
+    const added = this.known.add(state)
+    if (added < 0) {
+      this.reachAgain(state, ~added, sleeping)
       return
     }
 
-    // The state is known. An event that slept there before, but does not on this path, must be expanded after all.
-    const slept = this.sets.value(this.sleepSetIds.at(~index))
-    const sleeps = this.sets.value(sleeping)
-    const woken = slept.filter((event) => !sleeps.includes(event))
+    this.parents.push(parent)
+    this.sleepSetIds.push(sleeping)
+    this.pending.push(state, added)
+    this.visitSets.push(sleeping, firstVisit)
+  }
+
+  /** Queues a known state for another visit if an event that has slept there so far does not sleep on this path. */
+  private reachAgain(state: Int32Array, index: number, sleeping: number): void {
+    const sleptBefore = this.sets.value(this.sleepSetIds.at(index))
+    const sleepsNow = this.sets.value(sleeping)
+    const woken = sleptBefore.filter((event) => !sleepsNow.includes(event))
     if (woken.length === 0) return
 
-    const stillAsleep = this.sets.number(slept.filter((event) => sleeps.includes(event)))
-    this.sleepSetIds.set(~index, stillAsleep)
-    this.pending.push(state, ~index)
-    this.tasks.push(stillAsleep, this.sets.number(woken))
+    const stillAsleep = this.sets.number(sleptBefore.filter((event) => sleepsNow.includes(event)))
+    this.sleepSetIds.set(index, stillAsleep)
+    this.pending.push(state, index)
+    this.visitSets.push(stillAsleep, this.sets.number(woken))
   }
 }

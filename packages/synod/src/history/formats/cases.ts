@@ -2,11 +2,14 @@ import type { History, HistoryEvent } from '../history.ts'
 import { MalformedHistory } from '../history.ts'
 import { anything, list, literals, mismatch, number, record, text, integer, boolean } from './shape.ts'
 
-/** An operation with the times of its call and return. */
+/** An operation as the file has it. */
 interface TimedOperation {
   readonly client: number
+  /** The time of the invocation. */
   readonly call: number
+  /** The time of the response. */
   readonly return: number
+  /** The operation's name, such as `write`. `value` is its argument. */
   readonly op: string
   readonly value?: unknown
   readonly result?: unknown
@@ -19,6 +22,7 @@ interface Case {
   readonly operations: readonly TimedOperation[]
 }
 
+/** Validates a `Case`. A field whose name ends in `?` is optional. */
 const caseShape = record({
   name: text,
   model: literals('register', 'set', 'nondeterministic-register'),
@@ -54,8 +58,10 @@ export function readCases(value: unknown): History[] {
       if (problem !== undefined) throw new MalformedHistory(`case ${i + 1}, operation ${j + 1}: ${problem}`)
     }
 
-    const byCall = operations.toSorted((a, b) => a.call - b.call || a.return - b.return)
-    const events = byCall.flatMap(eventsOf).toSorted(inOrder)
+    // Both sorts are stable. If a client's call returns at the instant of its next invocation, the first sort puts the
+    // two calls in order, and the second keeps that response ahead of that invocation.
+    const byInvocation = operations.toSorted((a, b) => a.call - b.call || a.return - b.return)
+    const events = byInvocation.flatMap(eventsOf).toSorted((a, b) => a.time - b.time)
     return { name, model, initial, events }
   })
 }
@@ -78,9 +84,4 @@ function eventsOf({ client: id, call, return: returned, op, value, result }: Tim
       ? { type: 'unknown', time: returned, client, reason: 'its answer is unknown' }
       : { type: 'ok', time: returned, client, result: result ?? null }
   return [{ type: 'invoke', time: call, client, operation }, response]
-}
-
-/** Compares by time. The sort is stable, so ties keep each client's order. */
-function inOrder(a: HistoryEvent, b: HistoryEvent): number {
-  return a.time - b.time
 }

@@ -3,10 +3,13 @@ import type { Line } from './lines.ts'
 import { exactNumber, malformed } from './lines.ts'
 import { excerpt } from './shape.ts'
 
+/** `nil` becomes null, and a keyword such as `:invoke` becomes `{ keyword: 'invoke' }`. */
+type EdnValue = string | number | null | { readonly keyword: string }
+
 /**
  * A flat map in EDN, Clojure's data notation: `{:process 0, :type :invoke}`. Its keys are stored without their colon.
  */
-export type EdnMap = ReadonlyMap<string, string | number | null | { readonly keyword: string }>
+export type EdnMap = ReadonlyMap<string, EdnValue>
 
 /**
  * Matches one key and its value. The groups are the key, and then one for each kind of value: nil, an integer, a
@@ -28,13 +31,13 @@ const escapes: Readonly<Record<string, string>> = {
 
 /**
  * Reads a line with the part of EDN that histories need: a map from keywords to integers, strings, keywords and nil.
- * Throws `MalformedHistory`, whose message says that `expected` was expected.
+ * Throws `MalformedHistory` for anything else. `expected` describes a valid line, for that error's message.
  */
 export function ednMap({ number, text }: Line, expected: string): EdnMap {
   if (!text.startsWith('{') || !text.endsWith('}')) throw malformed(number, expected, text)
 
   const inner = text.slice(1, -1)
-  const fields = new Map<string, Exclude<ReturnType<EdnMap['get']>, undefined>>()
+  const fields = new Map<string, EdnValue>()
   // The pattern is sticky, so each match begins where the last one ended.
   fieldPattern.lastIndex = 0
   while (fieldPattern.lastIndex < inner.length) {
@@ -57,6 +60,7 @@ export function ednMap({ number, text }: Line, expected: string): EdnMap {
  */
 function unescaped(line: number, text: string): string {
   return text.replaceAll(/\\(u[\da-fA-F]{4}|.)/gs, (written, rest: string) => {
+    // `rest` is what follows the backslash: either one character, or `u` and four hexadecimal digits.
     const isUnicode = rest.length > 1
     const character = isUnicode ? String.fromCharCode(Number.parseInt(rest.slice(1), 16)) : escapes[rest]
     if (character === undefined) throw malformed(line, String.raw`an escape such as \n, \\ or \u00e9`, written)

@@ -13,8 +13,8 @@ import { excerpt } from './shape.ts'
 
 /** Reads Porcupine's key-value test histories, which have one EDN map per line. Line numbers serve as times. */
 export function readPorcupineKeyValue(lines: readonly Line[]): History<KeyValueOperation, KeyValueResult> {
-  const calls = new Calls<KeyValueOperation>()
-  // The highest :time and :index so far. Both fields are optional.
+  const calls = new CallsInFlight<KeyValueOperation>()
+  // The highest :time and :index so far. A line may omit either field, and then counts as having this value.
   const newest = { time: -Infinity, index: -Infinity }
   const events = lines.map((line) => {
     const fields = ednMap(line, keyValueForm)
@@ -24,7 +24,7 @@ export function readPorcupineKeyValue(lines: readonly Line[]): History<KeyValueO
         `line ${line.number}: unknown field :${excerpt(unknownField)}: expected ${keyValueForm}`,
       )
 
-    // Only the line order is used, so timestamps that contradict it would lead to a wrong verdict.
+    // The events are ordered by line number, not by these fields. If the two disagreed, the verdict could be wrong.
     for (const name of ['time', 'index'] as const) {
       const value = fields.get(name) ?? newest[name]
       if (typeof value !== 'number' || value < newest[name])
@@ -44,7 +44,7 @@ const keyValueFields = new Set(['process', 'type', 'f', 'key', 'value', 'time', 
 function keyValueEvent(
   line: Line,
   fields: EdnMap,
-  calls: Calls<KeyValueOperation>,
+  calls: CallsInFlight<KeyValueOperation>,
 ): HistoryEvent<KeyValueOperation, KeyValueResult> {
   const process = fields.get('process')
   const key = fields.get('key')
@@ -60,6 +60,7 @@ function keyValueEvent(
   if (type === 'invoke' && (f === 'put' || f === 'append') && typeof value === 'string')
     return { type, time, client, operation: calls.invoke(line, client, { type: f, key, value }) }
 
+  // Anything else must be a response, and the response to a get must have the value that was read.
   if (type !== 'ok' || (f === 'get' && typeof value !== 'string')) throw malformed(line.number, keyValueForm, line.text)
 
   calls.respond(line, client, (call) => {
@@ -75,10 +76,13 @@ function keyword(value: ReturnType<EdnMap['get']>): string | undefined {
   return typeof value === 'object' ? value?.keyword : undefined
 }
 
-/** The call that each process has in flight. In these formats a response repeats its call, so the two can be compared. */
-class Calls<Operation extends { readonly type: string }> {
+/**
+ * The call that each process has in flight. In these formats a response repeats its call, so the two can be compared.
+ */
+class CallsInFlight<Operation extends { readonly type: string }> {
   private readonly inFlight = new Map<string, { readonly line: number; readonly operation: Operation }>()
 
+  /** Begins the process's call, and returns `operation`. Throws `MalformedHistory` if it already has one in flight. */
   invoke(line: Line, process: string, operation: Operation): Operation {
     const call = this.inFlight.get(process)
     if (call !== undefined) throw this.unanswered(line, call)
@@ -103,11 +107,11 @@ const jepsenForm =
   'INFO  jepsen.util - PROCESS<tab>:invoke, :ok, :fail or :info<tab>:read, :write or :cas<tab>nil, a number, [from to] or :timed-out'
 
 /**
- * Reads a Jepsen 0.0.x log of a compare-and-set register. A cas with `:fail` completed and found another value, and
- * `:info` is an unknown outcome. Nemesis lines are skipped. Line numbers serve as times.
+ * Reads a Jepsen 0.0.x log of a register with the operations read, write and cas (compare and set). Line numbers serve
+ * as times. The lines of the _nemesis_, which is Jepsen's fault injector, are skipped.
  */
 export function readJepsenLog(lines: readonly Line[]): History<RegisterOperation, RegisterResult> {
-  const calls = new Calls<RegisterOperation>()
+  const calls = new CallsInFlight<RegisterOperation>()
   const events = lines.flatMap((line): HistoryEvent<RegisterOperation, RegisterResult>[] => {
     const found = /^INFO\s+jepsen\.util - (\S+)\s+:(invoke|ok|fail|info)\s+:([\w-]+)\s+(.*)$/.exec(line.text)
     if (found === null) throw malformed(line.number, jepsenForm, line.text)
@@ -124,16 +128,39 @@ export function readJepsenLog(lines: readonly Line[]): History<RegisterOperation
       hasReason ? call.type === f : JSON.stringify(call) === JSON.stringify(registerOperation(line, f, value)),
     )
 
-    // A cas that failed without a reason has completed, and its result is false. One that timed out is unknown. Any
-    // other failure means that the operation did not take effect.
-    if (type === 'info') return [{ type: 'unknown', time, client, reason: value }]
-    if (type === 'fail' && f === 'cas' && value === ':timed-out')
-      return [{ type: 'unknown', time, client, reason: value }]
-    if (type === 'fail' && (f !== 'cas' || hasReason)) return [{ type: 'rejected', time, client, reason: value }]
-    if (f === 'cas') return [{ type: 'ok', time, client, result: type === 'ok' }]
-    return [{ type: 'ok', time, client, result: f === 'write' ? null : registerValue(line, value) }]
+    return [jepsenOutcome(line, { client, type, f, value, hasReason })]
   })
   return { model: 'cas-register', events }
+}
+
+/** The columns of a line that ends a call. */
+interface JepsenResponse {
+  readonly client: string
+  /** `ok`, `fail` or `info`. */
+  readonly type: string
+  readonly f: string
+  readonly value: string
+  /** Whether `value` is the reason for a failure, such as :timed-out. */
+  readonly hasReason: boolean
+}
+
+function jepsenOutcome(
+  line: Line,
+  { client, type, f, value, hasReason }: JepsenResponse,
+): HistoryEvent<RegisterOperation, RegisterResult> {
+  const time = line.number
+
+  // :info is Jepsen's word for an unknown outcome. A cas that timed out may have taken effect, even if it says :fail.
+  const isUnknown = type === 'info' || (type === 'fail' && f === 'cas' && value === ':timed-out')
+  if (isUnknown) return { type: 'unknown', time, client, reason: value }
+
+  // A cas also says :fail, but without a reason, if the register held another value. Such a cas has completed, with the
+  // result false. Every other failure means that the operation did not take effect.
+  const isRejected = type === 'fail' && (f !== 'cas' || hasReason)
+  if (isRejected) return { type: 'rejected', time, client, reason: value }
+
+  if (f === 'cas') return { type: 'ok', time, client, result: type === 'ok' }
+  return { type: 'ok', time, client, result: f === 'write' ? null : registerValue(line, value) }
 }
 
 function registerOperation(line: Line, f: string, value: string): RegisterOperation {

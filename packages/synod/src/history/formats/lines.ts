@@ -27,7 +27,7 @@ export function expectShape(line: Line, shape: Shape, value: unknown): void {
   if (!shape.accepts(value)) throw new MalformedHistory(`line ${line.number}: ${mismatch(shape, value, line.text)}`)
 }
 
-/** Parses JSON, or throws an error that names the line. */
+/** Parses JSON, or throws an error that names the line. `expected` describes valid content, for that error. */
 export function parseJson(line: Line, expected: string): unknown {
   try {
     const value: unknown = JSON.parse(line.text)
@@ -58,26 +58,28 @@ function rejectLossyJson({ number, text }: Line): void {
   // A token is a bracket, a line break, a string (with its colon if it is a field's name), or a number.
   const tokens = /[{}[\]\n]|("[^"\\]*(?:\\.[^"\\]*)*")([ \t]*:)?|(-?\d[\d.eE+-]*)/g
   // For each object or array that encloses the token, the names of its fields so far.
-  const open: Set<string>[] = []
+  const enclosing: Set<string>[] = []
+  // The text can be a whole file, so line breaks are counted for the error messages.
   let line = number
 
   for (let found = tokens.exec(text); found !== null; found = tokens.exec(text)) {
+    // The pattern's groups are a quoted string, the colon after it, and a number.
     const [token, name = '', colon, digits] = found
     if (token === '\n') {
       line++
     } else if (token === '{' || token === '[') {
-      open.push(new Set())
-      if (open.length > depthMax)
+      enclosing.push(new Set())
+      if (enclosing.length > depthMax)
         throw new MalformedHistory(`line ${line}: values are nested more than ${depthMax} levels deep`)
     } else if (token === '}' || token === ']') {
-      open.pop()
+      enclosing.pop()
     } else if (digits !== undefined) {
-      // This throws if the number would be rounded.
+      // Only a long number, or one with an exponent, can be rounded. `exactNumber` throws if this one is.
       if (digits.length > exactDigitsMax || /e/i.test(digits)) exactNumber(line, digits)
     } else if (colon !== undefined) {
-      if (open.at(-1)?.has(name) === true)
+      if (enclosing.at(-1)?.has(name) === true)
         throw new MalformedHistory(`line ${line}: the field ${excerpt(name)} appears twice`)
-      open.at(-1)?.add(name)
+      enclosing.at(-1)?.add(name)
     }
   }
 }
@@ -89,7 +91,8 @@ function rejectLossyJson({ number, text }: Line): void {
 export function exactNumber(line: number, digits: string): number {
   const value = Number(digits)
   const { significant } = decimal(digits)
-  // The number is exact if printing it with as many digits gives the same number again.
+  // The number is exact if printing the float with as many significant digits gives the same number again. Zero has no
+  // significant digits, but `toPrecision` needs at least 1.
   const isPrintable = Number.isFinite(value) && significant.length <= precisionMax
   const written = isPrintable ? value.toPrecision(significant.length || 1) : ''
   if (written !== '' && decimal(written).text === decimal(digits).text) return value
@@ -102,13 +105,15 @@ export function exactNumber(line: number, digits: string): number {
 }
 
 /**
- * Returns a number's significant digits, and a canonical text that is equal only for equal numbers. For `0.0120` they
- * are `120` and `12e-3`.
+ * Takes a number in decimal notation apart. For `0.0120`, the `significant` digits are `120`, and `text` is `12e-3`.
+ * That text is canonical: all spellings of a number have the same one.
  */
 function decimal(number: string): { readonly significant: string; readonly text: string } {
   const [, sign = '', whole = '', fraction = '', exponent = '0'] = /^(-?)(\d*)\.?(\d*)(?:[eE](.*))?$/.exec(number) ?? []
   const significant = `${whole}${fraction}`.replace(/^0+/, '')
   const digits = significant.replace(/0+$/, '')
+  // Each digit after the point lowers the power of ten by one, and each trailing zero that was removed raises it by
+  // one.
   const power = Number(exponent) - fraction.length + significant.length - digits.length
   return { significant, text: digits === '' ? '0' : `${sign}${digits}e${power}` }
 }

@@ -17,9 +17,11 @@ export function parseHistories(content: string): readonly History[] {
   const [first] = lines
   if (first === undefined) throw new MalformedHistory(`expected ${knownFormats}, found nothing`)
 
+  // The first line tells the format, in the order of `knownFormats`.
   if (isHeader(first.text)) return readJsonLines(lines)
   if (/^\{\s*:/.test(first.text)) return [readPorcupineKeyValue(lines)]
   if (/^INFO\s+jepsen\.util/.test(first.text)) return [readJepsenLog(lines)]
+  // A list of cases is one JSON value, so the whole file is parsed as if it were a single line.
   if (first.text.startsWith('[')) return readCases(parseJson({ number: 1, text: content }, 'a list of cases'))
   throw malformed(first.number, knownFormats, first.text)
 }

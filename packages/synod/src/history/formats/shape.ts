@@ -5,8 +5,10 @@
 export interface Shape {
   readonly expected: string
   /**
-   * Returns whether the value has this shape. An object with unknown fields does not, unless the caller passes the list
-   * `unknownFields`: their names are then appended to it, and they are tolerated.
+   * Returns whether the value has this shape. Normally, an object with an unknown field does not.
+   *
+   * To explain a rejection, `mismatch` asks again and passes an empty list as `unknownFields`. Unknown fields are then
+   * tolerated, and their names are appended to the list.
    */
   accepts(value: unknown, unknownFields?: string[]): boolean
 }
@@ -27,7 +29,8 @@ export function oneOf(...shapes: readonly Shape[]): Shape {
     accepts(value, unknownFields) {
       if (unknownFields === undefined) return shapes.some((shape) => shape.accepts(value))
 
-      // Only the matching alternative may add its unknown fields to the caller's list.
+      // An alternative may append to the list and then fail. So find the matching one with a throwaway list, and run
+      // only that one with the caller's.
       const matching = shapes.find((shape) => shape.accepts(value, []))
       return matching?.accepts(value, unknownFields) === true
     },
@@ -47,8 +50,8 @@ export function list(element: Shape): Shape {
 }
 
 /**
- * An object. Fields whose name ends in `?` are optional. No other fields are allowed: a misspelled one would change the
- * verdict.
+ * An object. Fields whose name ends in `?` are optional. No other fields are allowed, because ignoring a misspelled
+ * field could change whether the history counts as linearizable.
  */
 export function record(fields: Readonly<Record<string, Shape>>): Shape {
   const named = Object.entries(fields).map(([name, shape]) => ({
@@ -80,7 +83,7 @@ export function record(fields: Readonly<Record<string, Shape>>): Shape {
   }
 }
 
-/** A recursive shape. Error messages refer to it by the name `expected`. */
+/** A shape that contains itself. `shape` is called only when needed, and error messages use the name `expected`. */
 export function recursive(expected: string, shape: () => Shape): Shape {
   return { expected, accepts: (value, unknownFields) => shape().accepts(value, unknownFields) }
 }

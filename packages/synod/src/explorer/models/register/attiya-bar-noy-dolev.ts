@@ -2,7 +2,7 @@ import type { NodeId, Protocol } from '../../../core/index.ts'
 import { nothing, type RegisterEnvironment, type RegisterMessage } from './messages.ts'
 import { registerSystem, type RegisterBounds, type RegisterSystem } from './register-system.ts'
 
-/** A value's version: a logical clock, and the writing server, which breaks ties. */
+/** The version of a value: a logical clock, and the server that wrote it, which breaks ties. */
 interface Sequence {
   readonly clock: number
   readonly server: NodeId
@@ -22,36 +22,38 @@ type Internal =
 
 type Message = RegisterMessage<Internal>
 
-/** The operation that a server carries out for a client. */
-type Phase =
-  /** Queries the current version. `write` is undefined for a read. */
-  | {
-      readonly phase: 1
-      readonly request: number
-      readonly client: NodeId
-      readonly write: string | undefined
-      readonly answers: Readonly<Record<NodeId, Versioned>>
-    }
-  /** Propagates the chosen version. `read` is undefined for a write. */
-  | {
-      readonly phase: 2
-      readonly request: number
-      readonly client: NodeId
-      readonly read: string | undefined
-      readonly acknowledged: readonly NodeId[]
-    }
+/** Phase 1 of an operation: the server asks the others for their versions. */
+interface Querying {
+  readonly phase: 1
+  /** The client's ID for the operation. */
+  readonly request: number
+  readonly client: NodeId
+  /** The value to write, or undefined if the operation is a read. */
+  readonly write: string | undefined
+  readonly answers: Readonly<Record<NodeId, Versioned>>
+}
+
+/** Phase 2 of an operation: the server has the others record the version that it has chosen. */
+interface Recording {
+  readonly phase: 2
+  readonly request: number
+  readonly client: NodeId
+  /** The value to return to the client, or undefined if the operation is a write. */
+  readonly read: string | undefined
+  readonly acknowledged: readonly NodeId[]
+}
 
 interface State extends Versioned {
   sequence: Sequence
   value: string
-  /** Undefined while the server has no operation in progress. */
-  phase: Phase | undefined
+  /** How far the server has come with a client's operation, or undefined if it has none in progress. */
+  phase: Querying | Recording | undefined
 }
 
 /**
- * A register on many servers without consensus (Attiya, Bar-Noy, Dolev 1995). A write asks a majority for the newest
- * version, and sends a newer one to a majority. A read sends the newest version that it finds to a majority before it
- * returns it.
+ * A register on many servers without consensus (Attiya, Bar-Noy, Dolev 1995). Every operation first asks a majority for
+ * the newest version. A write then stores a newer one on a majority. A read stores the version that it has found on a
+ * majority before it returns it, so that no later read can return an older one.
  */
 export class AttiyaBarNoyDolev implements Protocol<State, Message, never> {
   state: State
@@ -62,10 +64,12 @@ export class AttiyaBarNoyDolev implements Protocol<State, Message, never> {
   constructor(env: RegisterEnvironment<Internal>, peers: readonly NodeId[]) {
     this.env = env
     this.peers = peers
-    this.majority = Math.floor((peers.length + 1) / 2) + 1
+    const servers = peers.length + 1
+    this.majority = Math.floor(servers / 2) + 1
     this.state = { sequence: { clock: 0, server: env.self }, value: nothing, phase: undefined }
   }
 
+  // The model has no disk and no timers, and a server acts only on messages.
   restore(): void {}
   start(): void {}
   timeout(): void {}
@@ -92,6 +96,7 @@ export class AttiyaBarNoyDolev implements Protocol<State, Message, never> {
       case 'recorded':
         this.onRecorded(message.request, from)
         break
+      // Only clients receive these.
       case 'putOk':
       case 'getOk':
         break
@@ -111,14 +116,16 @@ export class AttiyaBarNoyDolev implements Protocol<State, Message, never> {
   /** Collects the versions of a majority, and then starts phase 2. */
   private onQueried(request: number, { sequence, value }: Versioned, from: NodeId): void {
     const { state, env } = this
-    if (state.phase?.phase !== 1 || state.phase.request !== request) return
+    const operation = state.phase
+    if (operation?.phase !== 1 || operation.request !== request) return
 
-    const { client, write } = state.phase
-    const answers = { ...state.phase.answers, [from]: { sequence, value } }
-    state.phase = { ...state.phase, answers }
+    const { client, write } = operation
+    const answers = { ...operation.answers, [from]: { sequence, value } }
+    state.phase = { ...operation, answers }
     if (Object.keys(answers).length !== this.majority) return
 
     const newest = Object.values(answers).reduce((a, b) => (isLater(b.sequence, a.sequence) ? b : a))
+    // A read passes on the newest version. A write creates the next one.
     const version =
       write === undefined ? newest : { sequence: { clock: newest.sequence.clock + 1, server: env.self }, value: write }
     this.broadcast({ type: 'record', request, ...version })
@@ -131,12 +138,14 @@ export class AttiyaBarNoyDolev implements Protocol<State, Message, never> {
   /** Collects the acknowledgements of a majority, and then responds to the client. */
   private onRecorded(request: number, from: NodeId): void {
     const { state, env } = this
-    if (state.phase?.phase !== 2 || state.phase.request !== request) return
+    const operation = state.phase
+    if (operation?.phase !== 2 || operation.request !== request) return
+    if (operation.acknowledged.includes(from)) return
 
-    const { client, read } = state.phase
-    if (state.phase.acknowledged.includes(from)) return
-    const acknowledged = [...state.phase.acknowledged, from].toSorted()
-    state.phase = { ...state.phase, acknowledged }
+    // The list is sorted, so that the order of arrival does not distinguish states.
+    const { client, read } = operation
+    const acknowledged = [...operation.acknowledged, from].toSorted()
+    state.phase = { ...operation, acknowledged }
     if (acknowledged.length !== this.majority) return
 
     state.phase = undefined
@@ -161,6 +170,7 @@ function isLater(a: Sequence, b: Sequence): boolean {
   return a.clock > b.clock || (a.clock === b.clock && a.server > b.server)
 }
 
+/** Describes these servers, with their clients, to the model checker. */
 export function abdRegister(bounds: RegisterBounds): RegisterSystem<State, Internal> {
   return registerSystem<State, Internal>(bounds, (env, _, peers) => new AttiyaBarNoyDolev(env, peers))
 }

@@ -9,34 +9,38 @@ export interface ClientState {
 }
 
 /**
- * When a response enters the history: only if the client is waiting for it (`accepted`), or whenever it arrives
- * (`delivered`). The latter reports a false violation if two servers respond to one request.
+ * Which responses a client records in the history that is checked for linearizability:
+ *
+ * - `accepted`: only the response that it is waiting for.
+ * - `delivered`: every response that arrives. If two servers respond to one request, the second response has no
+ *   invocation, and the check reports a false violation.
  */
 export type AnswerCounts = 'accepted' | 'delivered'
 
 /**
- * A client of the register models. It puts a value at one server, and then reads from the next. `number` is its index
- * among all nodes, of which the first `servers` are the servers.
+ * A client of the register models. It puts a value at one server, and then reads from the next. All nodes are numbered,
+ * with the servers first, so the first client's `nodeIndex` equals `serverCount`.
  */
 export class RegisterClient implements Protocol<ClientState, ClientMessage, never> {
   state: ClientState = { awaiting: undefined, operations: 0 }
   private readonly env: RegisterEnvironment<never>
-  private readonly number: number
-  private readonly servers: number
-  private readonly counts: AnswerCounts
+  private readonly nodeIndex: number
+  private readonly serverCount: number
+  private readonly answerCounts: AnswerCounts
 
-  constructor(env: RegisterEnvironment<never>, number: number, servers: number, counts: AnswerCounts) {
+  constructor(env: RegisterEnvironment<never>, nodeIndex: number, serverCount: number, answerCounts: AnswerCounts) {
     this.env = env
-    this.number = number
-    this.servers = servers
-    this.counts = counts
+    this.nodeIndex = nodeIndex
+    this.serverCount = serverCount
+    this.answerCounts = answerCounts
   }
 
   restore(): void {}
 
   start(): void {
     // The first client writes A, the second B, and so on.
-    const value = String.fromCharCode('A'.charCodeAt(0) + this.number - this.servers)
+    const clientIndex = this.nodeIndex - this.serverCount
+    const value = String.fromCharCode('A'.charCodeAt(0) + clientIndex)
     // `invoked` and `answered` record the operation in the history that is checked for linearizability.
     this.env.invoked({ put: value })
     this.sendRequest((request) => ({ type: 'put', request, value }))
@@ -46,8 +50,8 @@ export class RegisterClient implements Protocol<ClientState, ClientMessage, neve
     if (message.type !== 'putOk' && message.type !== 'getOk') return
 
     const isAwaited = message.request === this.state.awaiting
-    if (!isAwaited && this.counts === 'accepted') return
-    this.env.answered(message.type === 'getOk' ? { value: message.value } : {})
+    const isRecorded = isAwaited || this.answerCounts === 'delivered'
+    if (isRecorded) this.env.answered(message.type === 'getOk' ? { value: message.value } : {})
     if (!isAwaited) return
 
     this.state.awaiting = undefined
@@ -60,12 +64,14 @@ export class RegisterClient implements Protocol<ClientState, ClientMessage, neve
 
   timeout(): void {}
 
-  /** Sends the client's next request to the next server in turn. Its ID needs to be unique only for this client. */
+  /** Sends a request to the next server in turn. `message` builds the request from its ID. */
   private sendRequest(message: (request: number) => ClientMessage): void {
     const { state } = this
-    const server = nameOf((this.number + state.operations) % this.servers)
+    const server = nameOf((this.nodeIndex + state.operations) % this.serverCount)
     state.operations++
-    const request = state.operations * this.number
+
+    // The ID only has to differ between this client's requests, and a client's index is never 0.
+    const request = state.operations * this.nodeIndex
     state.awaiting = request
     this.env.send(server, message(request))
   }

@@ -4,7 +4,10 @@ import type { NodeId } from '../../../core/index.ts'
 import type { HistoryFold, Output } from '../../actors/system.ts'
 import { nothing, type Answer, type Operation } from './messages.ts'
 
-/** How many operations each other client had finished when an operation was invoked. Those must take effect first. */
+/**
+ * For each other client, how many operations it had finished when an operation was invoked. For example, `{ c: 1 }`
+ * means that the first operation of client c must take effect before this one.
+ */
 type After = Readonly<Record<NodeId, number>>
 
 interface InFlight {
@@ -19,7 +22,7 @@ interface Finished extends InFlight {
 /** The clients' history. It has no times, only which operations had finished before others began. */
 export interface RegisterHistory {
   readonly clients: Readonly<Record<NodeId, ClientHistory>>
-  /** Set after a response without an invocation. */
+  /** Set if a client has recorded a response without an invocation. Such a history is not linearizable. */
   readonly invalid?: true
 }
 
@@ -35,10 +38,12 @@ interface ClientHistory {
 export const registerHistory: HistoryFold<RegisterHistory> = {
   initial: { clients: {} },
   record: (history, { node, call, arguments: [argument] }: Output) =>
-    call === 'invoked' ? invoked(history, node, argument as Operation) : answered(history, node, argument as Answer),
+    call === 'invoked'
+      ? withInvocation(history, node, argument as Operation)
+      : withAnswer(history, node, argument as Answer),
 }
 
-function invoked({ clients }: RegisterHistory, client: NodeId, operation: Operation): RegisterHistory {
+function withInvocation({ clients }: RegisterHistory, client: NodeId, operation: Operation): RegisterHistory {
   const after: Record<NodeId, number> = {}
   for (const [other, { finished }] of Object.entries(clients))
     if (other !== client && finished.length > 0) after[other] = finished.length
@@ -47,7 +52,7 @@ function invoked({ clients }: RegisterHistory, client: NodeId, operation: Operat
   return { clients: { ...clients, [client]: ofClient } }
 }
 
-function answered(history: RegisterHistory, client: NodeId, answer: Answer): RegisterHistory {
+function withAnswer(history: RegisterHistory, client: NodeId, answer: Answer): RegisterHistory {
   const ofClient = history.clients[client]
   if (ofClient?.inFlight === undefined) return { ...history, invalid: true }
 
@@ -61,6 +66,7 @@ function answered(history: RegisterHistory, client: NodeId, answer: Answer): Reg
 export function isLinearizable({ clients, invalid }: RegisterHistory): boolean {
   if (invalid === true) return false
 
+  // The search refers to clients by their index in `ids`.
   const ids = Object.keys(clients)
   const calls = ids.map((id): Call[] => {
     const { finished = [], inFlight } = clients[id] ?? {}
@@ -79,8 +85,9 @@ export function isLinearizable({ clients, invalid }: RegisterHistory): boolean {
 
 /** An operation, prepared for the search. */
 interface Call {
-  /** The value that a put writes, and the value that a finished get has returned. Each is undefined otherwise. */
+  /** The value that a put writes. Undefined for a get. */
   readonly put: string | undefined
+  /** The value that a get has returned. Undefined for a put, and for a get that is still in flight. */
   readonly seen: string | undefined
   /** True for an operation in flight, which may never take effect. */
   readonly mayBeLeftOut: boolean
@@ -93,6 +100,7 @@ interface Call {
  * each client's operations, and `placed` counts those of each client that are already in the order.
  */
 function canPlace(calls: readonly (readonly Call[])[], placed: number[], value: string): boolean {
+  // The order is complete as it is if only operations in flight remain.
   let isComplete = true
   for (const [client, ofClient] of calls.entries()) {
     const count = placed[client] ?? 0

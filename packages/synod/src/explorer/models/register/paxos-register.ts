@@ -7,7 +7,7 @@ interface Ballot {
   readonly server: NodeId
 }
 
-/** The value with the put that it comes from, so that the server that decides it can answer the client. */
+/** A value, together with the client's put that it comes from. The server that decides the value answers that put. */
 interface Proposal {
   readonly request: number
   readonly client: NodeId
@@ -19,6 +19,7 @@ interface Accepted {
   readonly proposal: Proposal
 }
 
+/** The messages between servers. `prepared` is a promise, and reports what its sender has last accepted. */
 type Internal =
   | { readonly type: 'prepare'; readonly ballot: Ballot }
   | { readonly type: 'prepared'; readonly ballot: Ballot; readonly accepted: Accepted | undefined }
@@ -52,10 +53,11 @@ export class PaxosRegister implements Protocol<State, Message, never> {
   constructor(env: RegisterEnvironment<Internal>, peers: readonly NodeId[]) {
     this.env = env
     this.peers = peers
-    this.majority = Math.floor((peers.length + 1) / 2) + 1
+    const servers = [env.self, ...peers].toSorted()
+    this.majority = Math.floor(servers.length / 2) + 1
     this.state = {
-      // All servers begin with the same ballot.
-      ballot: { round: 0, server: [env.self, ...peers].toSorted()[0] ?? env.self },
+      // All servers begin with the same ballot, which is lower than any real one.
+      ballot: { round: 0, server: servers[0] ?? env.self },
       proposal: undefined,
       prepares: {},
       accepts: [],
@@ -64,6 +66,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
     }
   }
 
+  // The model has no disk and no timers, and a server acts only on messages.
   restore(): void {}
   start(): void {}
   timeout(): void {}
@@ -99,6 +102,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
         state.accepted = { ballot: message.ballot, proposal: message.proposal }
         state.decided = true
         break
+      // An undecided server ignores a get, and only clients receive the other two.
       case 'get':
       case 'putOk':
       case 'getOk':
@@ -106,7 +110,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
     }
   }
 
-  /** Phase 1a, and the server's own promise. */
+  /** Phase 1a: begins a new ballot, and counts the server's own promise. A server proposes only its first put. */
   private propose(proposal: Proposal): void {
     const { state, env } = this
     if (state.proposal !== undefined) return
@@ -118,7 +122,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
     this.broadcast({ type: 'prepare', ballot: state.ballot })
   }
 
-  /** Phase 1b. */
+  /** Phase 1b: promises a higher ballot, and reports the last accepted proposal. */
   private onPrepare(ballot: Ballot, from: NodeId): void {
     const { state, env } = this
     if (compare(ballot, state.ballot) <= 0) return
@@ -127,7 +131,10 @@ export class PaxosRegister implements Protocol<State, Message, never> {
     env.send(from, { type: 'prepared', ballot, accepted: state.accepted })
   }
 
-  /** Phase 2a, and the server's own acceptance: proposes the value accepted in the highest ballot, or its own. */
+  /**
+   * Phase 2a: collects promises. With a majority, the server proposes the value that was accepted in the highest
+   * ballot, or its own value if there is none, and accepts that proposal itself.
+   */
   private onPrepared(ballot: Ballot, accepted: Accepted | undefined, from: NodeId): void {
     const { state, env } = this
     if (compare(ballot, state.ballot) !== 0) return
@@ -144,7 +151,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
     this.broadcast({ type: 'accept', ballot, proposal })
   }
 
-  /** Phase 2b. */
+  /** Phase 2b: accepts a proposal, unless the server has promised a higher ballot. */
   private onAccept({ ballot, proposal }: Accepted, from: NodeId): void {
     const { state, env } = this
     if (compare(ballot, state.ballot) < 0) return
@@ -186,6 +193,7 @@ function compare(a: Ballot, b: Ballot): number {
   return a.server < b.server ? -1 : 1
 }
 
+/** Describes these servers, with their clients, to the model checker. */
 export function paxosRegister(bounds: RegisterBounds): RegisterSystem<State, Internal> {
   return registerSystem<State, Internal>(bounds, (env, _, peers) => new PaxosRegister(env, peers))
 }

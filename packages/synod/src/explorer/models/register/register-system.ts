@@ -13,6 +13,7 @@ export interface RegisterBounds {
   readonly answerCounts?: AnswerCounts
 }
 
+/** `Internal` is the type of the messages that servers send to each other. `never` means that they have no disk. */
 type Server<State, Internal> = Protocol<State, RegisterMessage<Internal>, never>
 
 export type RegisterSystem<State, Internal> = System<
@@ -24,21 +25,22 @@ export type RegisterSystem<State, Internal> = System<
 /** Builds the system of a register model: servers of one kind, and clients that each put a value and then get one. */
 export function registerSystem<State, Internal extends { readonly type: string }>(
   { clients, servers, network = 'multiset', answerCounts = 'accepted' }: RegisterBounds,
-  server: (env: RegisterEnvironment<Internal>, self: NodeId, peers: readonly NodeId[]) => Server<State, Internal>,
+  createServer: (env: RegisterEnvironment<Internal>, self: NodeId, peers: readonly NodeId[]) => Server<State, Internal>,
 ): RegisterSystem<State, Internal> {
   const nodes = Array.from({ length: servers + clients }, (_, i) => nameOf(i))
   return {
     nodes,
     make(env, self) {
-      const number = nodes.indexOf(self)
-      if (number < servers) {
+      const index = nodes.indexOf(self)
+      if (index < servers) {
         const peers = nodes.slice(0, servers).filter((node) => node !== self)
-        return server(env, self, peers)
+        return createServer(env, self, peers)
       }
 
-      // A client ignores the servers' own messages.
-      return new RegisterClient(env, number, servers, answerCounts)
+      // The remaining nodes are clients.
+      return new RegisterClient(env, index, servers, answerCounts)
     },
+    // Clients call these two methods of their environment, and `history` records the calls.
     abilities: ['invoked', 'answered'],
     network,
     history: registerHistory,
@@ -49,6 +51,7 @@ export function registerSystem<State, Internal extends { readonly type: string }
         brokenHistory: (history) =>
           isLinearizable(history) ? undefined : 'no order of the operations explains the answers',
       },
+      // The search must come across such a response. Otherwise the register could be linearizable by doing nothing.
       {
         kind: 'sometimes',
         name: 'a value is read',
@@ -60,12 +63,19 @@ export function registerSystem<State, Internal extends { readonly type: string }
 
 const messageTypeOrder = ['put', 'get', 'putOk', 'getOk']
 
-/** Orders deliveries by source, destination, type and contents, to reproduce a count that depends on the order. */
+/**
+ * Compares messages in flight by sender, recipient, type and contents. One published state count depends on the order
+ * in which a search tries deliveries, and this order reproduces it.
+ */
 export function bySourceAndDestination(
   a: Envelope<RegisterMessage<never>>,
   b: Envelope<RegisterMessage<never>>,
 ): number {
-  const key = ({ from, to, message }: Envelope<RegisterMessage<never>>): string =>
-    `${from}${to}${messageTypeOrder.indexOf(message.type)} ${message.request} ${'value' in message ? message.value : ''}`
-  return key(a) < key(b) ? -1 : 1
+  return sortKey(a) < sortKey(b) ? -1 : 1
+}
+
+function sortKey({ from, to, message }: Envelope<RegisterMessage<never>>): string {
+  const typeRank = messageTypeOrder.indexOf(message.type)
+  const value = 'value' in message ? message.value : ''
+  return `${from}${to}${typeRank} ${message.request} ${value}`
 }

@@ -15,6 +15,7 @@ export class SingleCopy implements Protocol<State, ClientMessage, never> {
     this.env = env
   }
 
+  // The model has no disk and no timers, and a server acts only on messages.
   restore(): void {}
   start(): void {}
   timeout(): void {}
@@ -30,6 +31,7 @@ export class SingleCopy implements Protocol<State, ClientMessage, never> {
   }
 }
 
+/** Describes these servers, with their clients, to the model checker. */
 export function singleCopyRegister(bounds: RegisterBounds): RegisterSystem<State, never> {
   return registerSystem<State, never>(bounds, (env) => new SingleCopy(env))
 }
