@@ -17,9 +17,9 @@ export const multiPaxosEngine: Engine<Message, Durable, MultiPaxosState> = {
   // Returns the first journal record of a member that is restored from a backup. Its log ends at the snapshot.
   restored: (snapshot) => {
     const { index, term, membership } = snapshot
-    const log = { snapshot, memberships: [{ index, membership }], decided: index, last: index, repair: undefined }
+    const logState = { snapshot, memberships: [{ index, membership }], decided: index, last: index, repair: undefined }
     // A ballot is a round and a member's ID. No member has the empty ID, so nothing is promised to any of them.
     const promised = { round: term, id: '' }
-    return { snapshot, checkpoint: { type: 'checkpoint', ...log, promised } }
+    return { snapshot, checkpoint: { type: 'checkpoint', ...logState, promised } }
   },
 }

@@ -15,7 +15,10 @@ type RulesByName = Readonly<Record<string, Rule>>
 /** For option names that do not exist, but that users are known to try: a hint at what to do instead. */
 export type Advice = Readonly<Record<string, string>>
 
-/** Accepts everything. It is for an option that is checked elsewhere, or that existing programs set to other types. */
+/**
+ * Accepts everything. Use it for an option whose value is checked elsewhere, or where a check would break existing
+ * programs that pass a value of another type.
+ */
 export const anyValue: Rule = { expected: 'any value', accepts: () => true }
 export const aBoolean: Rule = { expected: 'true or false', accepts: (value) => typeof value === 'boolean' }
 export const aString: Rule = { expected: 'a string', accepts: (value) => typeof value === 'string' }
@@ -51,7 +54,11 @@ export function oneOf(...allowed: readonly string[]): Rule {
 
 /** Throws `TypeError` unless the rule accepts the value. `what` names the value in the message. */
 export function checkValue(what: string, value: unknown, { expected, accepts }: Rule): void {
-  if (!accepts(value)) throw new TypeError(`${what} must be ${expected}, but got ${describeValue(value)}`)
+  if (!accepts(value)) throw invalidValue(what, value, expected)
+}
+
+function invalidValue(what: string, value: unknown, expected: string): TypeError {
+  return new TypeError(`${what} must be ${expected}, but got ${describeValue(value)}`)
 }
 
 /** Throws `TypeError` for an unknown option or an invalid value. `where` names the function in the message. */
@@ -62,8 +69,8 @@ export function checkOptions(where: string, options: object, rules: RulesByName,
 }
 
 /**
- * Like `checkOptions`, but an unknown option causes a warning instead of an error. Use it for a function that ignored
- * unknown options in an earlier release, because programs that pass them must keep working.
+ * Like `checkOptions`, but an unknown option causes a warning instead of an error. Use it for a function that was
+ * released before it checked its options. Programs may pass unknown options to that function, and must keep working.
  */
 export function checkReleasedOptions(where: string, options: object, rules: RulesByName, advice?: Advice): void {
   check(where, options, rules, advice, warnOnce)
@@ -92,8 +99,7 @@ function check(
       const hint = advice?.[name] ?? suggestName(name, rules)
       report(`${where} has no option \`${name}\`: ${hint}`)
     } else if (!rule.accepts(value)) {
-      // This throws, with the usual message for an invalid value.
-      checkValue(`${where}: \`${name}\``, value, rule)
+      throw invalidValue(`${where}: \`${name}\``, value, rule.expected)
     }
   }
 }
@@ -147,7 +153,7 @@ export function checkSpelling<Options extends object>(
 
 /**
  * Drops what people often vary in a name: its case, a leading "max", and a singular or plural ending. For example,
- * `maxRetries` and `retry` both become "retr".
+ * `maxRetries` and `retry` both become "retr", and `value` and `values` both become "valu".
  */
 function stem(name: string): string {
   return name

@@ -10,36 +10,36 @@ export type VoteResult = 'won' | 'lost' | 'pending'
 /**
  * The members whose votes count. Normally these are just `voters`, and `outgoing` is empty.
  *
- * While the voters are changing, the electorate has two _halves_: the new `voters`, and the old ones in `outgoing`.
- * Every decision then needs a majority of each half (joint consensus, §4.3 of Ongaro's dissertation).
+ * While the voters are changing, the electorate has two _groups_: the new `voters`, and the old ones in `outgoing`.
+ * Every decision then needs a majority of each group (joint consensus, §4.3 of Ongaro's dissertation).
  */
 export type Electorate = Pick<Membership, 'voters' | 'outgoing'>
 
 /**
  * The outcome of an election. `votes` says for each voter that has responded whether it granted its vote. The election
- * is won once both halves are won, and lost as soon as either half is lost.
+ * is won once it is won in both groups, and lost as soon as it is lost in either.
  */
 export function voteResult({ voters, outgoing }: Electorate, votes: Readonly<Record<NodeId, boolean>>): VoteResult {
-  const amongNew = voteResultInHalf(voters, votes)
-  const amongOld = voteResultInHalf(outgoing, votes)
+  const amongNew = voteResultInGroup(voters, votes)
+  const amongOld = voteResultInGroup(outgoing, votes)
   if (amongNew === 'lost' || amongOld === 'lost') return 'lost'
   return amongNew === 'won' && amongOld === 'won' ? 'won' : 'pending'
 }
 
 /**
- * The highest index that a majority of each half has acknowledged. `acknowledged` returns the last index that a voter
+ * The highest index that a majority of each group has acknowledged. `acknowledged` returns the last index that a voter
  * has acknowledged, or undefined if there is none.
  */
 export function committedIndex(
   { voters, outgoing }: Electorate,
   acknowledged: (voter: NodeId) => Index | undefined,
 ): Index {
-  const amongNew = committedInHalf(voters, acknowledged)
-  return outgoing.length === 0 ? amongNew : Math.min(amongNew, committedInHalf(outgoing, acknowledged))
+  const amongNew = committedInGroup(voters, acknowledged)
+  return outgoing.length === 0 ? amongNew : Math.min(amongNew, committedInGroup(outgoing, acknowledged))
 }
 
-/** The outcome in one half. As in etcd, an empty half counts as won, so that the other half decides alone. */
-function voteResultInHalf(voters: readonly NodeId[], votes: Readonly<Record<NodeId, boolean>>): VoteResult {
+/** The outcome in one group. As in etcd, an empty group counts as won, so that the other group decides alone. */
+function voteResultInGroup(voters: readonly NodeId[], votes: Readonly<Record<NodeId, boolean>>): VoteResult {
   if (voters.length === 0) return 'won'
 
   let granted = 0
@@ -56,10 +56,10 @@ function voteResultInHalf(voters: readonly NodeId[], votes: Readonly<Record<Node
 }
 
 /**
- * The highest index that a majority of one half has acknowledged. An empty half gives infinity, so that the other half
- * decides alone.
+ * The highest index that a majority of one group has acknowledged. An empty group gives infinity, so that the other
+ * group decides alone.
  */
-function committedInHalf(voters: readonly NodeId[], acknowledged: (voter: NodeId) => Index | undefined): Index {
+function committedInGroup(voters: readonly NodeId[], acknowledged: (voter: NodeId) => Index | undefined): Index {
   if (voters.length === 0) return Infinity
 
   const quorum = majority(voters.length)

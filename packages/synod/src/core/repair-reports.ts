@@ -2,6 +2,10 @@ import type { Index, NodeId } from './contract.ts'
 
 // A member that has lost journal records may have forgotten a vote that it cast. Before it votes again, it must ask
 // everyone for whom it could have voted. This file works out who that is, for both Raft and Multi-Paxos.
+//
+// The member's own records may be out of date, so the peers' responses can change whom it must ask. Suppose that its
+// records list the members a, b and c, and that c has since been replaced by d. Once a peer reports that change as
+// committed, d must be asked. And c must still be asked, as long as the report of a current member lists c.
 
 /** The members of the cluster according to the log entry at `index`. */
 interface PlacedMembers {
@@ -11,7 +15,10 @@ interface PlacedMembers {
 
 /** A peer's latest response to the member that has lost records. */
 interface Report {
-  /** Everyone for whom the peer may still vote: its latest committed membership, followed by the later ones. */
+  /**
+   * The peer's latest committed membership, followed by any uncommitted ones in its log. The peer could vote for any
+   * member of these.
+   */
   readonly memberships: readonly PlacedMembers[]
 }
 
@@ -24,7 +31,8 @@ export function awaitedPeers(
   known: readonly PlacedMembers[],
   reports: Readonly<Record<NodeId, Report>>,
 ): NodeId[] {
-  // The first membership of each report is committed. The newest of those, and all later ones, count as current.
+  // Find the newest membership that any peer knows to be committed. Its members count as current, and so do those of
+  // all later memberships.
   const reported = Object.values(reports).map(({ memberships }) => memberships)
   const newestCommitted = Math.max(0, ...reported.map(([first]) => first?.index ?? 0))
   const allMemberships = [...known, ...reported.flat()]

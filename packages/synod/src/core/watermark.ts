@@ -1,11 +1,12 @@
 import type { Reader, Writer } from './codec.ts'
 import type { Watermark } from './ports.ts'
 
-// The encoding of a `Watermark`, which says how far a member had synced its journal (`position`), in which data
-// directory (`diskId`), and during which startup (a counter, `epoch`, and a random number, `run`).
+// The encoding of a `Watermark`, which says how far a member has synced its journal. A member's peers remember its
+// latest watermark. From that, the member can tell if it was started on an older copy of its data directory.
 //
-// A member's peers remember its latest watermark. From that, the member can tell if it was started on an older copy of
-// its data directory.
+// - `diskId` identifies the data directory.
+// - `epoch` counts the member's starts, and `run` is a random number that is drawn at each start.
+// - `position` is how far the journal was synced.
 
 /** The placeholder for a member that has not sent a watermark yet. No data directory has its empty ID. */
 export const noWatermark: Watermark = { diskId: '', epoch: 0, run: 0, position: 0 }

@@ -71,14 +71,19 @@ const spareWritersMax = 4
  *
  * These terms are used below:
  *
+ * - A _record_ is one item that the consensus engine appends, such as a vote or some log entries.
  * - A _flush_ is a batch of records that share one write and one sync. At most one is in progress, and records appended
- *   meanwhile go into the next.
- * - A _mark_ is a small record that an idle journal writes to state that everything before it is synced. A power loss
- *   can tear, that is, leave partly written, only the last flush and the mark before it.
+ *   meanwhile go into the next. On disk, a flush is framed as one unit, which is what `encodeRecord` and `recordLength`
+ *   from format.ts work on.
+ * - A write is _torn_ if a power loss has left it incomplete. Only the journal's unsynced end can be torn. That end was
+ *   never acknowledged, so a startup may discard it, whereas damage to synced data is a loss that must be reported.
+ * - To tell the two apart, each flush states how far the journal was synced when it was written. A _mark_ is a small
+ *   record that an idle journal writes only to make that statement.
  * - A _head_ begins each segment, and a copy of it ends the file. It holds a _checkpoint_: a record with the consensus
  *   engine's state apart from its log.
  * - To _roll_ is to continue in the next segment.
  * - An _epoch_ is the number of a startup.
+ * - A _position_ counts bytes from the beginning of the whole journal, and an _offset_ counts them within one file.
  */
 export class Journal<Durable> {
   readonly disk: Disk
@@ -87,36 +92,43 @@ export class Journal<Durable> {
   readonly dependencies: JournalDependencies<Durable>
   readonly segments: Segments
 
+  // Progress
+
   /** Number of records appended since startup. */
   appended = 0
   /** How many of those are synced. */
   durable = 0
+
   /** The number of this startup. The member includes it in its commands' sequence numbers, so that none repeats. */
   epoch = 0
-  /** Where the next record goes, counted from the beginning of the whole journal. */
+  /** The position at which the next flush is written. */
   position = 0
   /** A write or a sync is in progress. */
   busy = false
-
   /** The journal is durable up to this position. */
   synced = 0
-
-  /** Where the next record goes in the last segment's file. */
+  /** The offset in the last segment's file at which the next flush is written. */
   private offset = 0
   /** Whether that file has writes that are not synced. */
   private hasUnsyncedWrites = false
-  /** Startup found that the last segment's heads must be written again. */
+
+  // Writes that `open` has planned, and that are made after `begin`
+
+  /** Whether the last segment's head and its copy must be written again. */
   private mustRewriteHead = false
-  /** The bytes that startup has read beyond the last position known to be synced. `begin` writes them again. */
+  /** The bytes that were read beyond the last position known to be synced. */
   private possiblyUnsynced: readonly Patch[] = []
   /**
-   * The writes that make bad blocks readable again. Those in `unused` files are made at once, and those in `used` ones
-   * after the first sync.
+   * The writes that make bad blocks readable again. `unused` has those for files that hold no live segment, which are
+   * made at once. `used` has those for live segments, which must wait for the first sync.
    */
   private unreadablePatches: { readonly unused: readonly Patch[]; readonly used: readonly Patch[] } = {
     unused: [],
     used: [],
   }
+
+  // Writing
+
   /** Whether the last record is a mark. */
   private endsWithMark = false
   /** Whether the journal is waiting for the next segment. */
@@ -204,7 +216,8 @@ export class Journal<Durable> {
 
     this.position = found.position
     this.offset = found.offset
-    // A range that the disk could not read (up to `lost`) counts as synced, so that it is never taken for a torn write.
+    // `found.lost` is the end of the last range that the disk could not read. That range may have held acknowledged
+    // records, so it counts as synced. Otherwise a later startup could discard it as a torn write.
     this.synced = Math.max(found.synced, found.lost)
     this.epoch = found.epoch + 1
     // What was read may be only in the page cache, so the file counts as unsynced.
@@ -212,8 +225,8 @@ export class Journal<Durable> {
     this.planRewrites(files, found, last)
     this.segments.restore(found.segments, files, found.fileBytes)
 
-    // Do not continue in the last segment if the journal's end is lost, or if the file was cut off within a block. In
-    // the latter case, the copy of the head would share a block with records.
+    // The last segment cannot be continued in two cases. One is that the journal's end is lost. The other is that the
+    // file was truncated in the middle of a block, so that the head's copy at its end would share a block with records.
     const isMisaligned = found.fileBytes % headAlignment !== 0 && found.fileBytes !== this.options.segmentBytes
     if (found.lostEnd !== undefined || isMisaligned) this.abandonLastSegment(files)
     return found
@@ -227,7 +240,8 @@ export class Journal<Durable> {
       'the last segment has a file',
     )
 
-    // Convert the synced position into an offset in the last file. Its records begin after the head, at `last.length`.
+    // Convert the synced position into an offset in the last file. The segment's first record has the position
+    // `last.start`, and lies just after the head, at the offset `last.length`.
     const syncedOffset = last.length + found.synced - last.start
     this.possiblyUnsynced = readablePatches(file, { from: syncedOffset, to: found.offset })
     // If nothing after the head is known to be synced, the head itself may not be either.
@@ -273,9 +287,9 @@ export class Journal<Durable> {
   }
 
   /**
-   * Rewrites both copies of the last segment's head. This is done only if one is invalid, or not known to be synced. A
-   * needless rewrite would be a risk: if the disk misdirected it, it could destroy the last records before anything
-   * proves that they existed.
+   * Rewrites both copies of the last segment's head. This is done only if one is invalid, or not known to be synced,
+   * because every write is a risk at this point. A faulty disk may put it at the wrong offset, on top of the last
+   * records. No later record mentions those yet, so their loss would go unnoticed.
    */
   private writeHeadAgain(): void {
     const { inUse, file, fileBytes } = this.segments
@@ -301,8 +315,9 @@ export class Journal<Durable> {
   }
 
   /**
-   * Overwrites bad sectors, which makes the disk replace them. In a segment that is in use, this must wait until a
-   * durable record shows that data is lost there. Otherwise the zeros would look like the end of the journal.
+   * Overwrites bad sectors with zeros, which makes the disk replace them. In a live segment, the caller must wait until
+   * a new record is durable after the bad sectors. Without one, the next startup would take the zeros for the end of
+   * the journal, and would not notice that data was lost there.
    */
   private overwriteUnreadable(patches: readonly Patch[]): void {
     for (const { file, offset, bytes } of patches) {
@@ -400,7 +415,7 @@ export class Journal<Durable> {
     return this.offset + recordLength(body.length, body.payloadLength) <= this.segments.endOffset
   }
 
-  /** Writes one record without syncing it. Returns false if the write failed, after calling `failed`. */
+  /** Writes one flush or mark without syncing it. Returns false if the write failed, after calling `failed`. */
   private write(body: Writer): boolean {
     const length = recordLength(body.length, body.payloadLength)
     if (length > this.buffer.length) this.buffer = new Uint8Array(Math.max(length, this.buffer.length * 2))
@@ -438,7 +453,7 @@ export class Journal<Durable> {
     if (this.spareWriters.length < spareWritersMax) this.spareWriters.push(flush.body)
 
     this.dependencies.durable(this.durable)
-    // More was appended than fits in one flush, so continue without waiting for the next tick.
+    // If more records are waiting, continue without waiting for the next tick.
     if (this.queue.length > 0) this.flush()
   }
 

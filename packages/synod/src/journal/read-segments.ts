@@ -2,8 +2,10 @@ import { DiskError, type Checksum, type Disk } from '../core/index.ts'
 import { encodeHead, type ByteRange, type SegmentFile, type SegmentHead } from './format.ts'
 import { segmentFileName } from './segments.ts'
 
-// Reads the journal's files (its _segments_) at startup, even from a disk with bad sectors. The last two functions plan
-// the writes with which the journal then stores parts of those files again.
+// Reads the journal's files (its _segments_) at startup, even from a disk with bad sectors.
+//
+// After reading, the journal writes some parts of those files again: data that may not have been synced, and blocks
+// that were unreadable. This file also prepares those writes, which are called _patches_.
 
 /** The unit in which unreadable bytes are located: a page, and on most disks a sector. */
 const blockBytes = 4096
@@ -78,7 +80,8 @@ function readAroundBadBlocks(
     return done(undefined)
   }
 
-  // `then` is called when the half is finished. Any other error than a bad sector ends the whole read, through `done`.
+  // Reads one half, and continues with `then`. An error other than a bad sector skips `then`, and goes straight to
+  // `done`.
   const readHalf = (part: ByteRange, then: () => void): void =>
     disk.read(name, part.from, part.to - part.from, (bytes) => {
       if (!(bytes instanceof DiskError)) {

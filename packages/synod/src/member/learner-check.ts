@@ -11,21 +11,28 @@ type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'faultModel' | 'h
  * The cluster may then recover from the best log that a voter has left. A learner's log is not considered, so the
  * learner may have applied entries that the recovery has discarded.
  *
- * A recovery shows in the term, which jumps to a higher range called a generation. When a learner first sees a new
- * generation, it may continue only if some voter has committed at least as much as the learner itself.
+ * Terms are divided into large ranges, called _generations_, and a recovery moves the term to a higher generation. When
+ * a learner first sees a new generation, it may continue only if some voter has committed at least as much as the
+ * learner itself.
  */
 export class LearnerCheck {
   private readonly core: Core
   /** The highest commit index that a voter has reported. A recovery keeps the log at least up to here. */
   private committedByVoter: Index = 0
-  /** The voters that do not know this member as a voter. Their copies may date from before it was promoted. */
+  /**
+   * The voters whose membership does not list this member as a voter. That can happen even after this member was
+   * promoted, if a voter's volume was restored from a copy that is older than the promotion.
+   */
   private readonly seenAsLearnerBy = new Set<NodeId>()
 
   constructor(core: Core) {
     this.core = core
   }
 
-  /** While there is no leader, each peer reports its commit index (`decided`) and the voters that it knows. */
+  /**
+   * While there is no leader, each peer reports its commit index (`decided`) and the voters that it knows. A report
+   * counts only if its sender is one of those voters.
+   */
   handleReport(from: NodeId, { decided, voters }: LogReport): void {
     const isFromVoter = voters.includes(from)
     if (!isFromVoter) return
@@ -36,8 +43,9 @@ export class LearnerCheck {
   }
 
   /**
-   * Called when the engine has started. An earlier run of this member may have stored the term of a recovery and then
-   * halted. To halt again in that case, the stored term is checked against the term of the last committed entry.
+   * Called when the engine has started. If `check` halted this member before the restart, the new term may already be
+   * on disk, and no message would trigger the check again. So the check is repeated here, as if the term had just
+   * changed from that of the last committed entry.
    */
   started(): void {
     const { engine, status, faultModel } = this.core
@@ -49,15 +57,15 @@ export class LearnerCheck {
   }
 
   /**
-   * Called after a message has changed the engine's term. `term` and `decided` are the term and the commit index from
-   * before that message. It is not too late to halt: the engine's response is still waiting for the disk, and a halted
-   * member never sends it.
+   * Called after a message has changed the engine's term. The arguments are the term and the commit index from _before_
+   * that message. It is not too late to halt: the engine's response is still waiting for the disk, and a halted member
+   * never sends it.
    */
   check(term: Term, decided: Index): void {
     const { status, options, faultModel } = this.core
     if (generationOf(status.term) === generationOf(term) || faultModel.isByzantine) return
 
-    // A member that has been promoted still counts as a learner if all other voters have forgotten the promotion.
+    // If all other voters have forgotten this member's promotion, the recovery has treated it as a learner.
     const { voters, learners } = status.membership
     const isUnknownAsVoter =
       this.seenAsLearnerBy.size > 0 && voters.every((id) => id === options.self || this.seenAsLearnerBy.has(id))

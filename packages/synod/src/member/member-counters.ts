@@ -11,7 +11,10 @@ export class MemberCounters {
   /** The part of `proposalsFailed` whose callers had given up before the operation was proposed. */
   proposalsAbandoned = 0
   readsFailed = 0
-  /** How often the leader was too slow to confirm the log index at which this member may serve its reads. */
+  /**
+   * Before a linearizable read, a member asks the leader how much of the log it must have applied (the read index).
+   * This counts how often the response was too slow.
+   */
   slowReadIndexes = 0
   /** Urgent protocol messages, mostly heartbeats, that the links dropped while this member was the leader. */
   heartbeatsDropped = 0

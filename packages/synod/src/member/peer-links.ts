@@ -29,7 +29,10 @@ export class PeerLinks<Message> {
     this.codec = codec
   }
 
-  /** Called when a peer's handshake is accepted. Only a current release includes the field `lastSeen`. */
+  /**
+   * Called when a peer's handshake is accepted. `lastSeen`, a watermark, is a field that earlier releases do not send,
+   * so its presence tells the two kinds of release apart.
+   */
   greeted({ from, lastSeen }: Hello): void {
     this.releases.set(from, lastSeen === undefined ? 'earlier' : 'current')
   }

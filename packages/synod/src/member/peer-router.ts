@@ -53,8 +53,8 @@ export class PeerRouter<Message> {
 
       // Writes that a follower forwards to the leader, and the leader's responses
       case 'forward':
-        // A leader that is about to step down ignores the command. The follower will send it again, to this leader or
-        // to the next.
+        // A leader that is about to step down ignores a forwarded write. The follower will send the write again, to
+        // this leader or to the next.
         if (!leadership.isLeaving) proposals.handleForward(from, message, health.hasSpace)
         return
       case 'taken':
@@ -124,6 +124,7 @@ export class PeerRouter<Message> {
   admit(from: NodeId, message: Message): void {
     const { core } = this
     const { codec, disk, snapshots, learnerCheck } = this.parts
+    // The codec gives the urgency `bulk` to the messages that carry log entries.
     const hasEntries = codec.urgency(message) === 'bulk'
     if (hasEntries && !disk.admitsEntries(from)) return
 
@@ -132,7 +133,8 @@ export class PeerRouter<Message> {
     if (offeredSnapshot === undefined) core.engine.receive(message, from)
     else snapshots.handleOffer(from, message, offeredSnapshot)
 
-    // A new term may reveal that the cluster has discarded entries in a recovery. A learner that has them must halt.
+    // After most voters have lost data, the cluster may recover by discarding entries. A learner (a member without a
+    // vote) notices that from a jump in the term, and must halt if it may have applied those entries.
     if (core.status.term !== termBefore) learnerCheck.check(termBefore, decidedBefore)
   }
 }

@@ -23,13 +23,17 @@ export interface Replica<Context> {
   /** True if the member was removed from the cluster. It accepts no more operations, and is about to halt. */
   readonly isRemoved: boolean
   /**
-   * Updates `problem`. By default, the member does that by itself. If its option `watermarks` is off, the host must
-   * call this once per election timeout.
+   * Checks the member's health, and updates `problem` below. By default, members exchange health reports, and a timer
+   * does this. Turning off the member's option `watermarks` also turns off those reports, and the host must then call
+   * this once per election timeout.
    */
   checkHealth?(): void
   /** Why this member cannot apply new entries, such as a full disk. A missing leader shows in `status` instead. */
   readonly problem?: string | undefined
-  /** Transfers leadership. Returns false if this member is not the leader, or if no other voter can take over. */
+  /**
+   * Transfers leadership to the voter `to`, or by default to one that the member chooses. Returns false if this member
+   * is not the leader, or if no other voter can take over.
+   */
   transfer(to?: NodeId): boolean
   /**
    * Changes the membership. This member need not be the leader. `answer` is called exactly once, always after this call

@@ -98,9 +98,11 @@ export interface StoreObserver extends ChangeObserver {
  * - `table` has a record for each key, which points to its newest change. A `KeyId` names a record, and 0 means none.
  * - `tree` has the keys in sorted order.
  *
- * `ReplicatedStore` calls `begin` for each decided operation. Most finish at once. One that deletes or compares many
- * keys continues in steps, through `proceed`, so that it does not block the event loop. Such work is written as a
- * generator (`Steps`) that yields between steps.
+ * A _compaction_ makes the revisions before a given one unreadable. Their memory is then _reclaimed_, in small steps.
+ *
+ * `ReplicatedStore` calls `begin` for each decided operation. Most finish at once. A _long_ operation, which deletes or
+ * compares many keys, continues in steps through `proceed`, so that it does not block the event loop. Such work is
+ * written as a generator (`Steps`) that yields between steps.
  *
  * A "pair" is a key with its value, as a result returns it. A read or an operation may be given a `LateReader`, which
  * fills in the pairs of its result afterward, so that reading them delays no other operation.
@@ -126,9 +128,9 @@ export class Store {
   /** The revision of the last compaction, or 0 if there was none. Earlier revisions can no longer be read. */
   compacted = 0
   /**
-   * Whether snapshots include the deletions that were made in the revision `compacted`, which a watch that starts there
-   * must see. They do only if every member still has those deletions. That is not so for a compaction below cluster
-   * level 2, because a member that has loaded a snapshot of that level lacks them.
+   * Whether snapshots include the deletions that were made in the revision `compacted`. A watch that starts at that
+   * revision must see them. A snapshot may include them only if every member still has them, which is guaranteed for a
+   * compaction at cluster level 2 or higher (see `level`). At lower levels, loading a snapshot drops them.
    */
   sharesCompactedRevision = false
   /** Counts the keys deleted on this member, to limit the size of a step. The count is not replicated. */
@@ -148,7 +150,10 @@ export class Store {
     this.checksum = checksum
   }
 
-  /** The cluster level, which says which operations, rules and snapshot format are in force. It never decreases. */
+  /**
+   * The cluster level, which lets members of different releases work together. It says which operations, rules and
+   * snapshot format are in force, and never decreases. Having users implies level 1, even without a raise.
+   */
   get level(): number {
     return Math.max(this.raisedLevel, impliedLevel(this.users))
   }
@@ -245,8 +250,11 @@ export class Store {
   }
 
   /**
-   * Like `apply`, but does not finish a long operation, which is one that deletes more than `keysLeft` keys or compares
-   * many. It then returns undefined, and the caller must call `proceed` until that returns the result.
+   * Like `apply`, but does not finish a long operation. It then returns undefined, and the caller must call `proceed`
+   * until that returns the result.
+   *
+   * `keysLeft` is how many more keys may be deleted in the caller's current step. An operation is long if it deletes
+   * more than that, or if it compares many keys.
    *
    * `pairsMax` limits the number of pairs in the result, and does not affect the state. Pass 0 if no client waits for
    * the result.
@@ -338,8 +346,9 @@ export class Store {
       case 'upgrade':
         // This is the older form of `raiseLevel`, for level 2 only.
         this.raiseLevel(lastLegacyLevel)
-        // `upgrade` may come a second time, from a leader that ran an earlier release for a while. That leader has
-        // missed the first `upgrade` and the lease checkpoints since then, so those checkpoints may be out of date.
+        // A member that ran an earlier release for a while has missed the first `upgrade`, and the lease checkpoints
+        // after it. As the leader, that member proposes `upgrade` again. So a repeated `upgrade` is a sign that the
+        // checkpoints in this store may be out of date.
         this.leases.discardStaleCheckpoints()
         break
       case 'raiseLevel':
@@ -475,7 +484,8 @@ export class Store {
   }
 
   /**
-   * Records a change in the log, the tree and the leases. Every change to a key goes through here, even in a restore.
+   * Records a change in the log, the tree and the leases. Every change to a key goes through here, including those that
+   * are loaded from a snapshot.
    */
   add(change: Change): Place {
     const { bytes } = change
@@ -531,7 +541,8 @@ export class Store {
   /** Ends a lease and deletes its keys in key order, all in one revision. */
   private *endLease(lease: Lease, type: 'leaseRevoke' | 'leaseExpire'): Steps<OperationResult> {
     yield* this.writer.deleteAll(keysInOrder(this.table, lease.attached))
-    // `commit` only hands its argument back. The result is built below instead, once the lease has ended.
+    // Complete the revision now, so that the result below has the new number. `commit` can pass a result through for
+    // its caller, but there is none yet.
     this.writer.commit(undefined)
 
     this.leases.end(lease)
@@ -551,8 +562,8 @@ export class Store {
     if (revision > this.revision) return errors.futureRevision
 
     this.compacted = revision
-    // The log keeps every change after the revision `wholeAfter`. A watch may start at the compacted revision, so that
-    // revision's changes must all stay, even its deletions.
+    // `wholeAfter` tells the log which revisions must keep all their changes, even deletions: those after it. A watch
+    // may start at the compacted revision, so that revision is the first of them.
     this.log.wholeAfter = revision - 1
     this.sharesCompactedRevision = this.hasRule('compacted-deletions')
 
@@ -591,12 +602,15 @@ export class Store {
     this.startReclaiming()
   }
 
-  /** All changes after this revision are still available for an incremental snapshot. */
+  /** The revision that was last passed to `keepFrom`. */
   get keptFrom(): number {
     return this.reclaiming.keptFrom
   }
 
-  /** Keeps the changes after this revision for the next incremental snapshot. */
+  /**
+   * Called when a snapshot is taken at `revision`. The next incremental snapshot must list what has changed since, so
+   * the deletions after `revision` are kept even if they are compacted. Pass Infinity to keep none.
+   */
   keepFrom(revision: number): void {
     this.reclaiming.keepFrom(revision, this.compacted)
   }
@@ -612,8 +626,8 @@ export class Store {
   }
 
   /**
-   * Reclaims up to `pages` pages of the log, each with at most 1,024 revisions. Returns true if work remains. Nothing
-   * is reclaimed while the log has open readers.
+   * Reclaims up to `pages` pages of the log, each with at most 1,024 changes. Returns true if work remains. Nothing is
+   * reclaimed while the log has open readers.
    */
   reclaim(pages: number): boolean {
     // A full store gives up the changes that it has kept for the next incremental snapshot. Without writes, that

@@ -5,9 +5,11 @@ import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 // The protobuf codecs for etcd's Lease service. A lease expires after its time to live (TTL), unless it is kept alive.
 // The numbers in the calls are the field numbers in etcd's rpc.proto.
 //
-// `input.next()` returns the number of the next field, or 0 at the end of the message. A nested message is read between
-// `enter` and `leave`, and written between `begin` and `end`, which takes its field number. `ProtoWriter` works
-// backward, so fields are written in descending order, and lists from their last element.
+// Reading: `input.next()` returns the number of the next field, or 0 at the end of the message. A nested message is
+// read between `enter` and `leave`.
+//
+// Writing: `ProtoWriter` fills its buffer backward. So fields are written in descending order, and lists from their
+// last element. A nested message is written between `begin` and `end`, and `end` takes the field number.
 
 // The server's side
 

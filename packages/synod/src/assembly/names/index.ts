@@ -27,7 +27,8 @@ export function isEngineName(name: unknown): name is EngineName {
 }
 
 /**
- * Returns the fault model of an engine that a server has reported. etcd reports no engine, and runs the default one.
+ * Returns the fault model for the engine name that a server has reported. A missing or unknown name gives the default
+ * engine's model. That is right for etcd, which runs Raft and reports no name.
  */
 export function reportedFaultModel(name: string | undefined): FaultModel {
   return faultModels[isEngineName(name) ? name : defaultEngine]

@@ -30,7 +30,7 @@ export class SyncAllowances {
     this.stepMax = stepMax
   }
 
-  /** Lets the timer wait for this many syncs. If it has an allowance already, that one stays. */
+  /** Lets the timer wait for this many syncs. Does nothing if the timer already has an allowance. */
   allow(timer: TimerName, syncs: number): void {
     if (!this.allowances.has(timer)) this.allowances.set(timer, { syncs, used: 0 })
   }

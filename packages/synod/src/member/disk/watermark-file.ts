@@ -24,11 +24,13 @@ export interface StoredWatermarks {
   readonly diskId: string
   /** Identifies this directory's journal. It is the random seed of the journal's first segment file. */
   readonly journalSeed: number
-  /** The directory is known to be reverted, and its journal has not recorded that yet. */
+  /**
+   * Set once the directory is found to be reverted. It stays set until a later start has noted the loss in the journal.
+   */
   readonly isReverted: boolean
   /**
-   * The epochs up to this one are closed. They are never used again, and `runs` need not list their runs. So if a peer
-   * names an unlisted run from such an epoch, that is no sign of a revert.
+   * The epochs up to this one are _settled_: they are never used again, and `runs` need not list their runs. So if a
+   * peer names an unlisted run from a settled epoch, that is no sign of a revert.
    */
   readonly settledEpoch: number
   /** The latest runs, oldest first, each with the position that its journal reached. */
@@ -67,8 +69,8 @@ export function lastEpoch(stored: StoredWatermarks | undefined): number {
 }
 
 /**
- * Returns the contents of the file for the start of a new run, before that run itself is added. The arguments are the
- * file as it was found, the identity of the new run, and the result of reading the journal.
+ * Returns the history of earlier runs, with which a new run starts. The arguments are the file as it was found, the
+ * identity of the new run, and the result of reading the journal.
  */
 export function historyBefore(
   stored: StoredWatermarks | undefined,
@@ -87,15 +89,15 @@ export function historyBefore(
     peers: stored?.peers ?? new Map(),
   }
 
-  // If the journal has lost its end, the peers will repair everything that earlier runs did. So the history starts
-  // over.
+  // If the journal has lost its end, the member already knows that it lacks data, and will get it from its peers. There
+  // is no need to check the earlier runs after that, so the history starts over, with all their epochs settled.
   const lastRun = stored?.runs.at(-1)
   if (stored === undefined || lastRun === undefined || isEndLost) return freshHistory
 
   // The file is saved only now and then. The journal itself shows how far the last run really got.
   const runs = [...stored.runs.slice(0, -1), { ...lastRun, position }]
 
-  // Runs that no longer fit in the list cannot be checked any more, so their epochs are closed.
+  // Runs that no longer fit in the list cannot be checked any more, so their epochs are settled.
   const newestDropped = runs.at(-runsMax - 1)
   const settledEpoch = Math.max(stored.settledEpoch, newestDropped?.epoch ?? 0)
   return { ...freshHistory, settledEpoch, runs: runs.slice(-runsMax) }
@@ -106,7 +108,8 @@ export function isBeyond(seen: Watermark, { diskId, settledEpoch, runs }: Stored
   // A watermark from another disk says nothing about this one. A separate check refuses a replaced disk.
   if (seen.diskId !== diskId) return false
 
-  // If the directory does not know the run, it has forgotten it, unless the run's epoch is closed.
+  // A run that this directory does not list must have happened after the copy was made. The exception is a run from a
+  // settled epoch, which need not be listed.
   const knownRun = runs.find(({ epoch, run }) => epoch === seen.epoch && run === seen.run)
   if (knownRun === undefined) return seen.epoch > settledEpoch
 

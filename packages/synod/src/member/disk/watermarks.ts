@@ -33,14 +33,19 @@ interface Parts {
 const reportInterval: Milliseconds = 250
 const saveInterval: Milliseconds = 5000
 /**
- * A save takes two syncs. So that a slow disk stays available for the journal, saves are this many sync times apart.
+ * Saving the file takes two syncs, which compete with those of the journal. So the pause between regular saves is at
+ * least as long as this many syncs, which matters on a slow disk.
  */
 const syncsBetweenSaves = 40
 /**
- * After a revert, the member skips the epochs that its peers have seen. The supply of epochs is limited, and a lying
- * peer must not use it up, so at most this many are skipped at once. A larger gap takes several starts.
+ * After a revert, the member must not reuse the epochs (the numbers of its starts) that its peers have seen, so it
+ * skips them. The supply of epochs is limited, and a lying peer must not use it up, so at most this many are skipped at
+ * once. A larger gap takes several starts.
  */
 const skippedEpochsMax = 1024
+
+/** Stands for the reported position of a peer that has not been sent a watermark since its handshake. */
+const nothingReported = 0
 
 /**
  * Detects a data directory that was _reverted_ to an older copy, as when a virtual machine is restored from a snapshot.
@@ -51,8 +56,8 @@ const skippedEpochsMax = 1024
  * that peer. If the peer has seen more than the directory has, the member records that fact and halts. Its next start
  * treats the end of the journal as lost, and gets the missing entries from the peers.
  *
- * The watermarks are also saved in a file, where the member's own one reveals a journal that has lost its newest
- * segments. No client write waits for any of this.
+ * The member also saves its own and its peers' watermarks in a file. At the next start, its own saved watermark shows
+ * whether the journal has lost its newest segments. No client write waits for any of this.
  *
  * A watermark belongs to a _run_, which is the life of one process. A run is identified by its epoch, which counts the
  * starts, and by a random number, because an older copy repeats epochs.
@@ -75,7 +80,8 @@ export class Watermarks {
   /** The peers that have seen writes of this member that the directory lacks, each with the epoch of those writes. */
   private readonly witnesses = new Map<NodeId, number>()
   /**
-   * The epochs up to this one are closed: they are never used again, and an unknown run in them is no sign of a revert.
+   * The epochs up to this one are _settled_. They are never used again, and if a peer names an unknown run from one of
+   * them, that is no sign of a revert.
    */
   private settledEpoch: number
   private isReverted = false
@@ -123,8 +129,9 @@ export class Watermarks {
    * crash, the new records would be counted as part of the previous run.
    */
   closePreviousRun(done: () => void): void {
-    // The history is empty in a new directory, or if the journal has lost its end. The old file is then the evidence of
-    // that loss, and must stay until the journal has recorded it.
+    // Without earlier runs, there is nothing to save. That is the case in a new directory, and also if the journal has
+    // lost its end. In the second case, the old file must not be overwritten yet: it is the evidence of the loss, until
+    // the journal has recorded that loss itself.
     if (this.history.runs.length === 0) {
       done()
       return
@@ -158,8 +165,9 @@ export class Watermarks {
       if (lastReported === watermark.position) continue
 
       if (core.transmit(id, { type: 'watermark', watermark })) this.reportedPositions.set(id, watermark.position)
-      // While the timer runs, syncs cause no further reports. The first report to a peer does not start it.
-      if (lastReported > 0) core.timers.ensure('report-watermark', reportInterval)
+      // Limit the rate of reports: while this timer runs, `journalSynced` sends none. The first report after a
+      // handshake does not count toward that limit.
+      if (lastReported > nothingReported) core.timers.ensure('report-watermark', reportInterval)
     }
   }
 
@@ -173,9 +181,9 @@ export class Watermarks {
     // The peer runs a release without watermarks, so it is not sent any either.
     if (lastSeen === undefined) return undefined
 
+    // A peer that has once testified to a revert stays refused for the rest of this run.
     if (!this.witnesses.has(from) && !isBeyond(lastSeen, this.current)) {
-      // Position 0 stands for "nothing reported yet".
-      this.reportedPositions.set(from, 0)
+      this.reportedPositions.set(from, nothingReported)
       this.report()
       return undefined
     }
@@ -208,6 +216,7 @@ export class Watermarks {
 
     this.isReverted = true
     this.parts.reverted()
+    // Make the next start skip the epochs that the forgotten runs have used.
     this.settledEpoch = Math.min(epoch, this.thisRun.epoch + skippedEpochsMax)
 
     const message =
@@ -271,8 +280,8 @@ export class Watermarks {
   }
 
   /**
-   * Calls `done` once the file is durable, or once the write has failed for lack of space or file descriptors. By
-   * default, it then reports the watermark, because the first report of a run waits for a save.
+   * Writes the file. Calls `done` once the file is durable, or once the write has failed for lack of space or file
+   * descriptors. The default for `done` sends a report, because `report` sends nothing until a run's first save.
    */
   save(done: () => void = () => this.report()): void {
     this.saveCallbacks.push(done)

@@ -3,21 +3,24 @@ import type { PeerLinks } from '../peer-links.ts'
 import { checksMax, type Condition } from './condition.ts'
 import type { HealthReport } from './report.ts'
 
-/** How long a peer's `full` message is believed. The peer repeats it every second while its disk is full. */
+/** A peer whose disk is full says so every second, in a `full` message. Each message is believed for this long. */
 const fullValidFor: Milliseconds = 2000
 
 /**
  * Stores what this member has heard from its peers, and derives the condition of each.
  *
- * At every check, the member asks each peer for a health report. A peer that leaves several queries in a row unanswered
- * is called _silent_, and counts as unreachable. During an upgrade, a peer may run an `earlier` release, which knows no
- * health reports. Such a peer is silent if no message at all arrives from it.
+ * Once per election timeout, at a _check_, the member asks each peer for a health report. A peer that has not responded
+ * for more than `checksMax` checks is called _silent_, and counts as unreachable.
+ *
+ * During an upgrade, a peer may run an `earlier` release, which knows no health reports. For such a peer, any message
+ * counts as a response.
  */
 export class PeerHealth {
   private readonly clock: Clock
   private readonly links: Pick<PeerLinks<never>, 'releaseOf'>
   /** Each peer's latest report. `lag` is the number of committed entries that the peer had not applied. */
   private readonly reports = new Map<NodeId, HealthReport & { readonly lag: number }>()
+  /** For each peer, the number of checks since its last response. A missing entry means 0. */
   private checksSinceResponse = new Map<NodeId, number>()
   /** For each peer that has reported a full disk, when that report expires. */
   private readonly fullUntil = new Map<NodeId, Milliseconds>()
@@ -32,12 +35,13 @@ export class PeerHealth {
   }
 
   /**
-   * Stores a peer's report. `committed` is this member's commit index from when it sent its last query. With the
-   * current index, the report's time in transit would look like lag.
+   * Stores a peer's report. The peer's lag is measured against `committed`, the commit index that this member had when
+   * it sent its last query. With the current commit index, the report's time in transit would look like lag.
    */
   reported(id: NodeId, report: HealthReport, committed: Index): void {
     this.reports.set(id, { ...report, lag: Math.max(0, committed - report.applied) })
-    // Only a response proves that the link works in both directions. A report without a `survey` was sent unasked.
+    // Only a response to a query proves that the link works in both directions. `survey` is the ID of that query, and
+    // is undefined if the peer sent its report unasked.
     if (report.survey !== undefined) this.checksSinceResponse.delete(id)
   }
 
@@ -52,10 +56,11 @@ export class PeerHealth {
   }
 
   /**
-   * Counts one more check for each peer. Called once per election timeout, just before the peers are queried.
+   * Counts one more check for each peer. Called just before the peers are queried.
    *
-   * `engineHearsAll` says that every working peer should be sending consensus messages to this member, as they do to a
-   * leader. If not, an earlier release has no reason to send anything, and its count starts over.
+   * A peer with an earlier release can be judged only by its consensus messages. `engineHearsAll` is true if every
+   * working peer should be sending those to this member, for example because this member leads. While it is false,
+   * silence from such a peer means nothing, so the peer's count is dropped.
    */
   check(peers: readonly NodeId[], engineHearsAll: boolean): void {
     const expected = peers.filter((id) => engineHearsAll || this.links.releaseOf(id) !== 'earlier')
@@ -71,8 +76,9 @@ export class PeerHealth {
     return (this.checksSinceResponse.get(id) ?? 0) > checksMax
   }
 
-  /** This is asked for every write. Expired entries are deleted, so that the first line usually gives the answer. */
+  /** Whether some peer has a full disk. */
   get isAnyFull(): boolean {
+    // This runs for every write. The map is usually empty, because expired entries are deleted below.
     if (this.fullUntil.size === 0) return false
 
     for (const id of this.fullUntil.keys()) {
@@ -103,12 +109,15 @@ export class PeerHealth {
     return this.isSilent(id) ? undefined : this.reports.get(id)
   }
 
-  /** Returns those of `members` from which `id` is not partitioned. */
+  /** Returns the `members` that the member `id` can reach, as far as the reports show. */
   reachableFrom(id: NodeId, members: readonly NodeId[]): readonly NodeId[] {
     return members.filter((other) => !this.arePartitioned(id, other))
   }
 
-  /** Whether both report the other as silent. One report is not enough: it may date from before the other came back. */
+  /**
+   * Whether each of the two members reports the other as silent. One report is not enough: if `b` has just restarted,
+   * the latest report from `a` may still list it as silent.
+   */
   arePartitioned(a: NodeId, b: NodeId): boolean {
     return this.reports.get(a)?.silent.includes(b) === true && this.reports.get(b)?.silent.includes(a) === true
   }

@@ -18,7 +18,13 @@ export interface Candidacy {
 
 /** What a member reports to its peers about itself, in response to a health query or when its condition changes. */
 export interface HealthReport {
-  /** The ID of the query that this report answers. It is 0 for a periodic query, and undefined if nobody asked. */
+  /**
+   * Says which query this report answers:
+   *
+   * - undefined: none. The member sent the report unasked.
+   * - 0: a routine query.
+   * - Any other number: the _survey_ with that ID, which is a stricter query that also tests the member's disk.
+   */
   readonly survey: number | undefined
   readonly condition: ReportedCondition
   /** The index of the last log entry that the sender has applied. */

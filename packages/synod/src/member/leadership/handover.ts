@@ -19,8 +19,11 @@ interface Attempt {
  * Transfers leadership from this member to the best healthy voter. If that voter does not take over in time, the next
  * one is tried. The best voter is the one with the highest priority, and among equals the one that is most up to date.
  *
- * This class only chooses the successor. Its callers decide when a transfer is needed, and the consensus engine does
- * it.
+ * This class only chooses the successor. Its callers decide when a transfer is needed, and the consensus engine
+ * carries the transfer out.
+ *
+ * Most of what is known about the voters comes from their health reports. Those can be turned off, in which case
+ * `health.isShared` is false.
  */
 export class Handover {
   private readonly core: Core
@@ -54,12 +57,14 @@ export class Handover {
     return this.recentCommits[0] ?? this.core.status.decided
   }
 
-  /**
-   * The time that distance and slow disks add to a transfer. A transfer takes four round trips: one each for the queued
-   * entries, the last entry, the news of its commit, and the request for votes.
-   */
+  /** The time that distance and slow disks add to a transfer. */
   get transitTime(): Milliseconds {
-    return 4 * this.health.longestRoundTrip + transferSyncs * this.core.syncTimes.usualOfQuorum
+    // The successor must receive the entries that are queued for it, then the last entry, and then the news that this
+    // entry is committed. Finally it must ask for votes. Each of these steps takes one round trip.
+    const networkTime = 4 * this.health.longestRoundTrip
+    // The last entries and the votes must also be synced to disk, which takes `transferSyncs` syncs in a row.
+    const diskTime = transferSyncs * this.core.syncTimes.usualOfQuorum
+    return networkTime + diskTime
   }
 
   /** How long to wait for one successor to take over. */
@@ -74,7 +79,7 @@ export class Handover {
     )
   }
 
-  /** Those of the `successors` that have a priority, and deserve it. */
+  /** The `successors` whose priority is currently in effect. */
   get preferred(): readonly NodeId[] {
     return this.successors.filter((id) => this.effectivePriority(id) > 0)
   }
@@ -90,7 +95,10 @@ export class Handover {
     return hasCaughtUp ? report.candidacy.priority : 0
   }
 
-  /** Returns how far the leader knows the voter's log to reach, less the entries that the voter has yet to apply. */
+  /**
+   * Returns how up to date a voter is. That is the last index which the leader knows the voter to have, reduced by the
+   * voter's `lag`: the number of committed entries that it has not applied yet.
+   */
   private progress(id: NodeId): Index {
     return (this.core.status.reached?.(id) ?? 0) - (this.health.peers.reportOf(id)?.lag ?? 0)
   }
@@ -114,20 +122,22 @@ export class Handover {
   }
 
   /**
-   * Begins a transfer. Returns true if one is now in progress, and false if no voter can take over. If `to` is given,
-   * no other voter is tried.
+   * Begins a transfer to the voter `to`, or by default to the best voter. Returns true if a transfer is now in
+   * progress, and false if no voter can take over.
    */
   begin(to?: NodeId): boolean {
     const { engine } = this.core
     const { successors } = this
+    // If the caller names a successor, no other voter is tried.
     if (to !== undefined) return successors.includes(to) && engine.transfer(to)
 
     // A Byzantine engine rotates leadership in a fixed order, so there is nothing to choose.
     if (engine.faultModel.isByzantine) return engine.transfer()
 
-    // If members exchange no health reports, and nothing is known against any voter, the engine chooses. It knows best
-    // who has responded lately.
-    if (!this.health.isShared && successors.length === this.otherVoters.length) return engine.transfer()
+    // Without health reports, this class may know of no reason to avoid any voter. The engine can then choose better,
+    // because it knows which voters have responded lately.
+    const isEngineBetterInformed = !this.health.isShared && successors.length === this.otherVoters.length
+    if (isEngineBetterInformed) return engine.transfer()
 
     return this.isInProgress || this.transferToBestUntried([])
   }

@@ -13,17 +13,10 @@ type Core = Pick<
   'ports' | 'options' | 'state' | 'engine' | 'status' | 'timers' | 'sequences' | 'faultModel' | 'links' | 'syncTimes'
 >
 
-/**
- * A leader that has resigned because it could not commit stays out of elections for this many checks. That is enough
- * for two attempts by the other voters.
- */
+/** How long a back-off lasts. That is enough for two attempts by the other voters to elect a leader. */
 const backOffChecks = 8
 
-/**
- * Some handicaps may be caused by leading itself, so that every leader would get them in turn. A member that has
- * stepped aside for one of those rests for this many election timeouts. While it rests, it does not step aside for such
- * a handicap again, and does not take leadership back because of its priority.
- */
+/** How long a rest lasts, in election timeouts. */
 const restTimeouts = 300
 
 /** Something that the leader is waiting for, and that becomes a handicap if it takes too long. */
@@ -33,8 +26,8 @@ interface Wait {
   /** The wait is a handicap once `waited` reaches this. */
   readonly limit: Milliseconds
   /**
-   * How many syncs in a row the wait may consist of. Another leader would do better only if the other voters' disks
-   * need less than `waited / syncs` for one sync.
+   * How many disk syncs in a row the awaited event can need. Suppose that it needs 4, and the leader has waited for 8
+   * seconds. Another leader would do better only if the other voters' disks take less than 2 seconds per sync.
    */
   readonly syncs: number
 }
@@ -43,10 +36,17 @@ interface Wait {
  * Keeps leadership away from a member that cannot serve. A consensus engine replaces a leader only if its heartbeats
  * stop, but a leader with a full or hanging disk still sends them.
  *
- * Such a problem is called a handicap. There is one rule, in `review`: **a leader with a handicap makes way if the
+ * Such a problem is called a _handicap_. There is one rule, in `review`: **a leader with a handicap makes way if the
  * other voters would do better.** If they share its problem, it stays. An election would then cure nothing, and this
  * leader at least serves what it can. To make way, the leader either transfers leadership to a chosen voter, or simply
- * resigns.
+ * resigns. The rule is applied at each _check_, which runs twice per election timeout.
+ *
+ * Two pauses keep leadership from going around in circles:
+ *
+ * - A _back-off_ is short. A leader that has resigned because it could not commit stays out of the next elections.
+ * - A _rest_ is long. Some handicaps, such as lag, may be caused by the work of leading, so every leader would get them
+ *   in turn. A member that has made way for one of those rests. Meanwhile it does not make way for such a handicap
+ *   again, and does not use its priority to take leadership back.
  */
 export class Leadership {
   private readonly core: Core
@@ -62,15 +62,13 @@ export class Leadership {
   /** Whether the engine may stand for election. */
   private isEligible = true
   private canSaveSnapshots = true
-  /**
-   * Set while this leader is handing over, and will resign if that fails. It is the term in which it began to do so.
-   */
-  private leavingTerm: Term | undefined
+  /** The term in which this leader began a transfer after which it will resign, should the transfer fail. */
+  private resignsInTerm: Term | undefined
   /** For how many more checks this member stays out of elections. */
   private backOffChecksLeft = 0
   /** The commit index when this member last resigned because it could not commit. */
   private stalledCommitIndex: Index = 0
-  /** The end of this member's rest, as described at `restTimeouts`. */
+  /** The end of this member's rest. */
   private restsUntil: Milliseconds = -Infinity
 
   constructor(core: Core, health: Health) {
@@ -155,8 +153,8 @@ export class Leadership {
   /** Runs every half election timeout while this member leads or is unfit to lead. */
   private check(): void {
     const { leader, leading, decided } = this.core.status
-    // The back-off starts over while the successor has committed nothing either. Otherwise two members that both cannot
-    // commit could keep taking turns.
+    // Count down the back-off. It starts over as long as the new leader has committed nothing either. Otherwise two
+    // members that both cannot commit could keep taking turns.
     const isSuccessorStalled = leader !== undefined && !leading && decided === this.stalledCommitIndex
     if (this.backOffChecksLeft > 0)
       this.backOffChecksLeft = isSuccessorStalled ? backOffChecks : this.backOffChecksLeft - 1
@@ -169,7 +167,8 @@ export class Leadership {
   }
 
   /**
-   * A peer is fetching a snapshot. The next commit may have to wait for that under any leader, so it is no handicap.
+   * Called when a peer fetches a snapshot. The next commit may need that peer, and would be just as late under any
+   * other leader. So the wait for a commit starts over.
    */
   snapshotRequested(): void {
     this.commitWatch.restart()
@@ -217,8 +216,8 @@ export class Leadership {
     this.testOtherDisks()
 
     const handicap = this.reasonToLeave()
-    const isAlreadyLeaving = this.leavingTerm === this.core.status.term
-    if (handicap === undefined) this.leavingTerm = undefined
+    const isAlreadyLeaving = this.resignsInTerm === this.core.status.term
+    if (handicap === undefined) this.resignsInTerm = undefined
     else if (!isAlreadyLeaving) this.leave(handicaps[handicap])
   }
 
@@ -232,16 +231,20 @@ export class Leadership {
     return this.reportedHandicaps.find((name) => this.wouldOthersDoBetter(handicaps[name]))
   }
 
+  /** Decides the rule for a handicap that is not a wait. */
   private wouldOthersDoBetter({ countsForQuorum, exit, mayFollowLeadership }: Handicap): boolean {
-    // If this member could not help its successor to commit, the others must be a quorum without it.
+    // With some handicaps, such as a full disk, this member could not help its successor to commit. The other voters
+    // must then be a quorum without it.
     if (!countsForQuorum && !this.otherVoters.areQuorum()) return false
 
-    // The handicap is bad enough to resign for, so no particular successor is needed.
+    // If the leader would even resign for this handicap, any successor that an election finds will do.
     if (exit !== 'transfer') return true
 
-    if (mayFollowLeadership !== true) return this.handover.successors.length > 0
+    // Otherwise it leaves only by a transfer, so there must be a healthy voter to take over.
+    const mayBeCausedByLeading = mayFollowLeadership === true
+    if (!mayBeCausedByLeading) return this.handover.successors.length > 0
 
-    // Leading may be the cause of this handicap. A voter that declines to lead has had it too, and would be no better.
+    // A voter that declines to lead has had such a handicap too, and would be no better. Some voter must be willing.
     const declines = (id: NodeId): boolean => this.health.peers.reportOf(id)?.candidacy.declines === true
     return !this.isResting && !this.handover.successors.every(declines)
   }
@@ -276,8 +279,8 @@ export class Leadership {
    * During a long wait, asks the other voters to sync their disks, to see whether those are faster. The test begins at
    * a fifth of the limit, so that its result is ready when the wait becomes a handicap.
    *
-   * In PBFT, the test also helps the followers. They have nothing to sync while the leader is syncing, and without the
-   * test they would blame the leader, unaware that their own disks are just as slow.
+   * In PBFT, the test has a second use. Followers replace a leader that seems slow. While the leader is stuck in a
+   * sync, they have nothing to write, so only the test shows them that their own disks are just as slow.
    */
   private testOtherDisks(): void {
     const longWaits = this.waits.filter(({ waited, limit }) => waited >= limit / 5)
@@ -318,7 +321,7 @@ export class Leadership {
     this.noteLeaving(handicap, hasBegun ? 'transferring leadership' : 'stepping down')
 
     if (hasBegun) {
-      this.leavingTerm = term
+      this.resignsInTerm = term
       this.core.timers.set('resign', this.resignAfter)
     } else {
       this.core.engine.resign()
@@ -343,8 +346,8 @@ export class Leadership {
   /** Called when a transfer has had its time. Resigns if this member still leads, and still has a reason to resign. */
   private resignIfStillLeading(): void {
     const { engine, status } = this.core
-    const isStillLeading = status.leading && status.term === this.leavingTerm
-    this.leavingTerm = undefined
+    const isStillLeading = status.leading && status.term === this.resignsInTerm
+    this.resignsInTerm = undefined
     if (!isStillLeading) return
 
     const handicap = this.reasonToLeave()

@@ -39,7 +39,8 @@ export class AutomaticPromotion {
     const voters = [...this.core.status.membership.voters, learner]
     const helpsToCommit = (id: NodeId): boolean => conditions[health.conditionOf(id)].votes
 
-    // Only the final set of voters is judged, so there are no `outgoing` voters from before the change.
+    // `spare` returns by how many the helpful voters exceed a quorum. Only the final set of voters is judged, so the
+    // list of `outgoing` voters, which would need a quorum too, is left empty.
     const votersBeyondQuorum = health.spare({ voters, outgoing: [] }, helpsToCommit)
     return votersBeyondQuorum >= 0
   }

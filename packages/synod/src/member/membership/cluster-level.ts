@@ -58,6 +58,7 @@ export class LevelSupport {
   mayRaise(membership: Membership, level: number): boolean {
     if (this.membersBelow(membership, level).length > 0) return false
 
+    // By now, every member that has started is known to support the level.
     const started = membership.voters.filter((voter) => this.of(membership, voter) !== undefined)
     return 2 * started.length > membership.voters.length
   }

@@ -18,7 +18,7 @@ interface Parts {
   /** The small files in the data directory. */
   readonly directory: Directory
   readonly health: Health
-  /** Requests a change as an administrator would. */
+  /** Requests a membership change, in the same way as a request from an administrator. */
   change(changes: readonly MembershipChange[], answer: ChangeAnswer): void
   /** Called once all other initial members have accepted this disk. */
   accepted(): void
@@ -105,8 +105,8 @@ export class MembershipManager {
       this.removal.begin(`member ${self} was removed from the cluster (reported by member ${by})`, noGracePeriod)
     }
 
-    // If two members run different engines, the one that is new to the cluster is wrong. So an established member
-    // ignores this refusal, which must come from a peer that was just added.
+    // If two members run different engines, the one that is new to the cluster is wrong. So only a new member halts. An
+    // established member ignores this refusal, which must come from a peer that was just added.
     if (code === 'engine-mismatch' && this.isNew) {
       const advice = "start with an empty directory and the cluster's engine"
       core.halt({ code: 'incompatible', message: `${message}: ${advice}` })

@@ -25,6 +25,7 @@ export class Removal {
     this.core = core
     this.onBegin = onBegin
     this.directory = directory
+    // The timer `halt` measures the grace period.
     core.timers.on('halt', () => this.halt())
   }
 

@@ -18,10 +18,10 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'machine
 export type CompactedJournal = Pick<Journal<never>, 'position' | 'segments' | 'cut'>
 
 /**
- * The option `keepBytes` limits how much of the log before a snapshot is kept for lagging peers. Every member keeps at
- * least this fraction of that, even if no peer lags now, because it may become the leader of peers that do.
+ * The option `keepBytes` limits how much of the log before a snapshot is kept for lagging peers. This fraction of the
+ * limit is kept even if no peer lags now, because the member may later become the leader of peers that do.
  */
-const recentShare = 1 / 16
+const alwaysKeptFraction = 1 / 16
 
 /**
  * Keeps the log from growing without end, both in memory and in the journal on disk. One cycle has these steps:
@@ -30,8 +30,9 @@ const recentShare = 1 / 16
  * 2. When the file is written, `snapshotTaken` lets the engine discard the entries that the snapshot covers.
  * 3. When the journal has durably recorded that, older snapshot files and journal segments are deleted.
  *
- * In a Byzantine cluster, all members must take identical snapshots. So the engine chooses when, and calls
- * `takeSnapshot`. It adopts a snapshot only once its peers have confirmed it, and step 3 waits for that.
+ * In a Byzantine cluster, all members must take identical snapshots, so the cycle differs in two ways. The engine
+ * chooses when to take a snapshot, and calls `takeSnapshot`. And the new file is _unconfirmed_ until enough peers have
+ * written the same one. Only then does the engine _adopt_ the snapshot, and only then does step 3 run.
  */
 export class LogCompaction {
   private readonly core: Core
@@ -44,11 +45,13 @@ export class LogCompaction {
   private began = { at: 0, applyTime: 0 }
   /** How long the last snapshot took. */
   private lastDuration: Milliseconds = 0
-  /** The next snapshot is due at this fraction of the configured limits. See `staggeredShare`. */
-  private limitShare = 1
+  /**
+   * The next snapshot is due at this fraction of the configured limits, so that members do not all take one at once.
+   */
+  private dueFraction = 1
   /** The index of the snapshot for which older files were deleted last. */
   private lastCleanupIndex: Index = 0
-  private readonly waiting = new WaitingSnapshots()
+  private readonly unconfirmedLimit = new UnconfirmedLimit()
 
   constructor(core: Core, journal: CompactedJournal, store: SnapshotStore, taker: SnapshotTaker) {
     this.core = core
@@ -57,12 +60,12 @@ export class LogCompaction {
     this.taker = taker
   }
 
-  /** Called when a snapshot begins. It covers the whole journal so far. */
+  /** Starts measuring the growth toward the next snapshot. Called when a snapshot begins, and at startup. */
   snapshotBegan(): void {
     const { options, state, ports, applyTime } = this.core
     this.journalPositionAtSnapshot = this.journal.position
     this.began = { at: ports.clock.now(), applyTime: applyTime.total }
-    this.limitShare = staggeredShare(ports.checksum(encodeUtf8(`${options.self} ${state.applied}`)))
+    this.dueFraction = staggeredFraction(ports.checksum(encodeUtf8(`${options.self} ${state.applied}`)))
   }
 
   /** Begins a snapshot if the entries, the journal bytes or the replay time since the last one have reached a limit. */
@@ -70,7 +73,7 @@ export class LogCompaction {
     const { engine, state } = this.core
     // A Byzantine engine asks for its snapshots itself, so only the cleanup is left to do here.
     if (isByzantineEngine(engine)) {
-      this.deleteIfSuperseded()
+      this.cleanUpAfterAdoption()
       return
     }
     if (this.taker.busy) {
@@ -83,13 +86,15 @@ export class LogCompaction {
 
     const lastSnapshotIndex = engine.status.snapshot?.index ?? 0
     const entries = state.applied - lastSnapshotIndex
-    // After a migration, future code may be unable to apply the entries up to `obsoleteThrough`.
-    const predatesMigration = (this.core.machine.obsoleteThrough ?? 0) > lastSnapshotIndex
-    // If a snapshot is urgent, the limits are scaled to 0, which makes it due at once.
-    const share = entries > 0 && (predatesMigration || this.isReplayLong()) ? 0 : this.limitShare
-    if (!this.taker.due(entries, this.journal.position - this.journalPositionAtSnapshot, share)) return
+    // A migration of the state machine can make the entries up to `obsoleteThrough` impossible to apply for future
+    // code. A snapshot should then replace those entries soon.
+    const hasObsoleteEntries = (this.core.machine.obsoleteThrough ?? 0) > lastSnapshotIndex
+    const isUrgent = entries > 0 && (hasObsoleteEntries || this.isReplayLong())
+    // A fraction of 0 scales the limits to 0, which makes the snapshot due at once.
+    const fraction = isUrgent ? 0 : this.dueFraction
+    if (!this.taker.due(entries, this.journal.position - this.journalPositionAtSnapshot, fraction)) return
 
-    this.take(engine.snapshotAt(state.applied))
+    this.beginWriting(engine.snapshotAt(state.applied))
   }
 
   /**
@@ -100,7 +105,7 @@ export class LogCompaction {
   private isReplayLong(): boolean {
     const { applyTime, options } = this.core
     const limit = Math.max(options.snapshots.replayTime ?? Infinity, 2 * this.lastDuration)
-    return applyTime.total - this.began.applyTime >= this.limitShare * limit
+    return applyTime.total - this.began.applyTime >= this.dueFraction * limit
   }
 
   /**
@@ -110,11 +115,11 @@ export class LogCompaction {
     const { engine, options, ports } = this.core
     if (this.taker.busy) return
 
-    // The files that are newer than the engine's adopted snapshot are still waiting for the peers' confirmation.
     const unconfirmed = this.store.files.between(engine.status.snapshot?.index ?? 0, snapshot.index)
     // A hash serves as a random number that differs between members.
     const chance = ports.checksum(encodeUtf8(`${options.self} ${snapshot.index}`))
-    const action = this.taker.lackedSpace ? 'replace' : this.waiting.next(unconfirmed.length, chance)
+    // If the last snapshot failed for lack of space, the unconfirmed files must make room for this one.
+    const action = this.taker.lackedSpace ? 'replace' : this.unconfirmedLimit.next(unconfirmed.length, chance)
     if (action === 'skip') return
 
     if (action === 'replace') {
@@ -123,17 +128,17 @@ export class LogCompaction {
         this.store.remove(snapshotName(old))
       }
     }
-    this.take(snapshot)
+    this.beginWriting(snapshot)
   }
 
   /** Takes a snapshot of everything that is applied, whether or not one is due. */
   takeSnapshotNow(): void {
     const { engine, state } = this.core
     assert(!this.taker.busy, 'one snapshot is taken at a time')
-    this.take(engine.snapshotAt(state.applied))
+    this.beginWriting(engine.snapshotAt(state.applied))
   }
 
-  private take(snapshot: SnapshotId): void {
+  private beginWriting(snapshot: SnapshotId): void {
     const { state } = this.core
     assert(state.allows.saving, 'a snapshot begins between two entries')
     assert(snapshot.index === state.applied, 'a snapshot holds the state at its index')
@@ -142,7 +147,8 @@ export class LogCompaction {
   }
 
   /**
-   * Deletes the snapshot files and journal segments that were left over from before a restart.
+   * The cleanup at startup: deletes the snapshot files and journal segments that were left over from before the
+   * restart.
    *
    * It is called only once everything that was read at startup is durable. After a process crash, some of that may have
    * been only in the page cache, and a power loss could bring back older records that still need the old files.
@@ -152,8 +158,9 @@ export class LogCompaction {
     const { compacted, repairing } = engine.status
     if (snapshot !== undefined) this.store.clear(snapshot)
 
-    // A segment that was released before the restart keeps its file name until it is reused, so startup has read it as
-    // if it were live. It is released again here, except during a repair, when the next start may still need it.
+    // `cut` releases the segments that are no longer needed. A released segment keeps its file until the file is
+    // reused, so startup reads it as if it were live, and it must be released again. That is skipped while the member
+    // is repairing lost data, because the next start may still need the segment.
     if (!repairing) this.journal.cut(compacted)
   }
 
@@ -167,30 +174,31 @@ export class LogCompaction {
     this.lastDuration = ports.clock.now() - this.began.at
     if (newest !== undefined && newest.index >= snapshot.index) return
 
-    // The log is discarded up to this index, including any entries that a migration has made obsolete.
+    // Discard the entries that are not kept for lagging peers. Obsolete entries are discarded in any case.
     const discardable = Math.max(this.keptAfter(snapshot), this.core.machine.obsoleteThrough ?? 0)
-    // A peer that is fetching a snapshot will need the entries after it.
-    const through = Math.min(discardable, snapshot.index, this.store.served.least(ports.clock.now()))
+    // But a peer that is fetching an older snapshot will need all entries after that snapshot.
+    const oldestBeingFetched = this.store.served.least(ports.clock.now())
+    const through = Math.min(discardable, snapshot.index, oldestBeingFetched)
+    // The log has been discarded up to `compacted` already.
     engine.compact(snapshot, Math.max(through, compacted))
 
-    if (isByzantineEngine(engine)) return this.deleteIfSuperseded()
+    if (isByzantineEngine(engine)) return this.cleanUpAfterAdoption()
     // The engine may ignore this snapshot and still rely on the previous one.
     this.deleteSuperseded(engine.status.snapshot ?? snapshot)
   }
 
-  /**
-   * Returns the index after which the log is kept for lagging peers. Entries take memory, so only the recent ones and
-   * those that some peer lacks are kept, and never more than `keepEntries` and `keepBytes` allow.
-   */
+  /** Returns the index after which the log is kept for lagging peers. A lower index keeps more. */
   private keptAfter(snapshot: SnapshotId): Index {
     const { options } = this.core
     const { keepEntries, keepBytes } = options.snapshots
+    // Entries take memory, so the options set a hard limit. Nothing before this index is kept.
     const oldestAllowed = Math.max(
       snapshot.index - keepEntries,
       this.journal.segments.indexWithin(keepBytes, this.journal.position),
     )
 
-    const recent = this.journal.segments.indexBefore(recentShare * keepBytes, this.journal.position)
+    // Within that limit, keep the most recent entries, and also any older ones that some peer lacks.
+    const recent = this.journal.segments.indexBefore(alwaysKeptFraction * keepBytes, this.journal.position)
     return Math.max(oldestAllowed, Math.min(recent, this.reachedByAll()))
   }
 
@@ -208,15 +216,18 @@ export class LogCompaction {
   }
 
   /** In a Byzantine cluster: deletes older files once the engine has adopted a newer snapshot. */
-  private deleteIfSuperseded(): void {
+  private cleanUpAfterAdoption(): void {
     const { snapshot } = this.core.engine.status
     if (snapshot === undefined || snapshot.index <= this.lastCleanupIndex) return
 
-    this.waiting.adopted()
+    this.unconfirmedLimit.adopted()
     this.deleteSuperseded(snapshot)
   }
 
-  /** Deletes the files and journal segments that `snapshot` replaces, once the journal's record of it is durable. */
+  /**
+   * Step 3 of the cycle: deletes the files and journal segments that `snapshot` replaces, once the journal's record of
+   * the snapshot is durable.
+   */
   deleteSuperseded(snapshot: SnapshotId): void {
     const { engine, effects } = this.core
     const { compacted } = engine.status
@@ -234,12 +245,12 @@ export class LogCompaction {
  * All members apply the same commands, so they would all reach the limits at the same moment. But while one member is
  * busy with a snapshot, the others should form a fast majority. So each hashes its own ID, and gets another fraction.
  */
-function staggeredShare(hash: number): number {
+function staggeredFraction(hash: number): number {
   return 0.75 + 0.25 * (hash / 2 ** 32)
 }
 
 /** Maximum number of snapshots that may wait on disk for confirmation. */
-const waitingMax = 3
+const unconfirmedMax = 3
 const skipLimitMin = 2
 const skipLimitMax = 16
 
@@ -251,15 +262,15 @@ const skipLimitMax = 16
  * the peer catch up. If still none is confirmed, it replaces all of them with a new one. The number of skips is random,
  * or else a slow member might forever write exactly those snapshots that its peers skip.
  */
-class WaitingSnapshots {
+class UnconfirmedLimit {
   /** Maximum number of snapshots to skip. It doubles each time skipping did not help. */
   private skipLimit = skipLimitMin
   /** How many more snapshots to skip. It is undefined unless the member is skipping. */
   private skipsLeft: number | undefined
 
-  /** Decides what to do when a snapshot is due and `waiting` others are unconfirmed. `chance` is a random integer. */
-  next(waiting: number, chance: number): 'take' | 'skip' | 'replace' {
-    if (waiting < waitingMax) return 'take'
+  /** Decides what to do when a snapshot is due and others are still `unconfirmed`. `chance` is a random integer. */
+  next(unconfirmed: number, chance: number): 'take' | 'skip' | 'replace' {
+    if (unconfirmed < unconfirmedMax) return 'take'
 
     this.skipsLeft ??= 1 + (chance % this.skipLimit)
 

@@ -43,8 +43,10 @@ export function restoredSnapshot(membership: Membership): SnapshotId {
 
 /**
  * Writes the data directory, and calls `done` when it is durable. The identity is written last, so a member never
- * starts on a partial directory. As after any first start, the member takes part in the cluster only once the others
- * have accepted the ID of its disk.
+ * starts on a partial directory.
+ *
+ * The directory counts as a new disk. So, as after any first start, the member waits until the other initial members
+ * have accepted this disk before it takes part in the cluster.
  */
 export function writeRestored<Durable>(
   member: RestoredMember<Durable>,
@@ -70,11 +72,11 @@ export function formatRestored<Durable>(
   })
 }
 
-/**
- * The callbacks that `Journal` requires. This journal is only formatted and never appended to, so they are
- * placeholders.
- */
-function ignoredEvents<Durable>(record: Durable): ConstructorParameters<typeof Journal<Durable>>[3] {
+/** The callbacks that the constructor of `Journal` takes as its fourth argument. */
+type JournalCallbacks<Durable> = ConstructorParameters<typeof Journal<Durable>>[3]
+
+/** This journal is only formatted and never appended to, so its callbacks are placeholders. */
+function ignoredEvents<Durable>(record: Durable): JournalCallbacks<Durable> {
   return { checkpoint: () => ({ record, index: 1 }), durable: () => {}, failed: () => {}, room: () => {} }
 }
 

@@ -83,24 +83,25 @@ export class Snapshots<Message> {
   // Saving the state
 
   /**
-   * Saves the state or starts a snapshot, if either is due. It is called at the end of each tick, and between two
-   * entries that are applied in different ticks.
+   * Saves the state or starts a snapshot, if either is due. It is called at the end of each tick of the event loop. A
+   * member with a backlog of entries to apply also calls it between two entries.
    */
   advance(): void {
     const { state, status, timers } = this.core
     if (this.isSaveDue) this.saveStored()
     else if (this.hasUnsavedEntries) timers.ensure('save', saveAfter)
 
-    // A snapshot can begin only between two entries, which is the stage `idle`. And if the engine's snapshot is ahead
-    // of the applied index, it has come from a peer and is about to be installed, so there is no point in taking one.
+    // The stage `idle` means that no entry is being applied, which a snapshot requires. If the engine's snapshot is
+    // ahead of the applied index, it has come from a peer and is about to replace the state, so none is taken.
     if (state.runsEngine && state.stage.type === 'idle' && state.applied >= (status.snapshot?.index ?? 0))
       this.compaction.takeSnapshotIfDue()
   }
 
-  /** Makes a state machine that keeps its own files save them. */
+  /** If the state machine keeps its own files (`machine.stored`), makes it save the applied entries to them. */
   saveStored(): void {
     const { state, machine, hooks } = this.core
-    // The application may put off saving, for a state that it wants the next start to compute again.
+    // The state cannot be saved in the middle of an entry, or while a snapshot replaces it. The application may also
+    // defer saving while it is unsure of its state, so that a restart would compute that state again from the log.
     if (!state.runsEngine || !state.allows.saving || hooks.defersSaving?.() === true) return
 
     this.isSaveDue = false
@@ -119,8 +120,9 @@ export class Snapshots<Message> {
   /** Passes a message that offers a snapshot to the engine. If the snapshot is needed, it is fetched first. */
   handleOffer(from: NodeId, message: Message, snapshot: SnapshotId): void {
     const { engine, state } = this.core
-    // There is nothing to fetch if the file is here, or if this member is already past the snapshot. Nor is there if a
-    // Byzantine engine does not expect this snapshot, which a faulty peer may have made up.
+    // The file is not needed if it is already here, or if this member has applied everything that it covers. In a
+    // Byzantine cluster, a faulty peer may also have made the snapshot up, so only one that the engine expects is
+    // fetched.
     const needsNoFetch =
       this.store.has(snapshot) ||
       snapshot.index <= state.applied ||
@@ -147,7 +149,7 @@ export class Snapshots<Message> {
     this.core.afterEngineCall()
   }
 
-  /** Loads a snapshot that the engine has adopted into the state machine. If that is impossible, the member halts. */
+  /** Replaces the state machine's state with a snapshot, at the engine's request. If that fails, the member halts. */
   install(snapshot: SnapshotId, done: () => void): void {
     this.taker.cancel()
     this.compaction.deleteSuperseded(snapshot)

@@ -4,11 +4,13 @@ import type { Command, Index, Membership, NodeId, SnapshotId, Term } from '../..
 //
 // A slot is a position in the log. A value is "chosen" once a quorum has accepted it, and a member has "decided" a slot
 // once it knows the chosen values of that slot and all earlier ones. In every message, `decided` is the sender's last
-// decided slot. "The paper" is Lamport's "Paxos Made Simple".
+// decided slot. A "learner" is any member in the role of finding out what was chosen. "The paper" is Lamport's "Paxos
+// Made Simple".
 
 /**
- * Ballots are totally ordered, by round and then by server ID. A ballot is never reused, even after a restart ("Paxos
- * Made Live", §5.2). The lowest ballot has an empty ID.
+ * A ballot identifies one attempt to lead. `round` counts the elections, like a term in Raft, and `id` is the
+ * candidate. Ballots are ordered by round and then by ID. A ballot is never reused, even after a restart ("Paxos Made
+ * Live", §5.2). The lowest ballot has an empty ID.
  */
 export interface Ballot {
   readonly round: Term
@@ -16,11 +18,14 @@ export interface Ballot {
 }
 
 /**
- * The content of a slot: a command, a membership or a no-op. It is immutable, because logs, records and messages share
- * it. `term` is the round of the leader that first proposed it, or 0 for a no-op that fills a gap. It stays the same
- * when a later leader proposes the value again.
+ * The content of a slot: a command, a membership, or neither, which is a no-op. It is immutable, because logs, records
+ * and messages share it.
  */
 export interface Value {
+  /**
+   * The round of the leader that first proposed the value, or 0 for a no-op that fills a gap. It stays the same when a
+   * later leader proposes the value again.
+   */
   readonly term: Term
   readonly command?: Command
   readonly membership?: Membership
@@ -99,7 +104,10 @@ export interface Accept {
   readonly ballot: Ballot
   readonly proposals: readonly Proposal[]
   readonly decided: Index
-  /** A quorum of the newest voters has decided up to this slot, so earlier voters are not needed for those slots. */
+  /**
+   * A quorum of the newest membership's voters has decided up to this slot. After a membership change, this tells a
+   * follower when the old voters are no longer needed.
+   */
   readonly stable: Index
   /** The number of the leader's latest heartbeat, which the response echoes. It is unrelated to `ballot.round`. */
   readonly round: number
@@ -117,7 +125,10 @@ export interface AcceptedSlots {
 
 /**
  * Not in the paper: tells a candidate or leader that its ballot is too low, which saves it a timeout. `promised` is the
- * ballot to exceed. A member that has lost its promise also sends this, with a ballot beyond any it can have promised.
+ * ballot to exceed.
+ *
+ * A member that has lost its promise in a disk failure also sends this. It names a ballot beyond any that it can have
+ * promised, to make the others elect a leader with a still higher one.
  */
 export interface Refused {
   readonly type: 'refused'
@@ -194,17 +205,23 @@ export type Message =
 /** The fields that every journal record has, so that any one readable record restores them. */
 export interface HardState {
   readonly promised: Ballot
-  /** Everything up to here was chosen, and is in the records before this one. */
+  /** All slots up to here are chosen, and their values are in the records before this one. */
   readonly decided: Index
 }
 
-/** The state of a repair: some of this member's records are unreadable, and have not been recovered from peers. */
+/**
+ * The state of a repair. Some of this member's records are unreadable, so it may have forgotten promises and accepted
+ * values. It asks all its peers with `AskPromise`, to find upper bounds for both.
+ */
 export interface Repair {
-  /** The member may have accepted values up to here. */
+  /** The last slot in which this member may have accepted a value, as far as it knows yet. */
   readonly through: Index
-  /** True once all peers have responded. The member then has an upper bound for both its promise and its last slot. */
+  /** True once all peers have responded. `through` is then final, and the member knows how high its promise can be. */
   readonly known: boolean
-  /** This member has forgotten no promise or value above this round. Undefined until enough peers have responded. */
+  /**
+   * No forgotten promise is above this round. It is set once all peers have responded, or once a quorum has responded
+   * and the member has given up on the rest. Until then it is undefined.
+   */
   readonly round: Term | undefined
   /** The peers that have not responded yet. */
   readonly awaiting: readonly NodeId[]
@@ -229,8 +246,10 @@ export interface SnapshotRecord extends HardState {
 
 /**
  * The first record of a journal segment. It has all persistent state except the log, so that older segments can be
- * deleted. Records that were waiting to be written end up after it. So, unlike in other records, the values up to
- * `decided` need not all be in earlier records.
+ * deleted.
+ *
+ * A checkpoint is written ahead of any records that were still waiting for the disk. So, unlike in other records, some
+ * of the values up to `decided` may be in records that follow it.
  */
 export interface CheckpointRecord extends HardState {
   readonly type: 'checkpoint'

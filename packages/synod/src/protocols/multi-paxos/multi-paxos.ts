@@ -80,6 +80,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     this.options = options
   }
 
+  /** A leader may propose at most `alpha` slots beyond the last decided one (α in the paper). */
   get undecidedMax(): number {
     return this.options.alpha
   }
@@ -104,9 +105,9 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     const { state, options } = this
     restore(state, record)
 
-    // The host may read the membership before it calls `start`, so keep it up to date. Use the membership of the last
-    // slot that the journal says is decided (`claimed`), as `start` will. The newest one in the journal may be later
-    // than that. If the host saw it first, the members that it adds would seem to be removed again by `start`.
+    // The host may read the membership before it calls `start`, so it is updated after every record. Like `start`, this
+    // goes only by the decided slots, of which the journal says that `claimed` is the last. The journal may also hold a
+    // membership from a later slot. If the host saw that one first, `start` would seem to remove the members it added.
     const decided = Math.max(state.claimed, positionOf(state.snapshot).index)
     const { memberships, stable } = state
     state.activeMembership = activeMembership({ memberships, decided, stable }, options.alpha)
@@ -128,10 +129,11 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
   start(): void {
     const { state, env, options } = this
 
-    // Finish the state that `restore` has read, and pass the decided slots to the host again. The active membership is
-    // reset to the empty one, so that `refreshMembership` computes it afresh.
+    // Finish the state that `restore` has read.
     connectLogToSnapshot(state)
+    // Drop the provisional membership that `restore` has set, so that `refreshMembership` computes it afresh.
     state.activeMembership = initialState().activeMembership
+    // Pass the decided slots to the host again.
     decideAgain(this)
     state.highestRoundSeen = state.promised.round
     refreshMembership(this)
@@ -225,9 +227,8 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
 
   setRecovery(stage: RecoveryStage | undefined): void {
     this.state.recovery = stage
-    // The stage determines whether elections are ordinary ones or recover from a loss of records on most members.
-    // Support that was gathered for one kind does not count for the other, so abandon a canvass (the poll before an
-    // election).
+    // During a recovery, which follows a loss of records on most members, elections have different rules. So a canvass
+    // (the poll before an election) is abandoned when the stage changes: its support was given under the old rules.
     if (this.state.role === 'canvasser') becomeFollower(this, undefined)
   }
 
@@ -281,6 +282,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
 
     proceedWithReads(this)
     proceedWithMembership(this)
+    // `state.transfer` is the member to which leadership is being transferred. That member may have caught up now.
     if (from === this.state.transfer) continueTransfer(this)
   }
 
@@ -300,6 +302,8 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     if (state.promised.round !== promised.round || state.leader !== leader)
       this.env.led(state.leader, state.promised.round)
 
+    // `activeMembership` is replaced by a new object whenever its slot or its stage changes. The membership inside it
+    // may still be the same, and the host is told only if it is not.
     if (state.activeMembership === before) return
     if (state.role === 'leader') trackMembers(this)
     if (state.activeMembership.membership !== before.membership)

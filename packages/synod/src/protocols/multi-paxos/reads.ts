@@ -11,14 +11,16 @@ import { electorateAt, isSameElectorate } from './configuration.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { followers, sendAccept } from './proposing.ts'
 
-// Linearizable reads on the leader. A read must see every write that completed before it arrived. The leader knows all
-// those writes only if no other member has been elected meanwhile. So it sends a _round_ of heartbeats after the read
-// has arrived. If a quorum responds, none of them had promised a higher ballot, and the read is _confirmed_. The leader
-// then tells its host which slot must be applied before the read is served.
+// Linearizable reads on the leader. A read must see every write that completed before the read arrived. The leader
+// knows all those writes only if no other member has been elected meanwhile. So a read takes three steps:
 //
-// `state.round` numbers these rounds, and is unrelated to the round of a ballot. `state.termStart` is the slot of this
-// leader's first own value, which follows all values from earlier leaders. It is 0 until that value is proposed. A
-// slot's _electorate_ is the set of its voters.
+// 1. The leader notes the slot up to which the read must see the log.
+// 2. It sends a _round_ of heartbeats, numbered by `state.round`. If a quorum responds, none of those members had
+//    promised a higher ballot, so there was no newer leader. The read is then _confirmed_.
+// 3. It tells its host to serve the read once the noted slot is applied.
+//
+// `state.termStart` is the slot of this leader's first own value, which follows all values from earlier leaders. It is
+// 0 until that value is proposed. A slot's _electorate_ is the set of its voters.
 
 /** Begins a linearizable read, or returns false if this member cannot serve one. */
 export function read(paxos: MultiPaxosContext, id: ReadId): boolean {
@@ -29,7 +31,8 @@ export function read(paxos: MultiPaxosContext, id: ReadId): boolean {
     state.reads.every((pending) => pending.id !== id),
     'the id of a read is never used twice',
   )
-  // A read's `round` is 0 until one has begun for it.
+  // A new leader may not have decided its predecessors' values yet, so the read must see at least `termStart`. Round 0
+  // means that no round has begun for this read.
   state.reads.push({ id, index: Math.max(state.decided, state.termStart), round: 0 })
   proceedWithReads(paxos)
   return true
@@ -53,8 +56,7 @@ export function proceedWithReads(paxos: MultiPaxosContext): void {
   const needsRound = state.reads.some((pending) => pending.round === 0)
   if (!needsRound) return
   const isRoundInFlight = state.reads.some((pending) => pending.round > 0)
-  // The longest round trip counts as 0 if all followers are near.
-  if (isRoundInFlight && longestRoundTrip(paxos.env, followers(paxos)) === 0) return
+  if (isRoundInFlight && areAllFollowersNear(paxos)) return
 
   state.round++
   for (const pending of state.reads) pending.round ||= state.round
@@ -62,6 +64,11 @@ export function proceedWithReads(paxos: MultiPaxosContext): void {
 
   // A single voter is a quorum by itself, and gets no responses.
   answerConfirmed(paxos)
+}
+
+/** The environment reports a round trip of 0 for a nearby member. */
+function areAllFollowersNear(paxos: MultiPaxosContext): boolean {
+  return longestRoundTrip(paxos.env, followers(paxos)) === 0
 }
 
 /** Releases the reads whose round a quorum has responded to. */
@@ -77,15 +84,19 @@ function answerConfirmed(paxos: MultiPaxosContext): void {
   state.reads = state.reads.filter((pending) => !isConfirmed(pending.round))
 
   for (const { id, index } of answered) {
-    // Normally the read needs only `index`, the last slot decided at its arrival. But if the voters have changed since,
-    // the confirmation comes from the new voters. They cannot rule out that another leader had by then decided further
-    // slots with the old voters, so the read must include everything that is decided now.
+    // Normally the read must see the log up to `index`, the slot that was noted at its arrival. The confirmation shows
+    // that the voters had chosen nothing after `index` under another leader. But if the voters have changed since the
+    // arrival, the confirmation comes from the new voters, and says nothing about what the old ones had chosen. The
+    // read must then see everything that is decided now.
     const hasSameVoters = isSameElectorate(electorateAt(state, index + 1, options.alpha), electorate)
     env.readable(id, hasSameVoters ? index : state.decided)
   }
 }
 
-/** The latest round that a member has answered, by a response or a sign of life. Undefined if it is not tracked. */
+/**
+ * The latest round that a member has answered, either with a response (`progress.round`) or with a sign of life
+ * (`progress.liveRound`, see below). Undefined if the leader does not track this member.
+ */
 function confirmedRound({ state, env }: MultiPaxosContext, id: NodeId): number | undefined {
   if (id === env.self) return state.round
   const progress = state.progress[id]
@@ -95,8 +106,10 @@ function confirmedRound({ state, env }: MultiPaxosContext, id: NodeId): number |
 /**
  * Handles a _sign of life_, which a follower sends if its response to a heartbeat is waiting for a slow disk. It shows
  * that the follower is reachable, and had promised no higher ballot when heartbeat `round` arrived. That is enough to
- * confirm reads, and to keep the leader from stepping down. `term` is the round of the ballot that the follower
- * follows.
+ * confirm reads, and to keep the leader from stepping down.
+ *
+ * `term` identifies the ballot that the follower has promised. It is compared with a ballot's field `round`, which
+ * counts elections and has nothing to do with rounds of heartbeats.
  */
 export function onSignOfLife(paxos: MultiPaxosContext, from: NodeId, term: Term, round: number): void {
   const { state } = paxos

@@ -57,7 +57,7 @@ export function isStableCheckpoint(pbft: PbftContext, { sequence, digest, votes 
   const { state, env, options } = pbft
 
   // `state.since` is the checkpoint at which the current configuration began. This replica has reached that checkpoint
-  // itself and knows its digest, so it needs no votes.
+  // itself and knows its digest. So this one checkpoint is given without votes, and only its digest is compared.
   if (sequence === state.since.sequence) return digest === state.since.digest && votes.length === 0
 
   const statement = checkpointStatement(options.instance, { sequence, digest })
@@ -83,8 +83,8 @@ export function isViewChange(pbft: PbftContext, message: ViewChange): boolean {
 }
 
 /**
- * Whether the certificates in a view-change message are from earlier views, and have ascending sequence numbers among
- * the `window` numbers that follow the sender's stable checkpoint. An honest replica prepares no other numbers.
+ * Whether the prepared certificates in a view-change message could come from an honest replica. Each must be from an
+ * earlier view. Their sequence numbers must ascend, and lie at most `window` above the sender's stable checkpoint.
  */
 function areCertificatesInRange({ view, stable, prepared }: ViewChange, window: number): boolean {
   const highestAllowed = stable.sequence + window

@@ -3,7 +3,7 @@ import { isViewChange } from './certificates.ts'
 import { stabilize } from './checkpoints.ts'
 import { mayVote } from './configuration.ts'
 import type { NewView, Sequence, StableCheckpoint, ViewChange } from './messages.ts'
-import { propose } from './ordering.ts'
+import { storeProposed } from './ordering.ts'
 import { record, type PbftContext } from './pbft-context.ts'
 import { primaryOf, quorumOf } from './quorums.ts'
 import { requestOf } from './requests.ts'
@@ -161,7 +161,7 @@ export function proposeInherited(pbft: PbftContext): void {
     const { sequence, view } = prePrepare
     // Skip what a stable checkpoint covers, and what this replica accepted before it restarted.
     const isPending = sequence > state.stable.sequence && state.slots[sequence]?.accepted?.view !== view
-    if (isPending) propose(pbft, prePrepare)
+    if (isPending) storeProposed(pbft, prePrepare)
     state.lastOrdered = Math.max(state.lastOrdered, sequence)
   }
 }

@@ -20,13 +20,16 @@ import { isPhaseSignedBy, nullRequest, signedPhase } from './statements.ts'
 // Terms:
 // - A "sequence number" is a position in the common order, and a "slot" is the replica's state for one of them.
 // - A "request number", `command.sequence`, counts the requests of one member, which is called their "origin".
-// - A member may "pipeline": send requests behind its oldest one. The oldest is in `state.waiting`, and the others are
-//   in `state.queues`.
+// - Each member's oldest unexecuted request is in `state.waiting`. A member may "pipeline", that is, send further
+//   requests without waiting for that one. Those are in `state.queues`.
+// - A slot holds a pre-prepare as `proposed` when it arrives, and as `accepted` once its request is stored too.
 // - The "null request" is a no-op that only fills a sequence number.
 // - `state.changing` is set during a view change, and `state.repair` while the replica recovers from a loss of data.
 //
 // `record` changes the persistent state and writes the change to disk. Messages that are sent afterwards wait for that
 // write, unless they are sent "ahead". `recordLater` puts the write off until the next `record`.
+//
+// A replica also sends its votes to itself. When such a vote comes back, the records that it waited for are durable.
 
 /**
  * Whether the sequence number is in the window, the limited range after the latest stable checkpoint. Nothing outside
@@ -34,7 +37,7 @@ import { isPhaseSignedBy, nullRequest, signedPhase } from './statements.ts'
  */
 export function isInWindow({ state, options }: PbftContext, sequence: Sequence): boolean {
   const { stable, next } = state
-  // New voters take over after `next.at`, so the current ones must order nothing beyond it.
+  // `next` is an agreed change of voters. The new voters take over after `next.at`, so the current ones stop there.
   if (next !== undefined && sequence > next.at) return false
   return sequence > stable.sequence && sequence <= stable.sequence + options.window
 }
@@ -44,6 +47,7 @@ export function orderRequests(pbft: PbftContext): void {
   const { state } = pbft
   if (state.changing !== undefined || !isPrimary(pbft) || state.repair !== undefined) return
 
+  // Each member's oldest request comes first. It is skipped while a request of that member is still being decided.
   for (const [origin, { request, digest }] of Object.entries(state.waiting)) {
     if (!isInWindow(pbft, state.lastOrdered + 1)) return
     const hasRequestInProgress = orderedRequestNumbers(state, origin).length > 0
@@ -52,7 +56,8 @@ export function orderRequests(pbft: PbftContext): void {
 
   for (const origin in state.queues) orderQueue(pbft, origin)
 
-  // A membership change needs the checkpoint at `state.filled`. If clients are idle, null requests lead up to it.
+  // A membership change takes effect at a checkpoint, so the sequence numbers up to that one (`state.filled`) must be
+  // used up. If there are not enough requests, null requests take the remaining numbers.
   while (state.lastOrdered < state.filled && isInWindow(pbft, state.lastOrdered + 1))
     assignSequence(pbft, nullRequest, undefined)
 }
@@ -60,6 +65,8 @@ export function orderRequests(pbft: PbftContext): void {
 /** Orders a member's pipelined requests, each only after its predecessor. */
 function orderQueue(pbft: PbftContext, origin: NodeId): void {
   const { state, options } = pbft
+  // The highest request number of this member that is being decided. Each queued request names its predecessor's
+  // number in `after`.
   let lastNumber = Math.max(0, ...orderedRequestNumbers(state, origin))
 
   for (const { request, digest, after } of queueOf(state, origin)) {
@@ -68,8 +75,9 @@ function orderQueue(pbft: PbftContext, origin: NodeId): void {
     const isPredecessorOrdered = after <= lastNumber
     if (!isPredecessorOrdered) return
 
-    // Keep the last checkpoint interval of the window free for requests that are not pipelined. This also allows for a
-    // backup whose window is one checkpoint behind ours.
+    // A pipelined request is ordered only if a whole checkpoint interval of the window stays free after it. That leaves
+    // room for other members' oldest requests, and keeps it inside the window of a backup that is one checkpoint
+    // behind.
     if (!isInWindow(pbft, state.lastOrdered + 1 + options.checkpointInterval)) return
 
     assignSequence(pbft, digest, request, after)
@@ -109,7 +117,6 @@ export function orderedRequestNumbers(state: PbftState, origin: NodeId): number[
   const ordered: number[] = []
   for (let sequence = decidedOf(state) + 1; sequence <= state.lastOrdered; sequence++) {
     const slot = state.slots[sequence]
-    // A pre-prepare is first `proposed`, and becomes `accepted` once the replica has stored its request.
     const prePrepare = slot?.proposed ?? slot?.accepted
     if (prePrepare?.view !== state.view) continue
 
@@ -133,11 +140,14 @@ export function onPrePrepare(pbft: PbftContext, message: PrePrepare, from: NodeI
   if (slot.accepted?.view === view || slot.proposed?.view === view) return
   if (!isPhaseSignedBy(pbft, 'prePrepare', message, from, message.signature)) return
 
-  propose(pbft, message)
+  storeProposed(pbft, message)
 }
 
-/** Stores a valid pre-prepare for the current view. No other will be accepted for its sequence number. */
-export function propose(pbft: PbftContext, prePrepare: PrePrepare): void {
+/**
+ * Stores a valid pre-prepare for the current view, and accepts it if possible. No other pre-prepare will be accepted
+ * for its sequence number.
+ */
+export function storeProposed(pbft: PbftContext, prePrepare: PrePrepare): void {
   const { state, env } = pbft
   const { view, sequence, digest } = prePrepare
   slotAt(state, sequence).proposed = prePrepare
@@ -171,9 +181,9 @@ export function acceptProposed(pbft: PbftContext, sequence: Sequence): void {
   const prePrepare = slot.proposed
   slot.proposed = undefined
 
-  // Other replicas' commits may already have decided another request here. The primary is then faulty, and gets no
-  // vote. Even a new-view message can cause this, if the primary starts its view twice with different view-change
-  // messages.
+  // The commits of other replicas may already have decided a different request for this sequence number. A primary that
+  // contradicts a decision is faulty, and gets no vote. The check also applies to the pre-prepares in a new-view
+  // message, because a faulty primary can start its view twice, with different contents.
   const decidedDigest = entryAt(state, sequence)?.certificate.digest
   if (decidedDigest !== undefined && decidedDigest !== digest) return
 
@@ -183,12 +193,18 @@ export function acceptProposed(pbft: PbftContext, sequence: Sequence): void {
   proceedWithPrepares(pbft, sequence, slot)
 }
 
-// Unlike in the paper, a prepare is sent before it is on disk, which saves one sync. After a power failure, the replica
-// may then have forgotten the prepare, and must not send one for a different request. So it first records a whole range
-// of sequence numbers in which it may vote. The state has three such ranges:
-// - `voting` is the latest range that was recorded.
-// - `promised` is the latest range that is known to have reached the disk.
-// - `forgotten` is the range that was on disk at startup. There, the replica only repeats votes that it remembers.
+// Unlike in the paper, a prepare is sent before it is on disk, which saves one sync. The danger is that the replica
+// forgets the prepare in a power failure, and then sends another for a different request.
+//
+// To prevent that, the replica first writes a `voting` record, which says, for example: "In view 3, I may send prepares
+// for the sequence numbers up to 128." Once that record is durable, prepares in its range are sent without waiting.
+// After a restart, the replica accepts no new pre-prepare in the recorded range, and only repeats the votes that it
+// remembers.
+//
+// The state therefore has three ranges:
+// - `voting` is the latest range that was recorded. It may still be on its way to the disk.
+// - `promised` is the latest range that is known to be durable.
+// - `forgotten` is the range that was on disk at startup.
 
 /** Whether the proposal is within this range of votes: in the same view, and at or below its last sequence number. */
 function isInRange(voting: Voting | undefined, { view, sequence }: Proposal): boolean {
@@ -257,11 +273,14 @@ function proceedWithPrepares(pbft: PbftContext, sequence: Sequence, slot: Slot):
 }
 
 /**
- * Sends the commit to the replicas that need it now: this one, the request's origin, where a client is waiting, and the
- * primary, which orders that member's next request only after this one.
+ * Sends the commit at once to three replicas: this one, the request's origin, where a client is waiting, and the
+ * primary, which needs the decision before it orders the origin's next request.
  *
- * To save messages, the other replicas get it later. They are listed in `state.unsaid` until the commit is durable. The
- * commit then waits in `state.heldBack` for the next message to each of them, or until `commitDelay` has passed.
+ * To save messages, the other replicas get the commit later, unless the option `commitDelay` is 0:
+ *
+ * 1. Until the commit may be sent, that is, until our records are durable, `state.unsaid` lists those replicas.
+ * 2. `queueCommitForOthers` then puts the commit in `state.heldBack`, where it waits for the next message to each one.
+ * 3. If there is no such message within `commitDelay`, `sendHeldBack` sends the commit by itself.
  */
 function sendCommit(pbft: PbftContext, commit: Commit): void {
   const { state, env, options } = pbft

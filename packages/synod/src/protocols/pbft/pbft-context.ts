@@ -23,6 +23,9 @@ import { decidedOf, type PbftState } from './state.ts'
 // The context that every part of the PBFT replica works on, and the helpers with which they write records and send
 // messages. There are two ways to send. `env.send` holds a message until all earlier records are on disk, and
 // `env.sendAhead` sends it at once.
+//
+// The cluster's members are voters, which are listed in `state.replicas`, and learners, which follow the log without
+// voting. `state.configuration` counts how often the voters have changed.
 
 /**
  * The effects that a `Pbft` replica needs from its caller: messages, timers, storage, signatures, digests, and
@@ -62,12 +65,13 @@ export function recordLater(pbft: PbftContext, change: Durable): void {
   const { state } = pbft
   const { configuration, membership } = state
 
-  // Check that the record contradicts nothing that we have sent, and then apply it.
+  // The record must not contradict any message that we have sent.
   assertForward(state, change)
+  // Apply the record to the state, just as a replay of the journal does.
   fold(pbft, change)
   state.unwritten.push(change)
 
-  // The record may have completed a change of voters, which increments `configuration`.
+  // A record that completes a change of voters is not put off.
   if (state.configuration !== configuration) {
     writeRecords(pbft)
     resetForNewVoters(pbft, membership)
@@ -102,8 +106,9 @@ function resetForNewVoters({ state, env }: PbftContext, former: Membership): voi
   state.claims = {}
   state.lastOrdered = decided
 
-  // Drop the waiting requests of removed members. The others are not known to have reached the new primary.
+  // Drop the waiting requests of removed members.
   for (const origin of Object.keys(state.waiting)) if (!isMember(state, origin)) delete state.waiting[origin]
+  // `ageAtPrimary` is how long the primary has had a request. The new primary may not have the remaining ones at all.
   for (const waiting of Object.values(state.waiting)) waiting.ageAtPrimary = undefined
 
   // Reads in progress must collect their responses again, from the new voters.
@@ -124,7 +129,8 @@ export function multicast({ state, env }: PbftContext, message: Message): void {
  * Sends messages to one replica in as few frames as possible. They are sent once all earlier records are durable, or
  * immediately if `when` is `'ahead'`.
  *
- * To save frames, commits that are not urgent wait in `state.heldBack` for the next message, so they are included.
+ * Commits that are not urgent wait in `state.heldBack`, so that they need no frame of their own. If any are waiting for
+ * this replica, they are sent along.
  */
 export function sendTogether(
   { state, env }: PbftContext,

@@ -15,7 +15,10 @@ import { isExecuted, type PbftState, type Queued } from './state.ts'
 /** The limits of a member's own queue. */
 const queueMax = { requests: 16, bytes: 8 * 1024 * 1024 }
 
-/** A replica accepts twice as much from a peer, because it may execute the peer's requests later than the peer does. */
+/**
+ * A replica lets a peer's queue grow to twice those limits. The replica may lag behind that peer, and so still hold
+ * requests that the peer has already executed and dropped from its own queue.
+ */
 const peerQueueMultiple = 2
 
 /**
@@ -39,9 +42,10 @@ function fits(queue: readonly Queued[], bytes: number, limitMultiple = 1): boole
 /** Whether this member has a request in flight, and may send a command of this size after it. */
 export function canPipeline({ state, env }: PbftContext, bytes: number): boolean {
   const oldest = state.waiting[env.self]?.request
-  // Pipeline only behind client operations, not behind the member's own metadata.
+  // A request carries either client operations or the member's own metadata. Nothing is pipelined behind metadata.
   if (oldest?.content !== 'operations') return false
 
+  // `firstSigned` is the number of the first request that this member has signed since it started.
   const isFromBeforeRestart = oldest.command.sequence < state.firstSigned
   const isViewChanging = state.changing !== undefined
   if (isFromBeforeRestart || isViewChanging || state.pipelinePause !== undefined) return false
@@ -68,8 +72,9 @@ export function enqueue(state: PbftState, queued: Queued): void {
 }
 
 /**
- * Drops the requests that were executed or whose member was removed. If the member has no waiting request, the first
- * queued one takes that place, provided that its predecessor has been executed.
+ * Updates a member's queue. Executed requests are dropped, and so is the whole queue if the member was removed. Then
+ * the first queued request moves to `state.waiting`, if that place is free and the request's predecessor has been
+ * executed.
  */
 export function advanceQueue(state: PbftState, origin: NodeId): void {
   const queue = queueOf(state, origin).filter(({ request }) => isMember(state, origin) && !isExecuted(state, request))
@@ -77,8 +82,8 @@ export function advanceQueue(state: PbftState, origin: NodeId): void {
   const [next] = queue
   const lastExecuted = state.lastExecuted[origin] ?? 0
   if (next !== undefined && state.waiting[origin] === undefined && next.after <= lastExecuted) {
-    // The primary is blamed by `age`, which starts now. We resend by `ageOfOrigin`, which includes the time in the
-    // queue.
+    // A waiting request has two ages. `age` measures the delay for which the primary may be blamed, so it starts only
+    // now. `ageOfOrigin` decides when the request is sent again, so it includes the time in the queue.
     state.waiting[origin] = { request: next.request, digest: next.digest, age: 0, ageOfOrigin: next.age }
     queue.shift()
   }

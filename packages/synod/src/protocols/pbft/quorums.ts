@@ -8,7 +8,7 @@ export interface Group {
 
 /** The number of faulty replicas that the group tolerates, called f. A group of n replicas needs n ≥ 3f + 1. */
 export function faultsOf({ replicas }: Group): number {
-  // `witnesses` is the number of replicas that must include an honest one, which is f + 1.
+  // `witnesses` says how many replicas it takes to be sure that one of them is honest. That is f + 1.
   return byzantineFaults.witnesses(replicas.length) - 1
 }
 

@@ -11,18 +11,24 @@ import { askForView } from './view-change.ts'
 // the others without voting, until the cluster has moved past every vote that it may have forgotten.
 //
 // To find out how far those votes can reach, the replica signs a new request. Suppose that a quorum commits this
-// request with sequence number s in view v. That gives two bounds, which are kept in `state.bound`:
+// request with sequence number s in view v. Those commits are newer than the loss, which gives two bounds. Both are
+// kept in `state.bound`.
 //
-// - Sequence numbers. The request is newer than the loss, so every checkpoint that was stable before the loss is below
-//   s. A replica votes at most `window` numbers above its stable checkpoint. So no lost vote is above s + `window`.
-// - Views. A replica asks for view w only after a quorum has asked for w − 1 or later. That quorum shares an honest
-//   replica with the quorum that committed in v, and an honest replica never returns to an earlier view. So w − 1 is at
-//   most v: before the loss, this replica asked for no view after v + 1, and voted in no view after v.
+// No lost vote has a sequence number above s + `window`. Every checkpoint that was stable before the loss is below s,
+// and a replica votes at most `window` numbers above its stable checkpoint.
+//
+// No lost vote is from a view after v:
+// 1. A view starts only once a quorum has asked for it, and a replica that has asked never returns to an earlier view.
+// 2. Any quorum shares an honest replica with the quorum that has just committed in v. So before the loss, no quorum
+//    had asked for a view after v, and no such view had started.
+// 3. A replica may ask for at most one view beyond what a quorum has asked for. So this one may have asked for v + 1.
 
 /**
  * Returns the first record for a new journal segment. Normally that is a "head", a copy of the persistent state. During
- * a repair, the head is wrapped in a `repairing` record, so that the repair continues after a restart. The first such
- * record has `isAnew` set, which tells a replay to ignore all records before it.
+ * a repair, the head is wrapped in a `repairing` record, so that the repair continues after a restart.
+ *
+ * The `repairing` record that begins a repair is marked with `isAnew`. A replay of the journal starts over at that
+ * mark, and ignores the damaged records before it.
  */
 export function segmentHeadOf(state: PbftState): Durable {
   const { repair } = state
@@ -32,14 +38,17 @@ export function segmentHeadOf(state: PbftState): Durable {
 }
 
 /**
- * Called at startup. If replaying the journal found a gap, a repair is needed but has not begun, and a replay ignores
- * all records after the gap. This writes the `repairing` record, after which records count again.
+ * Called at startup. If the replay of the journal found a gap, it has set `state.repair`, and ignored all records after
+ * the gap. New records would be ignored by the next replay too. So this first writes the record that begins the repair.
  */
 export function beginRepair(pbft: PbftContext): void {
   if (pbft.state.repair?.isBegun === false) record(pbft, segmentHeadOf(pbft.state))
 }
 
-/** Called for each decided request. The first one that this replica has signed since it started sets the bound. */
+/**
+ * Called for each decided request. The first one that this replica has signed after the loss sets the bound.
+ * `state.firstSigned` is the number of the first request that the replica has signed since it started.
+ */
 export function learnLostVoteBound(
   pbft: PbftContext,
   { view, sequence }: CommitCertificate,
@@ -57,8 +66,9 @@ export function endRepair(pbft: PbftContext): void {
   const { bound } = state
   if (bound === undefined || state.stable.sequence < bound.through) return
 
-  // Before the loss, this replica may have sent a view-change message for v + 1, and that message can still be used. It
-  // would not report anything that the replica prepares in v from now on, so the replica must not vote in v again.
+  // Before the loss, this replica may have sent a view-change message for v + 1, which lists what it had prepared until
+  // then. The next primary can still use that message, and would not learn of anything that the replica prepared in v
+  // from now on. So the replica must not vote in v again, and asks for v + 1 instead.
   if (state.view <= bound.view && isVoter(state, env.self)) askForView(pbft, bound.view + 1)
 
   record(pbft, { type: 'repaired' })

@@ -28,9 +28,9 @@ export function hasRoomFor(state: PbftState, sequence: Sequence, { command }: Re
   let bytes = command.bytes.length
   if (bytes <= smallRequestBytes || sequence <= decided + 1) return true
 
-  // Add the requests of all other undecided sequence numbers. A slot has the `requests` that the replica has accepted
-  // for its number, and may have one that has just `arrived`. That can be one of the same, so the set removes
-  // duplicates.
+  // Add the requests of all other undecided sequence numbers. A slot holds the `requests` that the replica has accepted
+  // for its number, and perhaps one more that has just `arrived`. The set keeps a request that is in both places from
+  // being counted twice.
   for (const [other, { requests, arrived }] of Object.entries(state.slots)) {
     if (Number(other) <= decided || Number(other) === sequence) continue
     const stored = new Set([...Object.values(requests), arrived?.request])

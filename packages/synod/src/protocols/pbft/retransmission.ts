@@ -27,8 +27,11 @@ import { repeatVouchers } from './vouchers.ts'
 // operation nothing is sent twice. The same timer drives the checks on the primary.
 //
 // A "claim" is the last decided sequence number that a peer reports. It comes without proof, and up to f peers may lie,
-// so it is believed only if f + 1 peers make it. `state.claims` has this interval's claims. `state.claimed` is the
-// number that f + 1 peers had reached in the previous interval, or infinity if too few of them reported.
+// so a number is believed only if f + 1 peers claim at least that much. Two fields keep track of this:
+//
+// - `state.claims` collects each peer's claim during the current interval.
+// - `state.claimed` sums up the previous interval. It is the highest number that could be believed then, or infinity if
+//   fewer than f + 1 peers reported.
 //
 // A "configuration" is a numbered period with one set of voters. Every view belongs to exactly one configuration.
 
@@ -121,8 +124,10 @@ function fetchRequests(pbft: PbftContext): void {
 /** The digest of the request that this sequence number is waiting for, if the replica still lacks it. */
 function missingDigest({ state }: PbftContext, sequence: Sequence): string | undefined {
   const { committed, proposed } = state.slots[sequence] ?? {}
-  const undecided = sequence > decidedOf(state) ? committed : undefined
-  const digest = undecided?.digest ?? proposed?.digest
+  // If a quorum has committed a request and we have yet to execute it, that request matters most. Otherwise we need the
+  // request that the primary has proposed.
+  const toExecute = sequence > decidedOf(state) ? committed : undefined
+  const digest = toExecute?.digest ?? proposed?.digest
   if (digest === undefined) return undefined
 
   return requestOf(state, sequence, digest) === undefined ? digest : undefined
@@ -152,8 +157,8 @@ function isBehindLastInterval(state: PbftState): boolean {
 }
 
 /**
- * §4.5.2: a backup runs a timer while it waits for a request that the primary has been sent (`forwarding.ts`). The timer
- * covers one request at a time, oldest first.
+ * On a backup, starts the view-change timer if the primary owes something (§4.5.2). The timer covers one duty at a
+ * time, which is kept in `state.awaited`.
  */
 function watchPrimary(pbft: PbftContext): void {
   const { state, env } = pbft
@@ -175,32 +180,37 @@ function nextDutyOfPrimary(pbft: PbftContext): Awaited | undefined {
     return { origin, sequence }
   }
 
-  // A membership change needs decisions up to `filled`, which the primary must supply with no-ops if necessary.
+  // A membership change takes effect only once everything up to `filled` is decided. If there are not enough requests,
+  // the primary must order no-ops.
   const decided = decidedOf(state)
   return decided < state.filled ? { decided: decided + 1 } : undefined
 }
 
 /**
- * Requests the next view if the primary is much slower than the others were (`pace.ts`). `decided` is the number of
- * decisions in this interval. The measurement is discarded while this replica lags, the view is ending, or a quorum's
- * disks are slow, because the primary is then not the cause.
+ * Requests the next view if the primary is much slower than earlier primaries were (`pace.ts`). The measurement is
+ * discarded while this replica lags, the view is ending, or a quorum's disks are slow, because the primary is then not
+ * the cause.
  */
-function watchPace(pbft: PbftContext, decided: number): void {
+function watchPace(pbft: PbftContext, decisionsInInterval: number): void {
   const { state, env } = pbft
   const isMeasured =
     state.changing === undefined && mayVote(state, env.self) && !arePeersAheadNow(pbft) && !hasConfigurationEnded(state)
   // The environment reports a time only if it is long enough to matter.
   const areDisksSlow = (env.quorumSyncTime?.() ?? 0) > 0
   if (!isMeasured || areDisksSlow) forgetPace(state)
-  else if (isPrimarySlow(pbft, decided)) askForView(pbft, state.view + 1)
+  else if (isPrimarySlow(pbft, decisionsInInterval)) askForView(pbft, state.view + 1)
 }
 
-/** Updates whether this replica has caught up. A learner, which follows the log without voting, waits for that. */
+/**
+ * Updates whether this replica has caught up, and sums up this interval's claims. A learner, which follows the log
+ * without voting, sends no requests until it has caught up.
+ */
 function updateCaughtUp({ state }: PbftContext): void {
   const decided = decidedOf(state)
 
-  // The replica must have verified a quorum's signatures. It has if its log holds a request. An idle cluster decides
-  // none after the snapshot, so a stable checkpoint at the snapshot counts too.
+  // Claims are not enough: the replica must also have verified a quorum's signatures for its own state. Each request in
+  // its log came with those. But the log stays empty after a snapshot if the cluster is idle, so a stable checkpoint at
+  // the snapshot counts too.
   const hasVerified = state.log.length > 0 || state.stable.sequence >= decided
   state.caughtUp = !isJoining(state) && hasVerified && decided >= state.claimed
 
@@ -212,7 +222,7 @@ function updateCaughtUp({ state }: PbftContext): void {
 /** Responds with whatever the sender is missing, at most once per status interval. */
 export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void {
   const { state, env } = pbft
-  // Our own status arrives only during a change of voters, and matters only for that.
+  // During a change of voters, a replica also sends its status to itself, so that it counts in the handover.
   noteHandover(pbft, message, from)
   if (from === env.self) return
 
@@ -284,8 +294,9 @@ export function onFetchRequest(pbft: PbftContext, { sequence, digest }: FetchReq
   if (request === undefined || isResponseInTransit(pbft, from, sequence)) return
   if (!tryChargeResponse(state, from, request.command.bytes.length)) return
 
-  // If the request is one of ours that is still in flight, we have already sent it to everyone. A repeated pre-prepare
-  // may merely have overtaken it, so `resendRequest` does not send a large one again while the link is busy.
+  // If this is our own oldest request, we have already sent it to everyone, and that copy may still be in transit. The
+  // peer would then be asking only because a repeated pre-prepare arrived first. So use `resendRequest`, which does not
+  // send a large request again while the link is busy.
   if (state.waiting[env.self]?.digest === digest) {
     resendRequest(pbft, from, request)
     return
@@ -302,7 +313,10 @@ export function onFetchRequest(pbft: PbftContext, { sequence, digest }: FetchReq
   rememberLargeResponse(pbft, from, sequence, request.command.bytes.length)
 }
 
-/** Fetches from the same peer again if we still lag. Its status for this interval may not have arrived yet. */
+/**
+ * Called after a peer has sent us decisions. If we still lag, asks the same peer for more. The peer's claim for this
+ * interval may not have arrived yet, so the previous interval's claims count too.
+ */
 export function fetchMore({ state, env }: PbftContext, from: NodeId): void {
   const after = decidedOf(state)
   if ((state.claims[from] ?? 0) > after || isBehindLastInterval(state)) env.sendAhead(from, { type: 'fetch', after })

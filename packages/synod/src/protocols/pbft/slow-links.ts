@@ -29,8 +29,8 @@ export function distanceIntervals({ state, env, options }: PbftContext, { comman
 }
 
 /**
- * The delay to allow for a request's size, even between nearby replicas. This is twice the time that the narrowest link
- * needs for the request, where that time is capped at the view-change timeout.
+ * The delay to allow for a request's size, even between nearby replicas: twice the time that the narrowest link needs
+ * for the request. However large the request is, the result is at most two view-change timeouts.
  */
 export function transferIntervals({ options }: PbftContext, { command }: Request): number {
   const transferTime = Math.min(command.bytes.length / bytesPerMillisecond, options.viewChangeTimeout)
@@ -40,8 +40,8 @@ export function transferIntervals({ options }: PbftContext, { command }: Request
 /**
  * The delay that a backup tolerates before it starts to blame the primary for a request.
  *
- * `distanceIntervals` alone is not enough. It ignores the slowest links, but while a replica is down, a quorum may need
- * one of them. So a large request always gets at least the time for its transfer.
+ * `distanceIntervals` alone is not enough, because it skips the f slowest links. While a replica is down, a quorum may
+ * depend on one of those links. So a large request always gets at least the time for its transfer.
  */
 export function graceIntervals(pbft: PbftContext, request: Request): number {
   return Math.max(2 * distanceIntervals(pbft, request), transferIntervals(pbft, request))
@@ -64,9 +64,12 @@ export function isResponseInTransit({ state, env, options }: PbftContext, to: No
   // The backlog is how long the oldest large message to this peer has been in transit, in milliseconds.
   const backlog = env.backlog?.(to) ?? 0
   const roundTrip = env.roundTrip?.(to) ?? 0
+  // If the link is far behind, any response would only queue up behind the earlier ones.
   const isCongested = backlog > roundTrip + options.viewChangeTimeout / 2
   if (isCongested) return true
 
+  // Otherwise, ignore only a fetch for something that a recent large response has covered, while the link is still
+  // busy.
   const wasRecentlySent = sequence <= (state.largeResponses?.[to]?.through ?? 0)
   return wasRecentlySent && isInTransit(env, to)
 }

@@ -26,8 +26,8 @@ import type {
 // digests in them.
 //
 // Each statement starts with the names of the protocol and the cluster (`instance`), so that its signature cannot be
-// replayed elsewhere. Then comes its kind, so that a vote is not valid as a checkpoint, for example. The signer is not
-// included, because the key identifies it.
+// replayed elsewhere. Then comes its kind, so that a vote is not valid as a checkpoint, for example. A statement need
+// not name its signer, because a signature is valid for only one replica.
 
 /** Stands for the digest of the null request, a no-op that fills gaps. No real request is known to have this digest. */
 export const nullRequest: Digest = '0'.repeat(64)
@@ -45,6 +45,7 @@ function bytesOf(out: Writer): Uint8Array {
   return out.control.subarray(0, out.length)
 }
 
+/** Empties the shared `scratch` writer and returns it. Whatever it held before is no longer valid. */
 function emptyWriter(): Writer {
   scratch.reset()
   return scratch
@@ -60,7 +61,10 @@ function statement(instance: string, kind: keyof typeof kindBytes, write: (out: 
   return finishedStatements.copy(out.control, out.length)
 }
 
-/** Digests a request. The command's bytes are hashed separately, so that large commands are not copied. */
+/**
+ * Digests a request, which is identified by the member that made it (`origin`) and by that member's number for it
+ * (`sequence`). The command's bytes are hashed separately, so that large commands are not copied.
+ */
 export function digestOf(env: Digests, { origin, sequence, bytes }: Command, content: Content = 'operations'): Digest {
   const out = emptyWriter()
   // A request holds client operations or a member's metadata. Only the rare kind, metadata, is named in the digest.
@@ -78,11 +82,15 @@ export function requestStatement(instance: string, digest: Digest): Uint8Array {
 export type Phase = 'prePrepare' | 'prepare' | 'commit'
 
 // A replica votes twice for a proposal: first with a pre-prepare or a prepare, and then with a commit. Signatures are
-// costly, so unlike in the paper, one signature serves both votes:
-// 1. The replica derives a secret "key" for the proposal. The hash of that key is the "lock".
-// 2. Its first vote carries the lock, and a signature of the proposal and the lock.
-// 3. Its commit carries the key, and the same signature. Only this replica could have known the key, so that proves the
-//    commit to anyone. A receiver that has already verified the signature needs to compute only one hash.
+// costly, so unlike in the PBFT paper, one signature serves both votes. That works with a "key" and a "lock":
+//
+// 1. The replica derives a secret key for this one proposal. It is a one-time value, and is not used to sign anything.
+//    The lock is the hash of the key.
+// 2. The replica signs the proposal together with the lock. Its first vote carries that signature and the lock.
+// 3. Its commit carries the same signature, and the key in place of the lock. Nobody can compute the key from the lock,
+//    so whoever holds the key can prove that this replica has sent its commit.
+//
+// A receiver that has verified the first vote therefore needs only one hash to verify the commit.
 //
 // A pre-prepare and a prepare have the same statement. They differ only in whether the signer is the view's primary.
 
@@ -136,8 +144,9 @@ export function checkpointStatement(
 }
 
 /**
- * States that the signer has written the snapshot at `index`. The index is signed too, because a receiver files the
- * statement under its own snapshot with that index before it knows that snapshot's digest.
+ * States that the signer has written the snapshot with this `index` and `digest`. The digest alone would not do. A
+ * receiver may still be writing its own snapshot, whose digest it does not know yet, and matches the statement to that
+ * snapshot by the index.
  */
 export function snapshotStatement(instance: string, { index, digest }: Pick<Vouch, 'index' | 'digest'>): Uint8Array {
   return statement(instance, 'snapshot', (out) => {

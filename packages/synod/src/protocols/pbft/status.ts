@@ -98,7 +98,8 @@ export class PbftStatus implements EngineStatus {
   get membership(): Membership {
     const { state, env } = this.pbft
 
-    // Early in a repair, `state.membership` is empty or outdated. The one that was found on the damaged disk is newer.
+    // A repair discards the state and rebuilds it from the peers. Until it has caught up, `state.membership` is empty
+    // or outdated, and `repairAhead` returns the newer membership that was found on the damaged disk.
     const foundOnDisk = repairAhead(state)
     if (foundOnDisk !== undefined) return foundOnDisk.membership
 
@@ -129,9 +130,11 @@ export class PbftStatus implements EngineStatus {
   }
 
   /**
-   * Tells an operator what the repair is waiting for. The replica may have cast votes that it has now forgotten. It
-   * first gets a new request decided, which shows the highest index that such a vote can have. Then it waits until a
-   * stable checkpoint has passed that index, after which the forgotten votes no longer matter.
+   * Tells an operator what the repair is waiting for. The replica may have cast votes that it has now forgotten, and a
+   * repair deals with those in two stages:
+   *
+   * 1. The replica gets a new request decided. That request's index gives an upper limit for the forgotten votes.
+   * 2. It waits until a stable checkpoint has reached that limit, after which the forgotten votes no longer matter.
    */
   get repairWaitsFor(): string | undefined {
     if (!this.repairing) return undefined

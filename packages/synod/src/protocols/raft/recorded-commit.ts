@@ -21,8 +21,9 @@ export function persistCommitIndex(raft: RaftContext): void {
 /**
  * The commit index with which a member starts. The snapshot is always committed.
  *
- * The recorded commit index counts only if the log has that exact entry, because a log that has lost records may hold
- * other entries. If it has that one, it also has all earlier committed entries (Raft's Log Matching property).
+ * The recorded commit index counts only if the log has an entry with the recorded index and term. A log that has lost
+ * records may hold a different, uncommitted entry at that index. If the term does match, all earlier entries are the
+ * committed ones too (Raft's Log Matching property).
  */
 export function recordedCommitIndex(state: RaftState): Index {
   const snapshotIndex = positionOf(state.snapshot).index
@@ -31,8 +32,12 @@ export function recordedCommitIndex(state: RaftState): Index {
   return Math.max(snapshotIndex, committed.index)
 }
 
-/** The commands after the snapshot, and how far they are known to be committed, for disaster recovery. */
+/**
+ * For disaster recovery: returns the commands after the snapshot, and how far they are known to be committed. `state`
+ * has just been read from the journal.
+ */
 export function salvage(state: RaftState): SalvagedLog {
+  // As at a normal start, first make the log continue from the snapshot.
   connectLogToSnapshot(state)
   // `state.log` begins after `compacted`, which may be earlier than the snapshot.
   const entries = state.log.slice(positionOf(state.snapshot).index - state.compacted.index)

@@ -28,14 +28,17 @@ export function compact(raft: RaftContext, snapshot: SnapshotId, through: Index)
   if (snapshot.index < positionOf(state.snapshot).index) return
 
   let dropThrough = Math.max(through, state.compacted.index)
-  // On a leader, `progress.snapshot` is the snapshot that a lagging follower has been offered. A follower that is still
-  // downloading the previous snapshot needs the entries after it, or it could chase one snapshot after another forever.
-  // A follower that is silent, or has an even older offer, is switched to the new snapshot, so that the log stays
-  // bounded.
+  // On a leader, lagging followers may be downloading a snapshot that they were offered (`progress.snapshot`).
   for (const progress of Object.values(state.progress)) {
     if (progress.snapshot === undefined) continue
+
+    // `state.snapshot` is still the previous snapshot. A responsive follower may finish downloading that one, or else
+    // it could chase one snapshot after another forever. A follower that is silent, or has an even older offer, is
+    // switched to the new snapshot, so that the log stays bounded.
     const keepsOffer = progress.recentActive && progress.snapshot.index === state.snapshot?.index
     if (!keepsOffer) progress.snapshot = snapshot
+
+    // The follower will need the entries after the snapshot that it downloads.
     dropThrough = Math.max(state.compacted.index, Math.min(dropThrough, progress.snapshot.index))
   }
 

@@ -41,8 +41,9 @@ export class KeyRanges {
   }
 
   /**
-   * Widens the set to include the key. If it has the key already, the set itself is returned. Otherwise the result is
-   * one interval from the lowest key to the highest, including all gaps: [a, c) and the key x give a to x inclusive.
+   * Returns a wider set that reaches as far as the key. If this set has the key already, it is returned itself.
+   * Otherwise the result is one interval from the lowest key to the highest, including all gaps. For example, [a, c)
+   * and the key x give everything from a through x.
    *
    * Because of those gaps, the result must never be used to grant permissions. It is meant as an outer bound. A lease
    * keeps such a bound of its keys, and a user who may write all of the bound need not be checked against each key.

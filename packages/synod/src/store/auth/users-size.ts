@@ -24,7 +24,7 @@ export function bytesOfUsers({ users, roles }: Users): number {
 }
 
 /** The size of the user's roles, including their permissions. */
-export function bytesOfPermissions({ roles }: Users, user: User): number {
+export function bytesOfUserRoles({ roles }: Users, user: User): number {
   let bytes = 0
   // A role that does not exist counts as one without permissions.
   for (const name of user.roles) bytes += bytesOfRole(roles.get(name) ?? { name, permissions: [] })

@@ -4,7 +4,7 @@ import { KeyRanges } from './key-ranges.ts'
 import { interval, keyText } from '../mvcc/key-text.ts'
 import type { SessionOperation, UsersChange } from '../operations/operation-types.ts'
 import type { Permission, Role, Session, User } from './user-records.ts'
-import { bytesOfPermissions } from './users-size.ts'
+import { bytesOfUserRoles } from './users-size.ts'
 
 /** The permission types, numbered as in etcd's API. */
 export const permissionTypes = { read: 0, write: 1, readWrite: 2 } as const
@@ -75,7 +75,7 @@ export class Users {
     if (cached !== undefined) return cached
 
     if (this.rightsCacheBytes > rightsCacheBytesMax) this.clearRightsCache()
-    this.rightsCacheBytes += bytesOfPermissions(this, user)
+    this.rightsCacheBytes += bytesOfUserRoles(this, user)
 
     // A `readWrite` permission passes both filters.
     const permissions = user.roles.flatMap((name) => this.roles.get(name)?.permissions ?? [])

@@ -8,9 +8,9 @@ import type { OperationResult } from '../store.ts'
 /** A member's own record of a lease, by which it checks on the leader. */
 interface Watched {
   readonly lease: Lease
-  /** The time by which the leader must have expired the lease. */
+  /** If the lease still exists at this time, the leader has failed to expire it. */
   overdueAt: number
-  /** The latest time at which the lease may have been renewed, by this member's own clock. */
+  /** The lease has certainly been idle since this time. It may lie in the future, and then no idle time counts yet. */
   renewedBy: number
 }
 
@@ -18,12 +18,15 @@ interface Watched {
  * The lessor (the part of a member that renews and expires leases) for Byzantine mode. It uses PBFT's terms: the leader
  * is the primary, its term is a view, and an election is a view change.
  *
- * The primary times the leases, as with the other engines. But it may be faulty and never expire them, so every member
- * watches it. For that, every renewal goes through the log, as a new grant of the same lease. Each member thus knows
- * from its own clock how long a lease has been idle, and itself proposes the expiration of one that is long overdue. An
+ * The primary times the leases, as with the other engines. A new primary first claims them for its term, with an
+ * operation in the log that is called its _takeover_.
+ *
+ * But the primary may be faulty and never expire a lease, so every member watches it. For that, every renewal goes
+ * through the log, as a new grant of the same lease. Each member thus knows from its own clock how long a lease has
+ * been _idle_, that is, without a renewal. If a lease is long overdue, the member proposes the expiration itself. An
  * expiration names the grant that it ends, so it has no effect if the lease was renewed in the meantime.
  *
- * The primary also records the leases' idle times in the log, in checkpoints. Since those could be false, a member
+ * The primary also records the leases' idle times in the log, in _checkpoints_. Since those could be false, a member
  * reads them only once, at startup, when it has no observations of its own.
  */
 export class WatchedLessor extends Lessor {
@@ -61,9 +64,9 @@ export class WatchedLessor extends Lessor {
   private expireOverdue(view: number): void {
     const now = this.clock.now()
 
-    // An expiration names a term, and has no effect if a later term's primary has claimed the leases since. That is
-    // right, because the new primary extends them. But if a faulty member has claimed them for a term far in the
-    // future, no real term would ever do, so the highest possible one is used.
+    // An expiration names a term, and is ignored if the leases have been taken over for a later term. A faulty member
+    // could abuse that, by a takeover for a term far in the future. If that has happened, name the highest possible
+    // term, so that the expiration still takes effect.
     const term = this.hasFutureClaim ? Number.MAX_SAFE_INTEGER : view
 
     let expirationsLeft = endsPerTick
@@ -79,9 +82,11 @@ export class WatchedLessor extends Lessor {
   }
 
   /**
-   * Notices a new view, and restarts the countdowns, because the former primary may have held back renewals. As with
-   * the other engines, that extends a lease only once after each renewal: its idle time counts from the first view
-   * change.
+   * Notices a new view, and gives the leases more time, because the former primary may have held back renewals.
+   *
+   * Repeated view changes must not keep a lease alive forever, so its idle time counts from the first view change after
+   * its last renewal. Suppose that views change 5 and 8 seconds after a renewal. The first change restores the full
+   * TTL, but at the second, the lease counts as idle for 3 seconds.
    */
   private followView(): void {
     const { leader, term } = this.member.replica.status
@@ -90,6 +95,7 @@ export class WatchedLessor extends Lessor {
 
     this.view = view
     if (view === undefined) return
+    // A view change reveals no idle time beyond what each lease's `renewedBy` already says.
     const provenIdleTime = 0
     for (const watched of this.watched.values()) this.resumeCountdown(watched, provenIdleTime)
   }
@@ -116,8 +122,9 @@ export class WatchedLessor extends Lessor {
     watched.overdueAt = now + this.timeLeft(watched.lease, now - watched.renewedBy) + this.overdueAfterMs
   }
 
+  /** Called for each lease when this member's own takeover is applied. */
   protected override idleTime({ id }: Lease): number {
-    // A takeover needs the idle times, and may be applied before the startup probe that would otherwise read them.
+    // Soon after a start, the takeover may be applied before the startup probe, so the checkpoints may still be unread.
     this.readCheckpoints()
     return Math.max(0, this.clock.now() - (this.watched.get(id)?.renewedBy ?? Infinity))
   }
@@ -142,7 +149,10 @@ export class WatchedLessor extends Lessor {
     this.watched.clear()
   }
 
-  /** A renewal needs no response from the leader. It takes effect when it is applied. */
+  /**
+   * Passes on a client's request for a lease's TTL (`leaseAsk`) or for a renewal, and returns a function that cancels
+   * it. A renewal needs no response from the leader, because it takes effect when it is applied.
+   */
   override ask(type: 'leaseAsk' | 'leaseRenew', id: bigint, told: (seconds: number) => void): () => void {
     if (type === 'leaseAsk') return super.ask(type, id, told)
 
@@ -157,8 +167,8 @@ export class WatchedLessor extends Lessor {
   }
 
   /**
-   * Whether a faulty member has claimed the leases for a future term. No real leader can take them over then, so none
-   * answers TTL requests. Leases still work, because every member renews and expires them through the log.
+   * Whether a faulty member has taken the leases over for a future term. No real leader can take them over then, so
+   * none answers TTL requests. Leases still work, because every member renews and expires them through the log.
    */
   private get hasFutureClaim(): boolean {
     return this.member.store.leases.term > this.member.replica.status.term
@@ -179,8 +189,8 @@ export class WatchedLessor extends Lessor {
   private watch(lease: Lease): Watched {
     const now = this.clock.now()
     const overdueAt = now + lease.ttlSeconds * 1000 + this.overdueAfterMs
-    // `renewedBy` starts one renewal window ahead, as it does after a checkpoint with the other engines. A view change
-    // within that window moves it back to the time of the view change.
+    // With the other engines, a leader may go on renewing a lease for `renewalWindowMs` without recording it, so idle
+    // time counts only after that window. The same allowance applies here. A view change ends the window early.
     const watched = { lease, overdueAt, renewedBy: now + renewalWindowMs }
     this.watched.set(lease.id, watched)
     return watched

@@ -17,8 +17,8 @@ interface Contents {
 export const keysMax: number = 2 ** 25
 
 /**
- * The maximum number of leases. The same limit applies, separately, to keys with a lease and to long keys (of more than
- * 1 KiB). All three are kept in a `Map` or `Set`, which in V8 may throw when it grows beyond 2²³ (about 8.4 million)
+ * The maximum number of entries in a `Map` or `Set`. The store has one for its leases, one for the keys with a lease,
+ * and one for long keys (of more than 1 KiB). V8 may throw when such a collection grows beyond 2²³ (about 8.4 million)
  * entries. The margin is for the writes that are already in flight when the limit is reached.
  */
 export const entriesMax: number = 6_000_000
@@ -52,8 +52,9 @@ export function heapBytesFor({ table, log, leases }: Contents): number {
 }
 
 /**
- * The heap memory that the index of keys can need, as a fraction of the size of the data. The index is a tree that
- * keeps the first key of each leaf as a string. This is the worst case, in which the data is all keys and no values.
+ * The heap memory that the index of keys can need, as a fraction of the size of the data. The index is a tree, and only
+ * the first key of each of its leaves is on the heap. The fraction is for the worst case, in which all values are
+ * empty.
  */
 export const indexShare: number = 1 / 32
 

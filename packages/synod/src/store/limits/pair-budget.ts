@@ -7,8 +7,8 @@ import type { ResponseOp } from '../../wire/requests.ts'
  */
 export interface LateReader {
   /**
-   * Takes over an incomplete `result`, of a range or a range deletion. It lacks its pairs, and a range also lacks its
-   * fields `count` and `more`. `pairs` can supply all of these.
+   * Takes over the incomplete `result` of a range or a range deletion, and later completes it from `pairs`. The missing
+   * parts are the key-value pairs and, for a range, the fields `count` and `more`.
    */
   readLater(result: ResponseOp, pairs: UnreadPairs): void
 }
@@ -17,12 +17,12 @@ export interface LateReader {
 export class PairBudget {
   /** How many more pairs fit. It is negative once too many have been requested. */
   left: number
-  /** Whether pairs have been left out of the result. From then on, no more are read for it. */
+  /** Once this is set, no more pairs are read, and the result is incomplete. */
   isExceeded: boolean
   /** If this is set, an operation on a range of keys leaves its pairs to this reader, and does not call `take`. */
   readonly reader: LateReader | undefined
 
-  /** `pairsMax` is 0 if no client of this member waits for the result. No pairs are then read at all. */
+  /** Pass 0 as `pairsMax` if no client of this member waits for the result. The budget then starts out exceeded. */
   constructor(pairsMax: number, reader?: LateReader) {
     this.reader = reader
     this.left = pairsMax

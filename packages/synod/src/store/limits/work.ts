@@ -3,7 +3,7 @@ import { interval } from '../mvcc/key-text.ts'
 import type { Users } from '../auth/users.ts'
 import type { Leases } from '../leases/leases.ts'
 import type { Ranged } from '../requests/range-scan.ts'
-import { bytesOfPermissions, bytesOfUsers } from '../auth/users-size.ts'
+import { bytesOfUserRoles, bytesOfUsers } from '../auth/users-size.ts'
 import type { Alarms } from './alarms.ts'
 
 // In Byzantine mode, a faulty member could stall the others with small requests that are expensive to apply, such as a
@@ -28,13 +28,13 @@ export const workLimit = 2_000_000
  * The work that is charged for one pass over the revision log, the history of all keys. It is a constant, because all
  * members must charge the same, and the real length of the log differs between them.
  */
-export const logPass: number = workLimit / 8
+export const workOfLogPass: number = workLimit / 8
 
 /** Comparing this many bytes counts as one unit. */
 const bytesComparedPerUnit = 64
 /**
- * Copying this many bytes counts as one unit. Copies stay in memory, so the rate is chosen such that a command cannot
- * copy more bytes than it could have contained itself.
+ * Copying this many bytes counts as one unit. Copies stay in memory, so they are charged more than comparisons. At this
+ * rate, `workLimit` allows 16 MB of copies, which is about as much as a command could have contained itself.
  */
 const bytesCopiedPerUnit = 8
 
@@ -51,10 +51,12 @@ export function workOfRequest(store: StoreState, op: RequestOp): number {
     case 'deleteRange':
       return keysIn(store, op)
     case 'range': {
-      // Every member counts the keys in the range, to enforce the limit on the keys that a transaction reads. That is
-      // cheap for the current revision or a single key (an empty `rangeEnd`), and otherwise takes a pass over the log.
+      // Only the proposer reads the range, but every member counts its keys, to enforce the limit on the keys that a
+      // transaction reads. Counting is cheap at the current revision, and for a single key. For several keys at a past
+      // revision, it takes a pass over the log.
       const isPast = op.revision > 0 && op.revision < store.revision
-      return isPast && op.rangeEnd.length > 0 ? logPass : 0
+      const isSingleKey = op.rangeEnd.length === 0
+      return isPast && !isSingleKey ? workOfLogPass : 0
     }
     case 'txn':
       return workOfComparisons(store, op) + sumOfLargerBranch(op, (nested) => workOfRequest(store, nested))
@@ -79,7 +81,9 @@ export function keysIn({ tree }: StoreState, { key, rangeEnd }: Pick<RangeReques
   return tree.countBetween(start, end)
 }
 
-/** How many bytes of existing values are copied by puts with `ignore_value`. */
+/**
+ * How many bytes the operation copies. A put with `ignoreValue` keeps the key's value, by copying it to a new revision.
+ */
 export function copiedBy(store: StoreState, op: RequestOp): number {
   if (op?.type === 'txn') return sumOfLargerBranch(op, (nested) => copiedBy(store, nested))
   if (op?.type !== 'put' || !op.ignoreValue) return 0
@@ -96,8 +100,11 @@ function sumOfLargerBranch({ success, failure }: TxnRequest, amount: (op: Reques
 }
 
 /**
- * The work of checking the permissions of the user `name`. The user needs permission on every key of each lease in
- * `leaseIds`, so those keys count too. Counting takes time itself, so it stops once the work exceeds `allowedWork`.
+ * The work of checking the permissions of the user `name`, for a request that uses the leases in `leaseIds`. The user
+ * needs permission on every key of those leases, so each key costs one visit plus the comparison of its bytes.
+ *
+ * Adding up the work takes time itself. So this stops early once the sum exceeds `allowedWork`, which is all that the
+ * caller needs to know.
  */
 export function workOfPermissions(
   store: StoreState,
@@ -111,14 +118,15 @@ export function workOfPermissions(
   // For root, the only work is to find that role among the user's roles.
   if (users.isRoot(user)) return user.roles.length
 
-  let work = bytesOfPermissions(users, user) / bytesComparedPerUnit
+  let work = bytesOfUserRoles(users, user) / bytesComparedPerUnit
+  // All keys of a lease are charged, although the real check may stop at the first forbidden one. Members may hold the
+  // keys in different orders, and must still compute the same work.
   for (const id of leaseIds) {
     const lease = leases.get(id)
-    work += lease?.attached.size ?? 0
+    const keyCount = lease?.attached.size ?? 0
+    work += keyCount
     if (work > allowedWork) break
 
-    // Charge for all keys of the lease. A check may stop at the first forbidden key, but members may hold the keys in
-    // different orders, and all must compute the same work.
     work += (lease?.keyBytes ?? 0) / bytesComparedPerUnit
   }
   return work

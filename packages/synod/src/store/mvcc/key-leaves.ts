@@ -40,7 +40,7 @@ export class Leaf {
     return low
   }
 
-  /** Returns the key's ID, or 0 if it is not in this leaf. */
+  /** Returns the key's ID. If the key is not in this leaf, returns 0, which is never an ID. */
   find(table: KeyTable, text: KeyText): KeyId {
     const index = this.indexFor(table, text)
     const found = index < this.length ? this.at(index) : 0

@@ -5,10 +5,13 @@ import { Malformed, type Reader, type Writer } from '../../core/index.ts'
 // Numbers are little-endian. A `u53` is an unsigned integer of up to 53 bits, the most that a JavaScript number holds
 // exactly, and takes eight bytes. Byte strings and lists are preceded by their length.
 
-/** The version of the encoding, which every operation carries. A member rejects versions that it does not know. */
+/** The number of the format in which operations are encoded. A member rejects an operation in any other format. */
 export const operationFormat = 1
 
-/** Writes an operation's first byte: the format in the high four bits, and the operation's `kind` in the low four. */
+/**
+ * Writes an operation's first byte. The high four bits hold the format. The low four hold `kind`, the number that says
+ * which operation follows, such as a put.
+ */
 export function writeKind(out: Writer, kind: number): void {
   out.u8((operationFormat << 4) | kind)
 }

@@ -4,7 +4,7 @@ import { errors, type StoreError } from '../errors.ts'
 import { lastLegacyLevel } from '../levels.ts'
 import { isAlarmType, type Alarm, type Alarms } from '../limits/alarms.ts'
 import { limitAlarms, limitKeys, limitLeases, limitSession, limitUsers } from '../limits/budget-limits.ts'
-import { keysIn, leasesIn, logPass, workOfRequest, workOfUsers } from '../limits/work.ts'
+import { keysIn, leasesIn, workOfLogPass, workOfRequest, workOfUsers } from '../limits/work.ts'
 import { checkTxn, takesSpace } from '../requests/checks.ts'
 import { readId, readLeaseId, readMemberId, readNumber, writeId, writeNumber } from './fields.ts'
 import type { BareOperation, Caller } from './operation-types.ts'
@@ -114,7 +114,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     permission: rootOrMember,
     alarm: needsIntactData,
     // A compaction costs one pass over the revision log.
-    budget: { work: () => logPass },
+    budget: { work: () => workOfLogPass },
   },
   leaseGrant: {
     code: [5],

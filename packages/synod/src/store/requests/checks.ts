@@ -15,19 +15,20 @@ import { compareResults, compareTargets, sortOrders, sortTargets } from '../../w
 import { changeOverhead } from '../mvcc/revisions.ts'
 
 // The checks that a member makes before it _proposes_ a client's request, that is, writes it to the replicated log.
-// They find every error that depends only on the request. Once a request is in the log, every member must apply it, and
-// only errors that depend on the state may still occur. Each check returns an error, or undefined if the request is
-// valid.
+// Once a request is in the log, every member must apply it, so this is the last chance to reject a malformed one.
+//
+// Most checks look only at the request. A few also look at the proposing member's own store, such as its size. Each
+// check returns an error, or undefined if the request may be proposed.
 
-/** The default limit on the operations in each branch of a transaction, counting comparisons and nested operations. */
+/** The default limit on the length of a transaction. `checkNestedTxn` defines how the length is counted. */
 export const txnOperationsMax = 128
 
 /** How deep transactions may nest, whatever the limit on operations. No member decodes a deeper one. */
 export const txnDepthMax = 128
 
 /**
- * The maximum number of keys that a transaction's ranges may read in total. This depends on the state, so each member
- * counts the keys before it applies the transaction.
+ * The maximum number of keys that a transaction's ranges may read in total. The number of keys in a range can change
+ * until the transaction is applied, so every member enforces this limit then.
  */
 export const txnKeysMax = 1_000_000
 
@@ -66,9 +67,9 @@ export function checkDeleteRange(request: DeleteRangeRequest): StoreError | unde
 /**
  * Checks both branches of a transaction, including nested ones. Returns undefined if it is valid.
  *
- * `compacted` is the local store's compacted revision, which is the only state that the check needs. `operationsMax` is
- * a setting of the proposing member. Members may differ in it, because outside Byzantine mode they do not check the
- * length of a transaction again when they apply it.
+ * `compacted` is the revision of the local store's last compaction, or 0 if there was none. `operationsMax` limits the
+ * transaction's length. Members may be configured with different limits, because only the proposing member enforces
+ * its limit. The exception is Byzantine mode, in which every member checks the length again.
  */
 export function checkTxn(
   request: TxnRequest,
@@ -79,12 +80,13 @@ export function checkTxn(
   if (error !== undefined) return error
   if (overlaps(request)) return errors.duplicateKey
 
-  // Outside a transaction, a read at any negative revision means the current one. Inside a transaction, etcd reports a
-  // negative revision as compacted, except for -1 as long as there has been no compaction. etcd does so when it applies
-  // the chosen branch. Synod does so here, for both branches, because members of all releases must apply a transaction
-  // in the same way.
-  const lowestAllowed = compacted === 0 ? -1 : 0
-  return readsBelow(request, lowestAllowed) ? errors.compacted : undefined
+  // etcd rejects a read at a negative revision inside a transaction, with the error "compacted". The one exception is
+  // revision -1 in a store that has never been compacted.
+  //
+  // etcd makes this check when it applies the chosen branch. Synod cannot, because members of all its releases must
+  // apply a transaction in the same way. So the check is made here, where it has to cover both branches.
+  const lowestRevision = compacted === 0 ? -1 : 0
+  return readsBelow(request, lowestRevision) ? errors.compacted : undefined
 }
 
 /** Whether the operation, or any that is nested in it, reads at a revision below `least`. */
@@ -96,7 +98,8 @@ function readsBelow(op: RequestOp, least: number): boolean {
 
 /**
  * Rejects a transaction whose comparisons, in both branches together, would visit so many keys that every member would
- * stall. Only the proposing member can check this: older releases apply such a transaction, so all members must.
+ * stall. It must be rejected before it is proposed. Older releases apply such a transaction if it is in the log, and a
+ * member that rejected it there would end up with different data.
  */
 export function checkComparisons(request: TxnRequest, tree: KeyTree): StoreError | undefined {
   // Comparing each key once is allowed in a store of any size.
@@ -117,14 +120,16 @@ function keysCompared({ compare, success, failure }: TxnRequest, tree: KeyTree):
 }
 
 /**
- * Checks a transaction at one depth of nesting, and those nested in it. `operationsLeft` is what the enclosing
- * transactions have left of the limit. As in etcd, a transaction uses up the length of the longest of its three lists.
+ * Checks a transaction at one depth of nesting, and those nested in it.
+ *
+ * As in etcd, a transaction's length is that of the longest of its three lists. With a limit of 128, a transaction of
+ * length 100 leaves 28 for each transaction that is nested in it. That remainder is passed down as `operationsLeft`.
  */
 function checkNestedTxn(request: TxnRequest, operationsLeft: number, depth: number): StoreError | undefined {
-  const spent = Math.max(request.compare.length, request.success.length, request.failure.length)
-  // A transaction that is nested too deeply may have no operations at all.
-  const allowed = depth < txnDepthMax ? operationsLeft : 0
-  if (spent > allowed) return errors.tooManyOperations
+  const length = Math.max(request.compare.length, request.success.length, request.failure.length)
+  // At the maximum depth, a transaction must be empty, so nothing can be nested any deeper.
+  const lengthMax = depth < txnDepthMax ? operationsLeft : 0
+  if (length > lengthMax) return errors.tooManyOperations
 
   for (const compare of request.compare) {
     const error = checkCompare(compare)
@@ -133,7 +138,7 @@ function checkNestedTxn(request: TxnRequest, operationsLeft: number, depth: numb
 
   for (const branch of [request.success, request.failure]) {
     for (const op of branch) {
-      const error = checkOp(op, operationsLeft - spent, depth)
+      const error = checkOp(op, operationsLeft - length, depth)
       if (error !== undefined) return error
     }
   }

@@ -68,7 +68,7 @@ export class RangeScan {
   }
 }
 
-/** Reading this many changes takes negligible time. */
+/** Reading this many changes takes negligible time, so they are read as one batch. */
 const fewChanges = 1024
 
 /**
@@ -83,7 +83,7 @@ export function* countKeys(store: Ranged, keys: Interval, asOf: Place, pace: Pac
   const logEnd = log.end
   let count = tree.countBetween(keys.start, keys.end)
 
-  // Visiting a key costs about twice as much as reading a change.
+  // Visiting a key costs about twice as much as reading a change. One batch of changes is never worth a scan.
   const isScanCheaper = logEnd - asOf > 2 * count + fewChanges
   if (isScanCheaper) return yield* countOneByOne(new RangeScan(store, keys, asOf), pace)
 
@@ -114,9 +114,9 @@ function* countOneByOne(scan: RangeScan, pace: Pace): Steps<number> {
 function netKeysCreated({ log, table }: Ranged, keys: Interval, from: Place, to: Place): number {
   let sum = 0
   for (let place = from; place < to; place++) {
-    // Version 1 creates a key, and version 0 deletes it. Other changes leave the count as it is. `find` returns the
-    // page of the log that has the change, or undefined if the change has been freed.
+    // The log is stored in pages. There is no page if a compaction has freed the change.
     const page = log.find(place)
+    // A change with version 1 creates its key, and one with version 0 deletes it. Higher versions only update the key.
     if (page === undefined || page.version(place) > 1) continue
 
     const key = page.key(place)

@@ -26,8 +26,10 @@ export interface TxnPath {
 
 /**
  * Evaluates a transaction's comparisons, and those of the nested transactions in the chosen branch. As in etcd, this
- * happens before any operation runs, so all comparisons see the same state: that before the position `end` in the
- * revision log. Comparing a large range takes long, so this yields whenever `pace` says that a step is full.
+ * happens before any operation runs, so all comparisons see the same state. `end` selects that state: it is a position
+ * in the store's log of changes, and only the changes before it count.
+ *
+ * Comparing a large range takes long, so the work is split into steps. This yields whenever `pace` ends a step.
  */
 export function* choosePath(store: Ranged, txn: TxnRequest, end: Place, pace: Pace): Steps<TxnPath> {
   let succeeded = true
@@ -47,7 +49,9 @@ export function* choosePath(store: Ranged, txn: TxnRequest, end: Place, pace: Pa
   return { type: 'path', succeeded, taken }
 }
 
-/** The operations that will run, in order, with nested paths flattened. They are appended to `into`. */
+/**
+ * Returns the operations that will run, in order, with nested paths flattened. The recursion collects them in `into`.
+ */
 export function operationsOf({ taken }: TxnPath, into: PlainOp[] = []): PlainOp[] {
   for (const op of taken) {
     if (op.type === 'path') operationsOf(op, into)
