@@ -6,8 +6,8 @@ import { killProcessTree } from '../base/process-tree.ts'
 import { printError } from '../terminal/output.ts'
 
 /** The exit codes that shells use for a command that is not executable, and for one that does not exist. */
-const notExecutable = 126
-const notFound = 127
+const notExecutableExitCode = 126
+const notFoundExitCode = 127
 
 /** A child process that shares this terminal. */
 export interface Child {
@@ -18,11 +18,13 @@ export interface Child {
 }
 
 /**
- * Runs a user's command without a shell, for `synod lock` and `synod watch`. The first argument is the program and its
- * arguments, and `variables` are added to its environment. On Windows the program may be a `.cmd` file, whose arguments
- * cross-spawn escapes.
+ * Runs a user's command without a shell, for `synod lock` and `synod watch`. `variables` are added to its environment.
+ * It uses cross-spawn because on Windows the program may be a `.cmd` file, whose arguments need escaping for cmd.exe.
  */
-export function runChild([file = '', ...args]: readonly string[], variables: Readonly<Record<string, string>>): Child {
+export function runChild(commandLine: readonly string[], variables: Readonly<Record<string, string>>): Child {
+  const [file = '', ...args] = commandLine
+
+  // Some failures to start are thrown here, and others arrive later as an `error` event.
   let child: ChildProcess
   try {
     child = spawn(file, args, { stdio: 'inherit', env: { ...process.env, ...variables } })
@@ -32,10 +34,14 @@ export function runChild([file = '', ...args]: readonly string[], variables: Rea
 
   const ended = new Promise<number>((resolve, reject) => {
     child.on('error', (error) => reject(cannotRun(file, error)))
-    // Shells report death by a signal as 128 plus the signal's number.
-    child.on('exit', (code, signal) => resolve(code ?? 128 + (signal === null ? 0 : constants.signals[signal])))
+    child.on('exit', (code, signal) => resolve(code ?? exitCodeForSignal(signal)))
   })
   return { kill: (signal) => kill(child, signal), ended }
+}
+
+/** Shells report death by a signal as 128 plus the signal's number. */
+function exitCodeForSignal(signal: NodeJS.Signals | null): number {
+  return 128 + (signal === null ? 0 : constants.signals[signal])
 }
 
 function kill(child: ChildProcess, signal: NodeJS.Signals): void {
@@ -44,7 +50,8 @@ function kill(child: ChildProcess, signal: NodeJS.Signals): void {
     return
   }
 
-  // The child may be cmd.exe, and killing only that would leave the real program running.
+  // On Windows, the child may be the cmd.exe that runs a `.cmd` file. Killing only that would leave the program
+  // running.
   try {
     killProcessTree(child.pid)
   } catch (error) {
@@ -55,6 +62,6 @@ function kill(child: ChildProcess, signal: NodeJS.Signals): void {
 
 function cannotRun(file: string, error: unknown): CommandError {
   const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
-  if (isMissing) return new CommandError(`${file} cannot be run: command not found`, notFound)
-  return new CommandError(`${file} cannot be run: ${messageOf(error)}`, notExecutable)
+  if (isMissing) return new CommandError(`${file} cannot be run: command not found`, notFoundExitCode)
+  return new CommandError(`${file} cannot be run: ${messageOf(error)}`, notExecutableExitCode)
 }

@@ -28,7 +28,10 @@ const userSettings: readonly Setting[] = [
   },
 ]
 
-/** etcdctl's output format flag. Scripts that set it expect exactly etcdctl's output, so other formats are rejected. */
+/**
+ * etcdctl's flag for the output format. `simple` and `table` are accepted and change nothing. The other formats are
+ * rejected, because a script that asks for them would expect exactly etcdctl's output.
+ */
 export const format: Setting = {
   flag: '--write-out',
   short: '-w',
@@ -37,7 +40,7 @@ export const format: Setting = {
   environment: false,
   hidden: true,
   parse: (given) => {
-    // etcdctl also accepts `-w=json`.
+    // etcdctl also accepts `-w=json`, which reaches this function as `=json`.
     const text = given.replace(/^=/, '')
     if (text === 'simple' || text === 'table') return text
     throw new InvalidArgumentError(
@@ -81,6 +84,8 @@ function forDestination(setting: Setting): Setting {
     environment: setting.flag === '--password',
   }
 }
+
+// Flags that only some client commands have.
 
 export const serializable: Setting = {
   flag: '--serializable',

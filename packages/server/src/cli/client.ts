@@ -22,9 +22,10 @@ export interface ClientOptions extends ClientTlsOptions, UserOptions {
 /**
  * A client for the cluster that a command's flags name. Commands get one through `withClient`.
  *
- * The two overrides only record that the cluster has applied a change. `reader` stands for whoever reads this process's
- * standard output. Once `reader.waitsForWrite` is set, a failure to print the result no longer exits with the code
- * that means "not applied".
+ * The base class does the networking. Its `change` sends a write to any endpoint, and its `changeAt` to a given one.
+ * Both are overridden here for the sake of the exit code. A command whose standard output is closed normally exits with
+ * the code that means "not applied", which would be false after a successful write. Setting `reader.waitsForWrite`
+ * tells the output code that a write has been applied.
  */
 export class Client extends Cluster {
   constructor(options: ClientOptions) {
@@ -70,22 +71,26 @@ export class Client extends Cluster {
   }
 }
 
-/** Returns undefined if no user is given. */
+/** Reads `--user` and `--password`. Returns undefined if no user is given. */
 export function credentialsOf({ user, password }: UserOptions): Credentials | undefined {
   // SYNOD_PASSWORD may be set for other commands, so a password without a user is not an error.
   if (user === undefined) return undefined
 
-  // `--user` may be `name:password`. If the password is given separately, a colon is part of the name instead.
-  const colon = password === undefined ? user.indexOf(':') : -1
-  const name = colon < 0 ? user : user.slice(0, colon)
-  const given = password ?? (colon < 0 ? undefined : user.slice(colon + 1))
-  if (name === '' || given === undefined)
+  // With a separate password, all of `--user` is the name, even if it contains a colon.
+  const credentials = password === undefined ? splitAtColon(user) : { name: user, password }
+  if (credentials === undefined || credentials.name === '')
     throw new UsageError('--user: expected name:password, or a name with the password in --password or SYNOD_PASSWORD')
-  return { name, password: given }
+  return credentials
+}
+
+/** Splits `name:password`. Returns undefined if there is no colon. */
+function splitAtColon(text: string): Credentials | undefined {
+  const colon = text.indexOf(':')
+  return colon < 0 ? undefined : { name: text.slice(0, colon), password: text.slice(colon + 1) }
 }
 
 /** Whether the error is a member's demand for a login. */
-export function wantsUser(error: string | undefined): boolean {
+export function isLoginRequired(error: string | undefined): boolean {
   return error?.includes(errors.noUser.message) === true
 }
 
@@ -111,19 +116,22 @@ export async function useClient<Used extends Client, Result>(
   }
 }
 
-/** Whether the message says nothing but that the endpoints refused the connection. */
+/** Whether every endpoint refused the connection. The error's message has one line for each endpoint. */
 export function isRefusedEverywhere({ message }: Error): boolean {
   return message.split('\n').every((failure) => failure.includes('ECONNREFUSED'))
 }
 
-/** Converts the client's errors to a message and an exit code. */
+/** Converts the client library's errors to a message and an exit code. Any other error is returned unchanged. */
 function asCommandError(error: unknown): unknown {
+  // A write got no response, so it may or may not have been applied.
   if (error instanceof Unknown) return new CommandError(error.message, exitCodes.unknown, { cause: error })
   if (error instanceof ClusterReplaced) return new CommandError(`${error.message}. Read the keys again`)
+  // Suggest the oldest revision that can still be read.
   if (error instanceof Compacted) return new CommandError(`${error.message} (--rev ${error.oldest})`)
   if (error instanceof LeaseLost) return new CommandError(error.message)
   if (!(error instanceof Rejected)) return error
 
+  // The request was certainly not applied.
   const hint = isRefusedEverywhere(error)
     ? '\nIs it running? Check --endpoints. `synod cluster dev` starts a local cluster, and `synod start` starts one member.'
     : ''

@@ -1,8 +1,12 @@
 import type { Command, Option } from 'commander'
 import { takesValue } from '../config/options.ts'
 
-// The scripts that `synod completion` prints. Each script lists all commands and flags, so that pressing Tab starts no
-// process. It follows the words typed so far to a `Place` in the tree of commands, and offers what may come there.
+// Generates the scripts that `synod completion` prints. Each script contains a table of all commands and their flags,
+// so that pressing Tab starts no process. When it runs, a script does three things:
+//
+// 1. It finds the command typed so far, such as ` lease grant`, and keeps that path in its variable `at`.
+// 2. It looks up that path in the table, to get the command's subcommands and flags.
+// 3. It offers the flag's values if the previous word is a flag that takes one, and otherwise subcommands or flags.
 
 /** Something that the shell may offer: a subcommand, a fixed argument or a flag. */
 interface Word {
@@ -16,7 +20,7 @@ interface Flag extends Word {
 }
 
 /** A command, and what may come after it. */
-interface Place {
+interface CommandEntry {
   /** The subcommands that lead here, each after a space, such as ` lease grant`. Empty for the root. */
   readonly path: string
   /** The subcommands and fixed arguments. */
@@ -26,8 +30,8 @@ interface Place {
 
 const help: Flag = { word: '--help', description: 'Show this help', values: undefined }
 
-/** Flattens the tree of commands: returns this command's place, and then those of all its subcommands. */
-function placesOf(command: Command, path: string): Place[] {
+/** Flattens the tree of commands: returns this command's entry, and then those of all its subcommands. */
+function entriesOf(command: Command, path: string): CommandEntry[] {
   const { commands, options, registeredArguments } = command
   const words = [
     ...commands.map((subcommand) => ({ word: subcommand.name(), description: subcommand.description() })),
@@ -36,7 +40,7 @@ function placesOf(command: Command, path: string): Place[] {
   const flags = [...options.filter(({ hidden }) => !hidden).map(flagOf), help]
   return [
     { path, words, flags },
-    ...commands.flatMap((subcommand) => placesOf(subcommand, `${path} ${subcommand.name()}`)),
+    ...commands.flatMap((subcommand) => entriesOf(subcommand, `${path} ${subcommand.name()}`)),
   ]
 }
 
@@ -45,48 +49,56 @@ function flagOf(option: Option): Flag {
   return { word: long ?? '', description, values: takesValue(option) ? argChoices : undefined }
 }
 
-/** The paths of all commands except the root, which is the first place, as one `case` pattern for bash and zsh. */
-function pathsOf(places: readonly Place[]): string {
-  return places
-    .slice(1)
-    .map(({ path }) => `'${path}'`)
-    .join('|')
+/** A `case` pattern for bash and zsh that matches the path of any subcommand, such as `' lease'|' lease grant'`. */
+function subcommandPattern(entries: readonly CommandEntry[]): string {
+  const [_root, ...subcommands] = entries
+  return subcommands.map(({ path }) => `'${path}'`).join('|')
 }
 
-/** One line of the script for each flag with a fixed set of values. `line` gets the command's path plus the flag. */
-function choicesOf(places: readonly Place[], line: (place: string, values: string) => string): string {
-  const lines = places.flatMap(({ path, flags }) =>
-    flags.flatMap(({ word, values = [] }) => (values.length === 0 ? [] : [line(`${path} ${word}`, values.join(' '))])),
-  )
-  return lines.join('\n')
+/**
+ * One `case` branch for each flag that has a fixed set of values. `formatCase` writes the branch in the shell's syntax,
+ * from a label such as ` start --engine` and the values, separated by spaces.
+ */
+function fixedValueCases(
+  entries: readonly CommandEntry[],
+  formatCase: (label: string, values: string) => string,
+): string {
+  const cases: string[] = []
+  for (const { path, flags } of entries) {
+    for (const { word, values = [] } of flags) {
+      if (values.length > 0) cases.push(formatCase(`${path} ${word}`, values.join(' ')))
+    }
+  }
+  return cases.join('\n')
 }
 
 /** The flags that take an arbitrary value. */
-function freeValueFlagsOf({ flags }: Place): string {
+function freeValueFlagsOf({ flags }: CommandEntry): string {
   return flags.flatMap(({ word, values }) => (values?.length === 0 ? [word] : [])).join(' ')
 }
 
-// In the scripts below, `at` is the path of the command typed so far, and `valued` lists its flags that take an
-// arbitrary value. After such a flag, the shell offers file names.
-
-function bash(places: readonly Place[]): string {
-  const list = (words: readonly Word[]): string => words.map(({ word }) => word).join(' ')
-  const line = (place: Place): string =>
-    `    '${place.path}') words='${list(place.words)}' flags='${list(place.flags)}' valued='${freeValueFlagsOf(place)}' ;;`
+/**
+ * In the script, `valued` lists the command's flags that take an arbitrary value. After such a flag the script offers
+ * no words, and `-o default` then makes bash offer file names.
+ */
+function bash(entries: readonly CommandEntry[]): string {
+  const wordList = (words: readonly Word[]): string => words.map(({ word }) => word).join(' ')
+  const caseFor = (entry: CommandEntry): string =>
+    `    '${entry.path}') words='${wordList(entry.words)}' flags='${wordList(entry.flags)}' valued='${freeValueFlagsOf(entry)}' ;;`
 
   return `# Completion of synod for bash: source <(synod completion bash)
 _synod() {
   local current="\${COMP_WORDS[COMP_CWORD]}" previous="\${COMP_WORDS[COMP_CWORD-1]}" at='' words flags valued i
   for ((i = 1; i < COMP_CWORD; i++)); do
-    case "$at \${COMP_WORDS[i]}" in ${pathsOf(places)}) at+=" \${COMP_WORDS[i]}" ;; *) break ;; esac
+    case "$at \${COMP_WORDS[i]}" in ${subcommandPattern(entries)}) at+=" \${COMP_WORDS[i]}" ;; *) break ;; esac
   done
   case "$at" in
-${places.map(line).join('\n')}
+${entries.map(caseFor).join('\n')}
   esac
   if [[ "$current" == -* || -z "$words" ]]; then words=$flags; fi
   if [[ " $valued " == *" $previous "* ]]; then words=''; fi
   case "$at $previous" in
-${choicesOf(places, (place, values) => `    '${place}') words='${values}' ;;`)}
+${fixedValueCases(entries, (label, values) => `    '${label}') words='${values}' ;;`)}
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
 }
@@ -94,12 +106,17 @@ complete -o default -F _synod synod
 `
 }
 
-function zsh(places: readonly Place[]): string {
+/**
+ * In zsh, `words` is the command line, so the script calls the subcommands `found`. `_describe` offers a list of
+ * `word:description` items. `valued[(Ie)$previous]` is nonzero if the previous word is a flag with an arbitrary value,
+ * and `_files` then offers file names.
+ */
+function zsh(entries: readonly CommandEntry[]): string {
   const quoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`
-  const list = (words: readonly Word[]): string =>
+  const wordList = (words: readonly Word[]): string =>
     words.map(({ word, description }) => quoted(`${word}:${description.replaceAll(':', String.raw`\:`)}`)).join(' ')
-  const line = (place: Place): string =>
-    `    ('${place.path}') found=(${list(place.words)}) flags=(${list(place.flags)}) valued=(${freeValueFlagsOf(place)}) ;;`
+  const caseFor = (entry: CommandEntry): string =>
+    `    ('${entry.path}') found=(${wordList(entry.words)}) flags=(${wordList(entry.flags)}) valued=(${freeValueFlagsOf(entry)}) ;;`
 
   return `#compdef synod
 # Completion of synod for zsh: source <(synod completion zsh), after compinit
@@ -107,13 +124,13 @@ _synod() {
   local previous="\${words[CURRENT-1]}" at='' i
   local -a found flags valued
   for ((i = 2; i < CURRENT; i++)); do
-    case "$at \${words[i]}" in (${pathsOf(places)}) at+=" \${words[i]}" ;; (*) break ;; esac
+    case "$at \${words[i]}" in (${subcommandPattern(entries)}) at+=" \${words[i]}" ;; (*) break ;; esac
   done
   case "$at" in
-${places.map(line).join('\n')}
+${entries.map(caseFor).join('\n')}
   esac
   case "$at $previous" in
-${choicesOf(places, (place, values) => `    ('${place}') found=(${values}); _describe value found; return ;;`)}
+${fixedValueCases(entries, (label, values) => `    ('${label}') found=(${values}); _describe value found; return ;;`)}
   esac
   if (( \${valued[(Ie)$previous]} )); then _files
   elif [[ "\${words[CURRENT]}" == -* ]]; then _describe flag flags
@@ -125,7 +142,8 @@ compdef _synod synod
 `
 }
 
-function fish(places: readonly Place[]): string {
+/** fish takes one `complete` line for each word or flag. Its condition (-n) tests that the command's path is typed. */
+function fish(entries: readonly CommandEntry[]): string {
   const quoted = (text: string): string => `'${text.replaceAll('\\', '\\\\').replaceAll("'", String.raw`\'`)}'`
   // In fish, -r means that the flag requires a value, and -x -a that the value must be one of a list.
   const valueOptions = (values: Flag['values']): string => {
@@ -133,7 +151,7 @@ function fish(places: readonly Place[]): string {
     return values.length === 0 ? ' -r' : ` -x -a ${quoted(values.join(' '))}`
   }
 
-  const lines = places.flatMap(({ path, words, flags }) => {
+  const lines = entries.flatMap(({ path, words, flags }) => {
     const start = `complete -c synod -n ${quoted(`__synod_at '${path}'`)}`
     return [
       ...words.map(({ word, description }) => `${start} -f -a ${word} -d ${quoted(description)}`),
@@ -143,7 +161,7 @@ function fish(places: readonly Place[]): string {
       }),
     ]
   })
-  const paths = places.slice(1).map(({ path }) => quoted(path))
+  const paths = entries.slice(1).map(({ path }) => quoted(path))
 
   return `# Completion of synod for fish: synod completion fish | source
 function __synod_at
@@ -160,10 +178,10 @@ ${lines.join('\n')}
 
 export type Shell = 'bash' | 'zsh' | 'fish'
 
-const shells: Readonly<Record<Shell, (places: readonly Place[]) => string>> = { bash, zsh, fish }
+const shells: Readonly<Record<Shell, (entries: readonly CommandEntry[]) => string>> = { bash, zsh, fish }
 
 export const shellNames: readonly string[] = Object.keys(shells)
 
 export function completionFor(shell: Shell, program: Command): string {
-  return shells[shell](placesOf(program, ''))
+  return shells[shell](entriesOf(program, ''))
 }

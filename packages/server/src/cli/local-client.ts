@@ -9,9 +9,10 @@ import { Client, credentialsOf, useClient } from './client.ts'
 import type { ClientOptions } from './client.ts'
 import { withPassword } from './auth/password-input.ts'
 
+/** gRPC metadata: the headers of a call. */
 type Metadata = Readonly<Record<string, string>>
 
-/** Tells a member that its own state is good enough. etcd ignores it. */
+/** Lets a member respond from its own state, without confirming with a quorum that it is current. etcd ignores it. */
 export const acceptStale: Metadata = { 'synod-serializable': 'true' }
 /** Makes a member without a leader refuse the call immediately. */
 export const requireLeader: Metadata = { hasleader: 'true' }
@@ -20,9 +21,15 @@ export const requireLeader: Metadata = { hasleader: 'true' }
 const headStartMs = 1000
 
 /**
- * A read-only client that works without a quorum. A normal login is a write to the log, so this client logs in at each
- * member separately, against that member's own list of users. Each call has the whole command timeout, so that a
- * frozen member does not use up the time of the others.
+ * A read-only client that works even if the cluster has no quorum, for commands such as `synod status`. It differs from
+ * an ordinary `Client` in two ways:
+ *
+ * - An ordinary login is a write to the replicated log, which needs a quorum. This client instead logs in at each
+ *   member separately, and that member checks the password against its own copy of the users.
+ * - Each call has the whole command timeout, so that a frozen member does not use up the time of the others.
+ *
+ * A call is described by three arguments: the method's path, a function that writes the request, and one that reads the
+ * response. `rpc(...)` returns those three, ready to be spread.
  */
 export class LocalClient extends Client {
   private readonly credentials: Credentials | undefined
@@ -73,6 +80,7 @@ export class LocalClient extends Client {
     return super.askOne(endpoint, path, write, read, timeout, { ...acceptStale, ...userMetadata, ...metadata })
   }
 
+  /** Like `askOne`, but takes the response of whichever endpoint gives one first. */
   override async ask<Answer>(
     path: string,
     write: (out: ProtoWriter) => void,
@@ -93,19 +101,22 @@ export class LocalClient extends Client {
     }
   }
 
-  /** Asks the endpoints in order until one succeeds. Rejects with a `Rejected` that lists every failure. */
+  /**
+   * Returns the first successful response. The next endpoint is asked when the earlier ones have failed or have used up
+   * their head start, but a late response from them still counts. If all fail, rejects with a `Rejected`.
+   */
   async firstResponse<Answer>(ask: (endpoint: Endpoint) => Promise<Answer>): Promise<Answer> {
     const attempts: Promise<Answer>[] = []
     for (const endpoint of this.endpoints) {
       attempts.push(ask(endpoint))
-      if (await succeedsSoon(attempts)) break
+      if (await anySucceedsWithinHeadStart(attempts)) break
     }
 
     try {
       return await Promise.any(attempts)
     } catch (error) {
       if (!isInstance(error, AggregateError)) throw error
-      throw rejection(this.endpoints, error.errors.map(grpcErrorOnly))
+      throw combineFailures(this.endpoints, error.errors.map(grpcErrorOnly))
     }
   }
 }
@@ -125,19 +136,26 @@ export function grpcErrorOnly(error: unknown): GrpcError {
 }
 
 /** Resolves with true once an attempt succeeds, and with false if all fail or `headStartMs` passes first. */
-async function succeedsSoon(attempts: readonly Promise<unknown>[]): Promise<boolean> {
+async function anySucceedsWithinHeadStart(attempts: readonly Promise<unknown>[]): Promise<boolean> {
   return new Promise((resolve) => {
     const timer = startTimeout(() => resolve(false), headStartMs)
-    const settle = (succeeded: boolean) => (): void => {
+    const finish = (succeeded: boolean): void => {
       clearTimeout(timer)
       resolve(succeeded)
     }
-    Promise.any(attempts).then(settle(true), settle(false))
+    Promise.any(attempts).then(
+      () => finish(true),
+      () => finish(false),
+    )
   })
 }
 
-/** Combines the failures of all endpoints. A refusal, such as a wrong password, is reported alone. */
-function rejection(endpoints: readonly Endpoint[], failures: readonly GrpcError[]): Rejected {
+/**
+ * Makes one error from the failures of all endpoints, which are in the order of `endpoints`. If a member has refused
+ * the request itself, as for a wrong password, that is the real cause and is reported alone. A member that is
+ * unreachable, too slow or only a learner says nothing about the request.
+ */
+function combineFailures(endpoints: readonly Endpoint[], failures: readonly GrpcError[]): Rejected {
   const refusal = failures.find(
     ({ code, message }) =>
       code !== Code.unavailable &&

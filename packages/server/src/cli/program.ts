@@ -35,29 +35,32 @@ import { addLab, addRegisteredProtocols } from '../study/program.ts'
 type Environment = Readonly<Record<string, string | undefined>>
 
 /**
- * The `synod` command line, as called by main.ts. Runs the command in `given`, which has the form of `process.argv`
- * (so index 2 is the command's name), and returns the exit code. A failure that the user can fix is printed as one
- * message on standard error, without a stack trace.
+ * The `synod` command line, as called by main.ts. Runs the command in `processArgv`, which has the form of
+ * `process.argv` (so index 2 is the command's name), and returns the exit code. A failure that the user can fix is
+ * printed as one message on standard error, without a stack trace.
  *
  * Each group of commands has a `*-program.ts` file that declares its flags and help. The code that runs a command is
  * imported only when it is needed, which keeps the start fast. A command reports its exit code through `done`.
  */
-export async function run(given: readonly string[], environment: Environment): Promise<number> {
-  const argv = withEtcdCommand(given)
+export async function run(processArgv: readonly string[], environment: Environment): Promise<number> {
+  // If this program was started under the name `etcd`, it runs as `synod etcd`.
+  const argv = withEtcdCommand(processArgv)
   let exitCode: number = exitCodes.ok
-  const program = programFor(argv, environment, (code) => {
+  const program = smallestProgramFor(argv, environment, (code) => {
     exitCode = code
   })
+  // `simulate` and `explore` get some of their arguments from the protocols, which are loaded only if needed.
   await addRegisteredProtocols(program, argv)
 
   try {
+    // Check the SYNOD_* variables against the settings that the commands declare.
     checkEnvironment(environment, program)
     await program.parseAsync(expandBooleanFlags(argv, program))
     return exitCode
   } catch (error) {
     // commander has printed the error already.
     if (error instanceof CommanderError) {
-      const hint = hints[argv[2] ?? '']
+      const hint = unknownOptionHints[argv[2] ?? '']
       if (error.code === 'commander.unknownOption' && hint !== undefined) printError(hint)
       return exitCodeOf(error.exitCode)
     }
@@ -71,7 +74,7 @@ export async function run(given: readonly string[], environment: Environment): P
 const keyHint = 'A key that begins with - goes after --, as in: synod'
 
 /** Hints by command, for an argument that begins with `-` but is not a flag. */
-const hints: Readonly<Record<string, string>> = {
+const unknownOptionHints: Readonly<Record<string, string>> = {
   get: `${keyHint} get -- -key`,
   del: `${keyHint} del -- -key`,
   watch: `${keyHint} watch -- -key. So does a command with flags: synod watch key -- ls -l`,
@@ -104,10 +107,12 @@ command's help lists. Flags override them.
 A key that begins with - goes after --, as in: synod get -- -key`
 
 /**
- * Defining all commands would take a fifth of the time of `synod get`. A command on keys therefore gets only its own
- * group, and `start` only itself, unless the environment has a variable that must be checked against the others.
+ * Defines only as many commands as this command line needs, because defining all would take a fifth of the time of
+ * `synod get`. It first tries a small program with only `start`, or only the commands on keys. The full program is
+ * needed if the command is another one, or if the environment has a SYNOD_* variable that the small program does not
+ * know: only the full program can tell whether that variable is valid.
  */
-function programFor(argv: readonly string[], environment: Environment, done: Done): Command {
+function smallestProgramFor(argv: readonly string[], environment: Environment, done: Done): Command {
   const program = emptyProgram(environment)
   if (argv[2] === 'start') addStart(program, environment, done)
   else addKvCommands(program, done, argumentsAfterDashes(argv))
@@ -137,7 +142,7 @@ function emptyProgram(environment: Environment): Command {
     .addHelpText('after', examples)
 
   program.hook('preAction', (_, command) => applyDefaultDataDir(command, environment))
-  program.hook('preAction', (_, command) => checkForeignVariables(command, environment))
+  program.hook('preAction', (_, command) => checkVariablesMeantForEtcd(command, environment))
   return program
 }
 
@@ -146,9 +151,9 @@ export function createProgram(argv: readonly string[], environment: Environment,
   const program = emptyProgram(environment)
   program.commandsGroup('Run a server:')
   addStart(program, environment, done)
-  // `synod etcd` applies the ETCD_* variables itself. Its completer gets an empty environment, so as not to warn that
-  // they are ignored.
-  addEtcd(program, environment, settingsCompleter({}), done)
+  // The hook normally warns that the ETCD_* variables are ignored. `synod etcd` does apply them, so its hook is given
+  // an empty environment.
+  addEtcd(program, environment, memberSettingsHook({}), done)
   addDevCluster(program, environment, done)
   addKubernetes(program, done)
 
@@ -163,11 +168,11 @@ export function createProgram(argv: readonly string[], environment: Environment,
   const doctorDescription = 'Diagnose this machine, a data directory and a cluster. Says how to fix each problem.'
   addDoctor(
     addCommand(program, 'doctor', doctorDescription, []),
-    settingsCompleter(environment),
+    memberSettingsHook(environment),
     async (options, asked) => {
       const { doctor } = await import('./doctor/command.ts')
-      // With --etcd, the settings are read as by `synod etcd`.
-      done(await doctor(options, asked, settingsCompleter({})))
+      // This second hook is for --etcd, which reads the settings as `synod etcd` does.
+      done(await doctor(options, asked, memberSettingsHook({})))
     },
   )
 
@@ -192,10 +197,11 @@ export function createProgram(argv: readonly string[], environment: Environment,
 }
 
 /**
- * Warns of etcd's and etcdctl's environment variables, which Synod does not read, or rejects them. Client commands are
- * checked here, and so is `restore`: it has a member's settings, but no log in which a member would report them.
+ * Synod does not read the environment variables of etcd and etcdctl, so a user who has set them gets a warning or an
+ * error. Commands that run a member report this in the member's log. This function covers the commands without a log:
+ * the client commands, and `restore`.
  */
-function checkForeignVariables(command: Command, environment: Environment): void {
+function checkVariablesMeantForEtcd(command: Command, environment: Environment): void {
   const isClientCommand = command.options.some(({ long }) => long === '--endpoints')
   if (isClientCommand) for (const warning of checkEtcdctlVariables(command, environment)) printWarning(warning)
 
@@ -207,20 +213,25 @@ function checkForeignVariables(command: Command, environment: Environment): void
 
 /**
  * Returns a hook that completes a member's settings before the command runs. It applies the configuration file, which
- * flags and environment variables override, and translates etcd's flags. It leaves its warnings in the option `ignored`
- * and its errors in `unread`, for the command to report.
+ * flags and environment variables override, and translates etcd's flags.
+ *
+ * The hook prints nothing. It passes what it finds to the command as three extra options:
+ *
+ * - `settingLines`: where the configuration file has each setting, for error messages.
+ * - `ignored`: warnings about settings that have no effect.
+ * - `unread`: errors about ETCD_* variables that would be unsafe to ignore.
  */
-function settingsCompleter(environment: Environment): (command: Command) => Promise<void> {
+function memberSettingsHook(environment: Environment): (command: Command) => Promise<void> {
   return async (command) => {
     const { configFile } = command.opts<StartOptions>()
     const warnings: string[] = []
     if (configFile !== undefined) {
       const { applyConfigFile } = await import('../config/config-file.ts')
-      const given = applyConfigFile(command, configFile)
-      if (given.lines.size === 0) warnings.push(`--config-file ${configFile} sets nothing`)
-      warnings.push(...given.overridden)
+      const fileSettings = applyConfigFile(command, configFile)
+      if (fileSettings.lines.size === 0) warnings.push(`--config-file ${configFile} sets nothing`)
+      warnings.push(...fileSettings.overridden)
       checkAbandonedDataDir(command, environment)
-      command.setOptionValue('settingLines', given)
+      command.setOptionValue('settingLines', fileSettings)
     }
 
     warnings.push(...takeEtcdFlags(command))
@@ -252,7 +263,7 @@ Examples:
     --insecure-peers
   synod certificates create --help        # how to set up TLS`,
     )
-    .hook('preAction', settingsCompleter(environment))
+    .hook('preAction', memberSettingsHook(environment))
     .action(async (options: StartOptions) => done(await (await import('./start/start.ts')).start(options)))
 }
 
@@ -295,7 +306,7 @@ function addDevCluster(program: Command, environment: Environment, done: Done): 
 
   addEtcdFlags(dev)
     .addHelpText('after', '\nExamples:\n  synod cluster dev --nodes 5\n  synod cluster dev --tls --data-dir tls-data')
-    .hook('preAction', settingsCompleter(environment))
+    .hook('preAction', memberSettingsHook(environment))
     .action(async (options: DevOptions) =>
       done(await (await import('./dev/cluster-dev.ts')).clusterDev(options, environment)),
     )

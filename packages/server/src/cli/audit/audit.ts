@@ -28,34 +28,35 @@ export async function audit(directories: readonly string[], options: AuditOption
   const [first] = journals
   if (first === undefined) throw new UsageError('specify at least one data directory')
 
-  const ofOtherCluster = journals.find(({ cluster }) => cluster !== first.cluster)
-  if (ofOtherCluster !== undefined) {
+  const foreignJournal = journals.find(({ cluster }) => cluster !== first.cluster)
+  if (foreignJournal !== undefined) {
     throw new UsageError(
-      `${ofOtherCluster.directory} belongs to cluster ${ofOtherCluster.cluster}, but ${first.directory} to ${first.cluster}: audit each cluster separately`,
+      `${foreignJournal.directory} belongs to cluster ${foreignJournal.cluster}, but ${first.directory} to ${first.cluster}: audit each cluster separately`,
     )
   }
 
-  const signersFile = options.signersFile ?? signersBeside(directories)
-  const verdict = verdictOn(journals, first.cluster, keysIn(signersFile))
-  const { liars } = verdict
+  const signersFile = options.signersFile ?? findDevSignersFile(directories)
+  const verdict = verdictOn(journals, first.cluster, readPublicKeys(signersFile))
+  const { liars: faultyMembers } = verdict
   const incompleteReason = whyIncomplete(verdict, signersFile)
 
-  // A proof holds even if the audit is incomplete, but a clean result does not.
-  if (incompleteReason !== undefined && liars.length === 0) throw new UsageError(incompleteReason)
+  // Two contradictory signatures prove a fault, even if other members could not be checked. But finding no fault means
+  // nothing unless everyone was checked, so that case is an error.
+  if (incompleteReason !== undefined && faultyMembers.length === 0) throw new UsageError(incompleteReason)
   if (incompleteReason !== undefined) printError(`Other members may also be faulty: ${incompleteReason}`)
   for (const { directory } of journals.filter(({ isDamaged }) => isDamaged))
     printError(`Other members may also be faulty: the journal of ${directory} has records that cannot be read`)
 
-  if (options.json === true) printJson({ liars: liars.map(faultyMemberJson) })
-  else printFaultyMembers(liars)
-  return liars.length === 0 ? exitCodes.ok : exitCodes.failed
+  if (options.json === true) printJson({ liars: faultyMembers.map(faultyMemberJson) })
+  else printFaultyMembers(faultyMembers)
+  return faultyMembers.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 
 /**
  * Finds the signers file, which lists the members' public keys, when `--signers-file` is not given. `synod cluster dev`
  * keeps it in a `certificates` directory beside the data directories of its members.
  */
-function signersBeside(directories: readonly string[]): string {
+function findDevSignersFile(directories: readonly string[]): string {
   const found = directories
     .map((directory) => resolve(directory))
     .map((directory) => join(dirname(directory), 'certificates', 'members', basename(directory), 'signers'))
@@ -68,7 +69,7 @@ function signersBeside(directories: readonly string[]): string {
   )
 }
 
-function keysIn(signersFile: string): Keys {
+function readPublicKeys(signersFile: string): Keys {
   const keys = [...signersIn(signersFile)].map(([name, base64]) => {
     const publicKey = createPublicKey({ key: Buffer.from(base64, 'base64'), format: 'der', type: 'spki' })
     return [name, publicKey] as const
@@ -82,16 +83,18 @@ function keysIn(signersFile: string): Keys {
  * the signers file. Returns undefined if every such member was checked.
  */
 function whyIncomplete({ withKey, withoutKey }: Verdict, signersFile: string): string | undefined {
-  if (withoutKey.length === 0)
-    return withKey.length === 0 ? 'these journals hold no votes: specify the directories of other members' : undefined
+  const hasNoVoters = withKey.length === 0 && withoutKey.length === 0
+  if (hasNoVoters) return 'these journals hold no votes: specify the directories of other members'
   if (withKey.length === 0)
     return `no signature in these journals matches a key in ${signersFile}: use this cluster's --signers-file`
-  return `${signersFile} has no key for member ${withoutKey.join(', ')}: use the newest member's --signers-file`
+  if (withoutKey.length > 0)
+    return `${signersFile} has no key for member ${withoutKey.join(', ')}: use the newest member's --signers-file`
+  return undefined
 }
 
-function printFaultyMembers(liars: readonly FaultyMember[]): void {
-  if (liars.length === 0) return printLine('No member contradicts itself in these journals.')
-  for (const { name, first, second } of liars) printLine(`${name} has signed both:\n  ${first}\n  ${second}`)
+function printFaultyMembers(members: readonly FaultyMember[]): void {
+  if (members.length === 0) return printLine('No member contradicts itself in these journals.')
+  for (const { name, first, second } of members) printLine(`${name} has signed both:\n  ${first}\n  ${second}`)
 }
 
 function faultyMemberJson({
@@ -112,7 +115,7 @@ function faultyMemberJson({
   }
 }
 
-/** Reads a member's journal without changing it, and replays it to learn the voters of each configuration. */
+/** Reads a member's journal, which is its on-disk log of protocol records, without changing it. */
 async function readJournal(directory: string): Promise<Journal & { readonly isDamaged: boolean }> {
   const disk = new ReadOnlyDisk(directory)
   const files = new Directory(disk, nativeChecksum)
@@ -131,16 +134,26 @@ async function readJournal(directory: string): Promise<Journal & { readonly isDa
   )
   if (isError(scan)) throw new UsageError(`${directory}: ${scan.message}`)
 
-  // Replay the records with PBFT's own `fold`, as a restarting member does. A membership change takes effect only with
-  // the members' consent, so the replay needs `consentIn` to read that from the requests.
+  // A "hole" is a part of the journal that cannot be read.
+  const isDamaged = scan.items.some(({ type }) => type === 'hole')
+  return { directory, cluster: identity.cluster, ...replay(scan), isDamaged }
+}
+
+/**
+ * Collects a journal's records, and the voters of each "configuration": PBFT numbers the memberships that a cluster has
+ * had. To learn the voters, it rebuilds the member's state with `fold`, record by record, as a restarting member does.
+ */
+function replay(scan: Scan<Durable>): Pick<Journal, 'groups' | 'records'> {
+  // The state starts without voters, and learns them from the records.
   const state = initialState([])
+  // To apply membership changes as the member did, PBFT needs the same two functions for interpreting requests.
   const options = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }
-  // The voters, by configuration number.
   const groups = new Map<number, Group>()
   const records: Durable[] = []
+
   for (const item of scan.items) {
-    // A hole is a part of the journal that cannot be read, and `lose` tells the replay that records are missing. The
-    // records after it do not continue the state, but they are still evidence.
+    // `lose` marks the state as having missed records. The records after a hole then no longer continue the state, but
+    // their signatures are still evidence, so they are collected like the others.
     if (item.type === 'hole') lose(state)
     for (const record of recordsIn(item)) {
       records.push(record)
@@ -150,10 +163,10 @@ async function readJournal(directory: string): Promise<Journal & { readonly isDa
     }
   }
 
-  const isDamaged = scan.items.some(({ type }) => type === 'hole')
-  return { directory, cluster: identity.cluster, groups, records, isDamaged }
+  return { groups, records }
 }
 
+/** An item of the journal is a batch of records, a checkpoint (one record that sums up the state), or a hole. */
 function recordsIn(item: Scan<Durable>['items'][number]): readonly Durable[] {
   if (item.type === 'records') return item.records
   return item.type === 'checkpoint' ? [item.record] : []

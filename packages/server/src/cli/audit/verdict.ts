@@ -3,15 +3,20 @@ import { Audit } from 'synod/internal/protocols/pbft'
 import type { Contradiction, Durable, Group } from 'synod/internal/protocols/pbft'
 import { nativeDigest } from 'synod/internal/runtime'
 
-// A Byzantine member can publish any name, and can put any ID next to a signature in its own journal. So a member is
-// identified here only by its key, and named only by the signers file.
+// In PBFT, members sign their votes and store the votes that they receive in their journals. A member that has signed
+// two contradictory votes has thereby proven itself faulty.
+//
+// A faulty member can publish any name, and can put any member's ID next to a signature in its own journal. So neither
+// is trusted here. A member is identified only by the key that verifies its signature, and its name comes from the
+// operator's signers file, which lists the public keys.
 
 /** The contents of one member's journal. */
 export interface Journal {
   readonly directory: string
   readonly cluster: string
-  /** The voters, by configuration number. */
+  /** The voters of each membership that the cluster has had, by the number of that membership. */
   readonly groups: ReadonlyMap<number, Group>
+  /** What PBFT has stored, including the signed votes. */
   readonly records: readonly Durable[]
 }
 
@@ -43,29 +48,33 @@ export interface Verdict {
  */
 export function verdictOn(journals: readonly Journal[], cluster: string, keys: Keys): Verdict {
   const groups = new Map(journals.flatMap((journal) => [...journal.groups]))
-  const auditOf = (records: readonly Durable[], verify: Verify): Audit => {
+
+  // An `Audit` looks for contradictions among the votes whose signatures `verify` accepts.
+  const runAudit = (records: readonly Durable[], verify: Verify): Audit => {
     const audit = new Audit({ env: { verify, digest: nativeDigest }, options: { instance: cluster }, groups })
     for (const record of records) audit.add(record)
     return audit
   }
 
-  // Audit once per key, accepting only that key's signatures. Any contradiction is then that member's.
+  // Run one audit for each key, with a `verify` that ignores the claimed signer and accepts only this key. Any
+  // contradiction that is found was then signed by the key's owner.
   const allRecords = journals.flatMap(({ records }) => records)
   const liars = keys.names.toSorted().flatMap((name): FaultyMember[] => {
-    const [found] = auditOf(allRecords, (_, statement, signature) =>
+    const [found] = runAudit(allRecords, (_, statement, signature) =>
       keys.verify(name, statement, signature),
     ).contradictions
     return found === undefined ? [] : [{ ...found, name }]
   })
 
-  // Find the voters whose signatures match no key, because the audit says nothing about them.
+  // The audits above cannot see a voter whose key is missing from the signers file. Find out whether there are any.
   const voters = new Set<NodeId>()
   const withKey = new Set<NodeId>()
   const byAnyKey: Verify = (_, statement, signature) =>
     keys.names.some((name) => keys.verify(name, statement, signature))
   for (const { records } of journals) {
-    // An honest member stores only valid votes, so checking one per signer is enough.
-    for (const [id, isSigned] of auditOf(records, byAnyKey).voters) {
+    // `voters` says of each member that voted whether its signature is valid. It checks one vote per member, which is
+    // enough, because an honest member stores only valid votes.
+    for (const [id, isSigned] of runAudit(records, byAnyKey).voters) {
       voters.add(id)
       if (isSigned) withKey.add(id)
     }

@@ -22,7 +22,7 @@ import { readNewPassword } from './password-input.ts'
 const permissionNames = ['read', 'write', 'readwrite']
 
 /** Makes a change, and prints the same confirmation as etcdctl. */
-async function change(options: ClientOptions, call: Rpc<unknown>, confirmation: string): Promise<number> {
+async function applyAndConfirm(options: ClientOptions, call: Rpc<unknown>, confirmation: string): Promise<number> {
   await withClient(options, async (client) => client.change(...call))
   if (options.json === true) printJson({})
   else printLine(printable(confirmation))
@@ -37,11 +37,11 @@ async function ask<Response>(options: ClientOptions, call: Rpc<Response>): Promi
 // Authentication
 
 export async function authEnable(options: ClientOptions): Promise<number> {
-  return change(options, rpc('/etcdserverpb.Auth/AuthEnable'), 'Authentication Enabled')
+  return applyAndConfirm(options, rpc('/etcdserverpb.Auth/AuthEnable'), 'Authentication Enabled')
 }
 
 export async function authDisable(options: ClientOptions): Promise<number> {
-  return change(options, rpc('/etcdserverpb.Auth/AuthDisable'), 'Authentication Disabled')
+  return applyAndConfirm(options, rpc('/etcdserverpb.Auth/AuthDisable'), 'Authentication Disabled')
 }
 
 export async function authStatus(options: ClientOptions): Promise<number> {
@@ -66,7 +66,7 @@ export async function userAdd(name: string, options: UserAddOptions): Promise<nu
   if (password === '' && !noPassword) throw new UsageError('the password is empty: give one, or use --no-password')
 
   const request = { name: user, password, options: { noPassword } }
-  return change(options, rpc('/etcdserverpb.Auth/UserAdd', request), `User ${user} created`)
+  return applyAndConfirm(options, rpc('/etcdserverpb.Auth/UserAdd', request), `User ${user} created`)
 }
 
 /** Takes the password from `--new-user-password`, or from `name:password`, or else from standard input. */
@@ -83,21 +83,21 @@ async function newCredentials(
 
 export async function userPassword(name: string, options: ClientOptions): Promise<number> {
   const password = await readNewPassword(name)
-  return change(options, rpc('/etcdserverpb.Auth/UserChangePassword', { name, password }), 'Password updated')
+  return applyAndConfirm(options, rpc('/etcdserverpb.Auth/UserChangePassword', { name, password }), 'Password updated')
 }
 
 export async function userDelete(name: string, options: ClientOptions): Promise<number> {
-  return change(options, rpc('/etcdserverpb.Auth/UserDelete', { name }), `User ${name} deleted`)
+  return applyAndConfirm(options, rpc('/etcdserverpb.Auth/UserDelete', { name }), `User ${name} deleted`)
 }
 
 export async function userGrantRole(name: string, role: string, options: ClientOptions): Promise<number> {
   const confirmation = `Role ${role} is granted to user ${name}`
-  return change(options, rpc('/etcdserverpb.Auth/UserGrantRole', { user: name, role }), confirmation)
+  return applyAndConfirm(options, rpc('/etcdserverpb.Auth/UserGrantRole', { user: name, role }), confirmation)
 }
 
 export async function userRevokeRole(name: string, role: string, options: ClientOptions): Promise<number> {
   const confirmation = `Role ${role} is revoked from user ${name}`
-  return change(options, rpc('/etcdserverpb.Auth/UserRevokeRole', { name, role }), confirmation)
+  return applyAndConfirm(options, rpc('/etcdserverpb.Auth/UserRevokeRole', { name, role }), confirmation)
 }
 
 export async function userList(options: ClientOptions): Promise<number> {
@@ -117,11 +117,13 @@ export interface UserGetOptions extends ClientOptions {
 
 export async function userGet(name: string, options: UserGetOptions): Promise<number> {
   const { roles } = await ask(options, rpc('/etcdserverpb.Auth/UserGet', { name }))
-  if (options.json === true) printJson({ user: name, roles })
-  else if (!isYes(options.detail)) printLine(`User: ${printable(name)}\nRoles: ${printable(roles.join(' '))}`)
-  else {
+  if (options.json === true) {
+    printJson({ user: name, roles })
+  } else if (isYes(options.detail)) {
     printLine(`User: ${printable(name)}`)
-    for (const role of roles) printLine(`\n${roleText(role, await askRole(role, options))}`)
+    for (const role of roles) printLine(`\n${roleText(role, await askPermissions(role, options))}`)
+  } else {
+    printLine(`User: ${printable(name)}\nRoles: ${printable(roles.join(' '))}`)
   }
   return exitCodes.ok
 }
@@ -129,11 +131,11 @@ export async function userGet(name: string, options: UserGetOptions): Promise<nu
 // Roles
 
 export async function roleAdd(name: string, options: ClientOptions): Promise<number> {
-  return change(options, rpc('/etcdserverpb.Auth/RoleAdd', { name }), `Role ${name} created`)
+  return applyAndConfirm(options, rpc('/etcdserverpb.Auth/RoleAdd', { name }), `Role ${name} created`)
 }
 
 export async function roleDelete(name: string, options: ClientOptions): Promise<number> {
-  return change(options, rpc('/etcdserverpb.Auth/RoleDelete', { role: name }), `Role ${name} deleted`)
+  return applyAndConfirm(options, rpc('/etcdserverpb.Auth/RoleDelete', { role: name }), `Role ${name} deleted`)
 }
 
 export async function roleList(options: ClientOptions): Promise<number> {
@@ -141,35 +143,37 @@ export async function roleList(options: ClientOptions): Promise<number> {
   return printNames('roles', roles, options)
 }
 
-async function askRole(name: string, options: ClientOptions): Promise<readonly Permission[]> {
-  const { perm } = await ask(options, rpc('/etcdserverpb.Auth/RoleGet', { role: name }))
-  return perm
+async function askPermissions(name: string, options: ClientOptions): Promise<readonly Permission[]> {
+  const { perm: permissions } = await ask(options, rpc('/etcdserverpb.Auth/RoleGet', { role: name }))
+  return permissions
 }
 
 export async function roleGet(name: string, options: ClientOptions): Promise<number> {
-  const permissions = await askRole(name, options)
+  const permissions = await askPermissions(name, options)
   if (options.json === true) printJson({ role: name, permissions: permissions.map(permissionJson) })
   else printLine(roleText(name, permissions))
   return exitCodes.ok
 }
 
+/** `named` makes a JSON field from bytes, which need not be valid text. A single key has no `rangeEnd`. */
 function permissionJson({ type, key, rangeEnd }: Permission): object {
   const permission = permissionNames[type]
   return { permission, ...named('key', key), ...(rangeEnd.length === 0 ? {} : named('rangeEnd', rangeEnd)) }
 }
 
-/** Formats a role as etcdctl does. */
+/** Formats a role as etcdctl does. A read-write permission is listed under both headings. */
 function roleText(name: string, permissions: readonly Permission[]): string {
-  const { read, write } = permissionTypes
-  const isUnrestricted = name === rootName && permissions.length === 0
-  // A read-write permission is listed under both headings, so each heading excludes only the other type.
-  const rangesExcept = (excluded: number): string[] => {
-    if (isUnrestricted) return ['\t[, <open ended>']
-    const listed = permissions.filter(({ type }) => type !== excluded)
-    return listed.map((permission) => `\t${printable(rangeText(permission))}`)
-  }
+  const readable = permissions.filter(({ type }) => type !== permissionTypes.write)
+  const writable = permissions.filter(({ type }) => type !== permissionTypes.read)
 
-  return [`Role ${printable(name)}`, 'KV Read:', ...rangesExcept(write), 'KV Write:', ...rangesExcept(read)].join('\n')
+  // The root role may access all keys without having any permission.
+  const isUnrestricted = name === rootName && permissions.length === 0
+  const rangeLines = (listed: readonly Permission[]): string[] =>
+    isUnrestricted ? ['\t[, <open ended>'] : listed.map((permission) => `\t${printable(rangeText(permission))}`)
+
+  return [`Role ${printable(name)}`, 'KV Read:', ...rangeLines(readable), 'KV Write:', ...rangeLines(writable)].join(
+    '\n',
+  )
 }
 
 /** Formats a single key, or a half-open range such as `[a, b)`. A zero byte as start or end means "no limit". */
@@ -217,7 +221,11 @@ export async function roleGrantPermission(
   if (type < 0) throw new UsageError(`${permission}: expected read, write or readwrite`)
 
   const perm = { type, ...rangeOf(key, rangeEnd, options) }
-  return change(options, rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: role, perm }), `Role ${role} updated`)
+  return applyAndConfirm(
+    options,
+    rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: role, perm }),
+    `Role ${role} updated`,
+  )
 }
 
 export async function roleRevokePermission(
@@ -227,8 +235,10 @@ export async function roleRevokePermission(
   options: RangeOptions,
 ): Promise<number> {
   const range = rangeOf(key, rangeEnd, options)
+
+  // `rangeText` ends a prefix range with "(prefix …)", which etcdctl's confirmation does not have.
   const withoutPrefixNote = rangeText(range).replace(/ \(prefix .*/s, '')
   const what = range.rangeEnd.length === 0 ? `key ${key}` : `range ${withoutPrefixNote}`
   const confirmation = `Permission of ${what} is revoked from role ${role}`
-  return change(options, rpc('/etcdserverpb.Auth/RoleRevokePermission', { role, ...range }), confirmation)
+  return applyAndConfirm(options, rpc('/etcdserverpb.Auth/RoleRevokePermission', { role, ...range }), confirmation)
 }

@@ -40,7 +40,7 @@ export async function createCommand(options: CreateOptions): Promise<number> {
 
   const { directory, days, authorityDays, renew = false } = options
   const created = createCertificates({ directory, members, clients, days, authorityDays, renew })
-  const commands = startCommands(created)
+  const startCommandByMember = startCommands(created)
 
   if (options.json === true) {
     printJson({
@@ -48,16 +48,17 @@ export async function createCommand(options: CreateOptions): Promise<number> {
       members: Object.fromEntries(created.members),
       clients: created.clients,
       validTo: created.to.toISOString(),
-      start: Object.fromEntries(commands),
+      start: Object.fromEntries(startCommandByMember),
     })
     return exitCodes.ok
   }
 
   printCreatedFiles(created)
-  printNextSteps(created, commands, renew)
+  printNextSteps(created, startCommandByMember, renew)
   return exitCodes.ok
 }
 
+/** `folder.place(kind, name)` is the subdirectory with the files of one member or client. `to` is the expiry date. */
 function printCreatedFiles({ folder, newAuthority, members, clients, to, shortened }: CreatedCertificates): void {
   const caKeyFile = join(folder.path, 'ca.key')
   if (newAuthority) {
@@ -78,18 +79,18 @@ function printCreatedFiles({ folder, newAuthority, members, clients, to, shorten
   printLine(table([...memberRows, ...clientRows]))
 
   // `shortened` means that the certificates are valid for fewer days than requested, so as not to outlive their CA.
-  const why = shortened ? ', when the CA expires' : ''
+  const expiryReason = shortened ? ', when the CA expires' : ''
   printLine(
-    `\nValid until ${day(to.toISOString())}${why}. To renew: ${invocation()} certificates create --directory ${quoted(folder.path)} --renew`,
+    `\nValid until ${datePart(to.toISOString())}${expiryReason}. To renew: ${invocation()} certificates create --directory ${quoted(folder.path)} --renew`,
   )
   if (folder.isOpen)
     printLine(`${folder.path} is accessible to other users on this machine. Run: chmod 700 ${quoted(folder.path)}`)
 }
 
-/** Prints how to use the new certificates. `commands` has each member's start command, by member name. */
+/** Prints how to use the new certificates. */
 function printNextSteps(
-  { folder, newAuthority, members, clients }: CreatedCertificates,
-  commands: ReadonlyMap<string, string>,
+  created: CreatedCertificates,
+  startCommandByMember: ReadonlyMap<string, string>,
   renew: boolean,
 ): void {
   if (renew) {
@@ -97,35 +98,41 @@ function printNextSteps(
     return
   }
 
-  if (members.size > 0) {
-    // If the CA existed before, its cluster probably does too.
-    if (!newAuthority) {
-      printLine(
-        '\nTo join a running cluster, add each member. This prints a start command to run in a copy of the member’s directory:\n',
-      )
-      for (const [name, [host = '']] of members)
-        printLine(`  ${invocation()} member add ${quoted(name)} --peer-urls https://${urlHost(host)}:${peerPort} …`)
-    }
+  if (created.members.size > 0) printMemberSteps(created, startCommandByMember)
+  const [firstClient] = created.clients
+  if (firstClient !== undefined) printClientExample(created.folder.place('clients', firstClient))
+}
 
-    const copy = newAuthority ? 'Copy' : 'To form a new cluster of only these members, copy'
+function printMemberSteps(
+  { folder, newAuthority, members }: CreatedCertificates,
+  startCommandByMember: ReadonlyMap<string, string>,
+): void {
+  // If the CA existed before, its cluster probably does too, so first explain how to join that cluster.
+  if (!newAuthority) {
     printLine(
-      `\n${copy} each member’s directory to its machine, and start it there with these flags (adjust the paths if they differ):`,
+      '\nTo join a running cluster, add each member. This prints a start command to run in a copy of the member’s directory:\n',
     )
-    const commentMarker = isForCmd() ? 'rem' : '#'
-    for (const [name, command] of commands) printLine(`\n  ${commentMarker} ${name}\n  ${command}`)
-
-    const memberFolder = folder.place('members', 'NAME')
-    printLine(
-      '\nFor Byzantine fault tolerance (docs/operate/pbft.md), add these flags. `member add` also needs the last one:\n\n' +
-        `  --engine pbft --signing-key-file ${quoted(join(memberFolder, 'signing.key'))} --signers-file ${quoted(join(memberFolder, 'signers'))}`,
-    )
-    printLine('\nWith replicate(), pass the paths of peer.crt, peer.key and ca.crt as the option `tlsFiles`.')
+    for (const [name, [firstHost = '']] of members)
+      printLine(`  ${invocation()} member add ${quoted(name)} --peer-urls https://${urlHost(firstHost)}:${peerPort} …`)
   }
 
-  const [client] = clients
-  if (client === undefined) return
-  const clientFolder = folder.place('clients', client)
+  const sentenceStart = newAuthority ? 'Copy' : 'To form a new cluster of only these members, copy'
+  printLine(
+    `\n${sentenceStart} each member’s directory to its machine, and start it there with these flags (adjust the paths if they differ):`,
+  )
+  // Windows' cmd.exe has its own syntax for comments.
+  const commentMarker = isForCmd() ? 'rem' : '#'
+  for (const [name, command] of startCommandByMember) printLine(`\n  ${commentMarker} ${name}\n  ${command}`)
 
+  const memberFolder = folder.place('members', 'NAME')
+  printLine(
+    '\nFor Byzantine fault tolerance (docs/operate/pbft.md), add these flags. `member add` also needs the last one:\n\n' +
+      `  --engine pbft --signing-key-file ${quoted(join(memberFolder, 'signing.key'))} --signers-file ${quoted(join(memberFolder, 'signers'))}`,
+  )
+  printLine('\nWith replicate(), pass the paths of peer.crt, peer.key and ca.crt as the option `tlsFiles`.')
+}
+
+function printClientExample(clientFolder: string): void {
   printLine(`\nClients use the certificate in ${clientFolder}:`)
   printLine(
     `\n  ${invocation()} put greeting hello --endpoints https://HOST:2379 --cacert ${quoted(join(clientFolder, 'ca.crt'))} ` +
@@ -136,6 +143,7 @@ function printNextSteps(
 /** The command that starts each member, by name. Members on the same host get different ports. */
 function startCommands({ folder, members }: CreatedCertificates): ReadonlyMap<string, string> {
   const membersOnHost = new Map<string, number>()
+  // A member may have several host names. Its URLs use the first.
   const memberUrls = Array.from(members, ([name, [host = '']]) => {
     const earlierOnHost = membersOnHost.get(host) ?? 0
     membersOnHost.set(host, earlierOnHost + 1)
@@ -187,8 +195,8 @@ export async function showCommand(
       summary.subject,
       summary.issuer,
       summary.names.join(', ') || '-',
-      day(summary.from),
-      day(summary.to),
+      datePart(summary.from),
+      datePart(summary.to),
       `${summary.daysLeft}`,
     ])
     printLine(table([['FILE', 'KIND', 'SUBJECT', 'ISSUER', 'NAMES', 'FROM', 'TO', 'DAYS LEFT'], ...rows]))
@@ -206,7 +214,7 @@ function certificatesAt(path: string): X509Certificate[] {
   }
 }
 
-function day(iso: string): string {
+function datePart(iso: string): string {
   return iso.slice(0, 'YYYY-MM-DD'.length)
 }
 
@@ -234,7 +242,8 @@ function summaryOf(file: string, certificate: X509Certificate) {
 function kindOf(certificate: X509Certificate): 'authority' | 'peer' | 'server' | 'client' | 'any' {
   if (certificate.ca) return 'authority'
 
-  // The purposes are "server" and "client". Only a peer's certificate has both, and one without any is unrestricted.
+  // A certificate may be restricted to the purposes "server" and "client". A peer plays both roles, so its certificate
+  // has both. A certificate that lists no purpose may be used for any.
   const [purpose, secondPurpose] = purposesOf(certificate) ?? []
   if (secondPurpose !== undefined) return 'peer'
   return purpose ?? 'any'

@@ -9,6 +9,7 @@ const defaultAuthorityDays = 3650
 const defaultDays = 365
 const daysMax = 36_500
 
+/** `fallback` is a flag's default value. `environment: false` means that no SYNOD_* variable can set the flag. */
 const createSettings: readonly Setting[] = [
   {
     flag: '--directory',
@@ -54,7 +55,10 @@ const createSettings: readonly Setting[] = [
   { flag: '--json', description: 'Print JSON', environment: false },
 ]
 
-/** Adds the certificate commands. Their code is loaded only when they run. */
+/**
+ * Adds `synod certificates`. The commands' code is loaded only when they run, and they report their exit code to
+ * `done`.
+ */
 export function addCertificates(program: Command, done: (exitCode: number) => void): void {
   const certificates = program
     .command('certificates')

@@ -49,13 +49,15 @@ export async function readPasswordLine(input: AsyncIterable<Buffer>): Promise<st
     if (bytes.length > lineBytesMax) throw new UsageError('the password on standard input is longer than 1 MB')
   }
 
-  const end = bytes.includes('\n') ? bytes.indexOf('\n') : bytes.length
-  // Reject UTF-16, which without a byte-order mark can also be valid UTF-8. Its newline is the bytes 0A 00, and that
-  // may be its only zero byte, so look at the line, the newline and one more byte.
-  if (bytes.subarray(0, end + 2).includes(0))
+  const lineEnd = bytes.includes('\n') ? bytes.indexOf('\n') : bytes.length
+
+  // Some Windows tools write UTF-16, which can pass for valid UTF-8 and would set the wrong password. Zero bytes give
+  // it away. A password in a non-Latin script may have none itself, but the UTF-16 newline is the bytes 0A 00, so the
+  // search includes the newline and the byte after it.
+  if (bytes.subarray(0, lineEnd + 2).includes(0))
     throw new UsageError('the password on standard input is not UTF-8: it has a zero byte, as UTF-16 does')
 
-  const line = asText(bytes.subarray(0, end))
+  const line = asText(bytes.subarray(0, lineEnd))
   if (line === undefined) throw new UsageError('the password on standard input is not UTF-8')
   // Remove a byte-order mark and the carriage return of a Windows line ending.
   return line.replaceAll(/^\uFEFF|\r$/g, '')
@@ -65,12 +67,12 @@ export async function readPasswordLine(input: AsyncIterable<Buffer>): Promise<st
  * Reads a new password from the terminal or standard input, which keeps it out of the process list and shell history.
  */
 export async function readNewPassword(user: string): Promise<string> {
-  const isTyped = process.stdin.isTTY
-  const password = isTyped ? await askHidden(`New password for ${user}: `) : await readPasswordLine(process.stdin)
+  const isTerminal = process.stdin.isTTY
+  const password = isTerminal ? await askHidden(`New password for ${user}: `) : await readPasswordLine(process.stdin)
   if (password === undefined || password === '')
     throw new UsageError('no password given: provide it as a line on standard input')
 
-  if (isTyped && (await askHidden('Repeat the password: ')) !== password)
+  if (isTerminal && (await askHidden('Repeat the password: ')) !== password)
     throw new UsageError('the two passwords differ: nothing was changed')
   return password
 }

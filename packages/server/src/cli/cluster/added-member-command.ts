@@ -35,14 +35,17 @@ export function addedMemberCommand(
   engine: string,
   keysDirectory?: string,
 ): AddedMemberCommand {
-  const clientUrl = clientUrlBeside(peer, members)
-  const initialCluster = [...seedPeers(name, peer, members), `${name}=${peer.url}`].join(',')
+  const clientUrl = chooseClientUrl(peer, members)
+  const initialCluster = [...existingMemberEntries(name, peer, members), `${name}=${peer.url}`].join(',')
 
   const flags = [`--name=${name}`, '--initial-cluster-state=existing']
   if (engine !== '' && engine !== defaultEngine) flags.push(`--engine=${engine}`)
   flags.push(`--initial-cluster=${initialCluster}`, `--initial-advertise-peer-urls=${peer.url}`)
   if (keysDirectory !== undefined) flags.push(...signingFlags(keysDirectory).map(asArgument))
   flags.push(`--listen-client-urls=${clientUrl}`)
+
+  // The client port and the peer port each need certificates if they use TLS. A member refuses to talk to its peers in
+  // plaintext over a real network, unless it is told to.
   if (clientUrl.startsWith('https:')) flags.push(...clientPortFlags(startDirectory).map(asArgument))
   if (peer.secure) flags.push(...peerPortFlags(startDirectory).map(asArgument))
   else if (!isLoopback(peer)) flags.push('--insecure-peers')
@@ -61,7 +64,7 @@ export function addedMemberCommand(
  * Lists the existing members as `name=url` entries for `--initial-cluster`. The new member learns the membership from
  * any of them. Names must not repeat, so a member whose name is missing or taken is listed by its ID.
  */
-function seedPeers(name: string, peer: Address, members: readonly Member[]): string[] {
+function existingMemberEntries(name: string, peer: Address, members: readonly Member[]): string[] {
   const names = new Set([name])
   return members.flatMap((member) => {
     const [address] = member.peerUrls.flatMap((url) => reachableAddress(url) ?? [])
@@ -80,27 +83,45 @@ function reachableAddress(url: string): Address | undefined {
   return isWildcard(address) ? undefined : address
 }
 
-/**
- * Chooses the new member's client URL, on the host of its peer URL. On a host of its own, the member gets the client
- * port that the others have. On a shared host, it gets the next free port after its peer port.
- */
-function clientUrlBeside(peer: Address, members: readonly Member[]): string {
-  const urls = members.flatMap(({ peerUrls, clientUrls }) => [...peerUrls, ...clientUrls])
-  const isOnPeersHost = (other: Address): boolean => other.host === peer.host || (isLoopback(other) && isLoopback(peer))
-  const addresses = urls.flatMap((url) => reachableAddress(url) ?? [])
-  const isHostShared = addresses.some((other) => other.url !== peer.url && isOnPeersHost(other))
+/** Chooses the new member's client URL. It has the host of the peer URL. */
+function chooseClientUrl(peer: Address, members: readonly Member[]): string {
+  const port = chooseClientPort(peer, members)
 
-  // If the other members disagree on the client port, fall back to the default.
-  const clientPorts = new Set(members.flatMap(({ clientUrls: [url = ''] }) => addressIn(url)?.port ?? []))
-  const [commonPort = defaultClientPort] = clientPorts.size === 1 ? clientPorts : []
-
-  const portsOnHost = isHostShared ? urls.map((url) => addressIn(url)?.port) : []
-  const taken = new Set([peer.port, ...portsOnHost])
-  let port = isHostShared ? peer.port : commonPort
-  while (taken.has(port)) port = port === portMax ? firstUnprivilegedPort : port + 1
-
-  // Use the scheme of the other members' client URLs, or else the peer scheme.
+  // Use TLS if the other members do for their clients. If none has published a client URL, go by the peer URL.
   const knownClientUrls = members.flatMap(({ clientUrls }) => clientUrls)
   const secure = knownClientUrls.length === 0 ? peer.secure : knownClientUrls.some((url) => url.startsWith('https:'))
   return peer.url.replace(/^https?/, secure ? 'https' : 'http').replace(/:\d+$/, `:${port}`)
+}
+
+/**
+ * On a host of its own, the member gets the client port that the others have. On a host that it shares with other
+ * members, it gets the next port after its peer port that no member uses.
+ */
+function chooseClientPort(peer: Address, members: readonly Member[]): number {
+  const urls = members.flatMap(({ peerUrls, clientUrls }) => [...peerUrls, ...clientUrls])
+  const addresses = urls.flatMap((url) => reachableAddress(url) ?? [])
+  // `members` already includes the new member, so its own peer URL does not count.
+  const isHostShared = addresses.some((other) => other.url !== peer.url && isSameHost(other, peer))
+  if (!isHostShared) return firstFreePort(usualClientPort(members), [peer.port])
+
+  const usedPorts = urls.flatMap((url) => addressIn(url)?.port ?? [])
+  return firstFreePort(peer.port, [peer.port, ...usedPorts])
+}
+
+function isSameHost(a: Address, b: Address): boolean {
+  return a.host === b.host || (isLoopback(a) && isLoopback(b))
+}
+
+/** The client port that all members have in common, or the default port if there is no such port. */
+function usualClientPort(members: readonly Member[]): number {
+  const ports = new Set(members.flatMap(({ clientUrls: [firstUrl = ''] }) => addressIn(firstUrl)?.port ?? []))
+  const [port] = ports
+  return port !== undefined && ports.size === 1 ? port : defaultClientPort
+}
+
+/** Counts up from `start`, and wraps around after the highest port. */
+function firstFreePort(start: number, taken: readonly number[]): number {
+  let port = start
+  while (taken.includes(port)) port = port === portMax ? firstUnprivilegedPort : port + 1
+  return port
 }

@@ -13,17 +13,18 @@ import { printJson, printLine } from '../../terminal/output.ts'
 /** One alarm, and the ID of the member that raised it. */
 type AlarmMember = Decoded<'AlarmMember'>
 
-const path = '/etcdserverpb.Maintenance/Alarm'
+/** etcd's API has one method for alarms. The request's `action` says whether to list them or to clear one. */
+const alarmMethod = '/etcdserverpb.Maintenance/Alarm'
 const { GET, DEACTIVATE } = enums['AlarmRequest.AlarmAction']
 
 async function askAlarms(client: Client): Promise<readonly AlarmMember[]> {
-  const { alarms } = await client.ask(...rpc(path, { action: GET }))
+  const { alarms } = await client.ask(...rpc(alarmMethod, { action: GET }))
   return alarms
 }
 
 /** Prints one line for each active alarm, as etcdctl does. */
 export async function alarmList(options: ClientOptions): Promise<number> {
-  print(await withClient(options, askAlarms), options)
+  printAlarms(await withClient(options, askAlarms), options)
   return exitCodes.ok
 }
 
@@ -32,16 +33,17 @@ export async function alarmDisarm(options: ClientOptions): Promise<number> {
   const disarmed = await withClient(options, async (client) => {
     const cleared: AlarmMember[] = []
     for (const alarm of await askAlarms(client)) {
-      const { alarms } = await client.change(...rpc(path, { ...alarm, action: DEACTIVATE }))
+      // The response lists the alarms that this request has cleared.
+      const { alarms } = await client.change(...rpc(alarmMethod, { ...alarm, action: DEACTIVATE }))
       cleared.push(...alarms)
     }
     return cleared
   })
-  print(disarmed, options)
+  printAlarms(disarmed, options)
   return exitCodes.ok
 }
 
-function print(alarms: readonly AlarmMember[], { json }: ClientOptions): void {
+function printAlarms(alarms: readonly AlarmMember[], { json }: ClientOptions): void {
   if (json === true) {
     printJson({ alarms: alarms.map(({ member, alarm }) => ({ member: hexadecimal(member), alarm: alarmName(alarm) })) })
     return

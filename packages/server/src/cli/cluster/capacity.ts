@@ -16,12 +16,15 @@ export function capacityText(
   const dataBytes = Math.min(quotaBytes, largestQuotaInMemory)
 
   // The number of keys is limited by the data size, by the Node.js heap, and by a fixed maximum.
-  const { inData, inHeap } = keysThatFit(smallKeyBytes, dataBytes, storeHeapBytes)
-  const keys = Math.min(inData, inHeap, keysMax)
+  const { inData: keysInDataLimit, inHeap: keysInHeap } = keysThatFit(smallKeyBytes, dataBytes, storeHeapBytes)
+  const keys = Math.min(keysInDataLimit, keysInHeap, keysMax)
 
+  // Names the limit that has determined `keys`.
   const limitText = (): string => {
     if (keys === keysMax) return 'the maximum number of keys'
-    if (keys < inData) return `the Node.js heap, of which the store may use ${size(storeHeapBytes)}`
+    if (keys < keysInDataLimit) return `the Node.js heap, of which the store may use ${size(storeHeapBytes)}`
+
+    // The data size is the limit, so it is either the memory or the quota.
     const memoryLimitText = `a third of the ${size(memory.machineBytes)} of memory on this machine`
     if (quotaBytes > largestQuotaInMemory)
       return `${memoryLimitText}, but writes are rejected only at the quota of ${size(quotaBytes)}`

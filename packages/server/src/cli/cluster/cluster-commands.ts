@@ -14,7 +14,7 @@ import {
   isUntrusted,
   isWaitingForQuorum,
   lostQuorumAdvice,
-  phiOfTheDead,
+  deadPeerPhi,
   quorumOf,
   reportedHealth,
   stalledRepairAdvice,
@@ -28,9 +28,14 @@ import { size } from '../../base/size.ts'
 import { askTarget, targetsOf, whyNoAddress } from './targets.ts'
 import type { Target, TargetOptions } from './targets.ts'
 
-// The `synod status` command. In a member's status response, 0 or '' means "none" or "not reported": `leader` is 0 if
-// the member knows no leader, `windowHigh` is 0 unless the engine is PBFT, and etcd leaves Synod's own fields empty.
-// `phis` has the member's suspicion (φ) of each peer, which grows while that peer is silent.
+// The `synod status` command. Its output is a table with one row for each member, and notes below the table.
+//
+// Some fields of a member's status response need explaining:
+//
+// - `leader` is the leader's ID, or 0 if the member knows no leader.
+// - `engine` is the consensus protocol, such as Raft or PBFT. This and Synod's other own fields are empty with etcd.
+// - `windowLow` and `windowHigh` bound the sequence numbers that PBFT may currently assign. Other engines report 0.
+// - `phis` has the member's suspicion (φ) of each peer, a number that grows while that peer is silent.
 
 /** An endpoint's status or failure, with the name of its member if that is known. */
 interface Report extends MemberStatus {
@@ -47,18 +52,20 @@ export async function status(options: TargetOptions): Promise<number> {
     const answers = await Promise.all(targets.map(async (target) => askReport(client, target)))
     return { reports: answers, members: await askMemberList(client, targets, answers) }
   })
-  const named = reports.map((report) => ({ ...report, name: nameOf(report, members) }))
+  const namedReports = reports.map((report) => ({ ...report, name: nameOf(report, members) }))
 
-  if (options.json === true) printJson({ endpoints: named.map(reportJson), missing: absentMembers(named, members) })
+  if (options.json === true)
+    printJson({ endpoints: namedReports.map(reportJson), missing: absentMembers(namedReports, members) })
   else {
-    const rows = named.map((report) => reportRow(report, failureOf(report, named, members)))
-    printLine([table([columnsOf(named), ...rows]), ...notes(named, members)].join('\n'))
+    const rows = namedReports.map((report) => reportRow(report, classifyFailure(report, namedReports, members)))
+    printLine([table([columnsOf(namedReports), ...rows]), ...notes(namedReports, members)].join('\n'))
   }
 
   return reports.every(({ response }) => response !== undefined) ? exitCodes.ok : exitCodes.failed
 }
 
 async function askReport(client: LocalClient, { address, member }: Target): Promise<Report> {
+  // A member has an empty name until it has started for the first time.
   const name = member === undefined ? undefined : member.name || hexadecimal(member.id)
 
   if (address !== undefined) return { name, ...(await askStatus(client, address)) }
@@ -84,14 +91,19 @@ async function askMemberList(
   return []
 }
 
-/** Looks up the name by the reported ID, or by address if the member did not respond. */
-function nameOf({ url: endpoint, name, response }: Report, members: readonly Member[]): string | undefined {
-  const member = members.find(({ id, clientUrls }) =>
-    response === undefined ? endpoint !== undefined && clientUrls.includes(endpoint) : id === response.header.memberId,
-  )
-  return member === undefined || member.name === '' ? name : member.name
+/** Returns the member's name from the member list, or else the name that the report already has. */
+function nameOf(report: Report, members: readonly Member[]): string | undefined {
+  const member = findMember(report, members)
+  return member === undefined || member.name === '' ? report.name : member.name
 }
 
+/** Finds a report's member by the ID in its response, or by its URL if it did not respond. */
+function findMember({ url, response }: Report, members: readonly Member[]): Member | undefined {
+  if (response !== undefined) return members.find(({ id }) => id === response.header.memberId)
+  return url === undefined ? undefined : members.find(({ clientUrls }) => clientUrls.includes(url))
+}
+
+/** One entry of the `--json` output. A field that the member does not report, as etcd does not its engine, is null. */
 function reportJson({ url: endpoint, name, response, error, refuses = false }: Report): object {
   if (response === undefined) return { endpoint: endpoint ?? null, error, refuses }
 
@@ -103,7 +115,6 @@ function reportJson({ url: endpoint, name, response, error, refuses = false }: R
     leader: response.leader === 0n ? null : hexadecimal(response.leader),
     leads: response.leader === response.header.memberId,
     isLearner: response.isLearner,
-    // etcd does not report it.
     engine: response.engine === '' ? null : response.engine,
     term: response.raftTerm,
     index: response.raftIndex,
@@ -113,10 +124,10 @@ function reportJson({ url: endpoint, name, response, error, refuses = false }: R
     revision: response.header.revision,
     size: response.dbSize,
     version: response.version,
-    // etcd does not report it.
     synod: response.synodVersion === '' ? null : response.synodVersion,
     phi: Object.fromEntries(response.phis.map(({ id, phi }) => [hexadecimal(id), phi])),
-    // etcd does not report these, and neither do Synod releases from before member conditions were added.
+    // `tolerance` is the number of failures that the cluster can still survive, and `conditions` has each member's
+    // health. etcd and older Synod releases report neither.
     tolerance: response.conditions.length === 0 ? null : response.tolerance,
     conditions: Object.fromEntries(response.conditions.map(({ id, condition }) => [hexadecimal(id), condition])),
     errors: response.errors,
@@ -124,13 +135,18 @@ function reportJson({ url: endpoint, name, response, error, refuses = false }: R
 }
 
 function columnsOf(reports: readonly Report[]): string[] {
-  return ['MEMBER', 'ENDPOINT', 'ROLE', faultModelIn(reports).terms.term.toUpperCase(), 'APPLIED', 'REVISION', 'SIZE']
+  // Engines have different words for a leader's period of office, such as Raft's "term" and PBFT's "view".
+  const termHeading = faultModelIn(reports).terms.term.toUpperCase()
+  return ['MEMBER', 'ENDPOINT', 'ROLE', termHeading, 'APPLIED', 'REVISION', 'SIZE']
 }
 
+/** The properties of the cluster's engine, such as its vocabulary, according to the first member that responded. */
 function faultModelIn(reports: readonly Report[]): FaultModel {
-  return reportedFaultModel(reports.find(({ response }) => response !== undefined)?.response?.engine)
+  const firstResponse = reports.find(({ response }) => response !== undefined)?.response
+  return reportedFaultModel(firstResponse?.engine)
 }
 
+/** The reasons why a member may report no status. The table shows the key, and the notes show the text. */
 const failureTexts = {
   refuses: 'refuses',
   waiting: 'is running, but cannot check permissions yet',
@@ -139,8 +155,7 @@ const failureTexts = {
   silent: 'does not respond',
 } as const
 
-/** Classifies why a member has reported no status. The table shows the key, and the notes show its `failureTexts`. */
-function failureOf(
+function classifyFailure(
   { url = '', error = '', refuses }: Report,
   reports: readonly Report[],
   members: readonly Member[],
@@ -153,14 +168,23 @@ function failureOf(
 
 function reportRow(report: Report, failure: string): string[] {
   const { url: endpoint = '-', response } = report
-  if (response === undefined) return [titleOf(report), endpoint, failure, '-', '-', '-', '-']
+  if (response === undefined) return [reportLabel(report), endpoint, failure, '-', '-', '-', '-']
 
   const { header, raftTerm, raftIndex, raftAppliedIndex, dbSize } = response
+  // Shows how many of the committed entries are applied, such as "95 of 100" if the member lags.
   const applied = raftAppliedIndex === raftIndex ? String(raftIndex) : `${raftAppliedIndex} of ${raftIndex}`
-  return [titleOf(report), endpoint, roleOf(response), String(raftTerm), applied, String(header.revision), size(dbSize)]
+  return [
+    reportLabel(report),
+    endpoint,
+    roleOf(response),
+    String(raftTerm),
+    applied,
+    String(header.revision),
+    size(dbSize),
+  ]
 }
 
-function titleOf({ name, response }: Report): string {
+function reportLabel({ name, response }: Report): string {
   return name ?? (response === undefined ? '-' : hexadecimal(response.header.memberId))
 }
 
@@ -175,20 +199,21 @@ function roleOf({ header, leader, isLearner, engine }: StatusResponse): string {
 function notes(reports: readonly Report[], members: readonly Member[]): string[] {
   const failures = reports.flatMap((report) => {
     if (report.error === undefined) return []
-    const failure = failureTexts[failureOf(report, reports, members)]
+    const failure = failureTexts[classifyFailure(report, reports, members)]
     return `${report.name ?? report.url ?? '-'} ${failure}: ${report.error}`
   })
   const unhealthy = reports.flatMap((report) => {
     const errors = report.response?.errors ?? []
-    return errors.map((error) => `${titleOf(report)} reports: ${withMemberNames(error, members).trimEnd()}`)
+    return errors.map((error) => `${reportLabel(report)} reports: ${withMemberNames(error, members).trimEnd()}`)
   })
   const silentPeers = reports.flatMap((report) => {
     const peers = report.response?.phis ?? []
-    return peers.flatMap((peer) => silentPeerNote(titleOf(report), peer, members))
+    return peers.flatMap((peer) => silentPeerNote(reportLabel(report), peer, members))
   })
   const waiting = reports
     .filter(({ error = '' }) => isWaitingForQuorum(error))
     .map(({ name, url }) => `${name ?? url ?? '-'} is waiting for a quorum: ${waitingAdvice}`)
+
   const problems = [...failures, ...waiting, ...unhealthy, ...silentPeers, ...quorumNote(reports, members)]
 
   const pbftNotes = faultModelIn(reports).isByzantine
@@ -207,14 +232,18 @@ function quorumNote(reports: readonly Report[], members: readonly Member[]): str
     return ['these members belong to different clusters: run `synod doctor` with the same --endpoints']
 
   const { isLost, running, repairing, voters, needed } = quorumOf(reports, members)
+  // A voter that has lost data cannot vote until a quorum of the others has repaired it. If those others are too few
+  // even when all are running, the repair is stuck.
   if (repairing > 0 && voters - repairing < needed) {
-    // Even if all other voters were running, they would be too few to repair these.
     const advice = stalledRepairAdvice(faultModelIn(reports))
     return [`no quorum, because ${repairing} of ${voters} voters cannot vote until repaired: ${advice}`]
   }
 
-  if (!isLost || reports.every(({ response }) => response === undefined)) return toleranceNote(reports, members)
-  const hint = reports.length < members.length ? ' (--cluster asks all members)' : ''
+  // If nobody has responded, the fault may be on this side, so the quorum is not declared lost.
+  const anyResponded = reports.some(({ response }) => response !== undefined)
+  if (!isLost || !anyResponded) return toleranceNote(reports, members)
+
+  const hint = askAllHint(reports, members)
   return [
     ...(reportedHealth(reports, members)?.reasons ?? []),
     `no quorum found: ${running} of ${voters} voters known to be running, ${needed} needed${hint}`,
@@ -222,31 +251,43 @@ function quorumNote(reports: readonly Report[], members: readonly Member[]): str
   ]
 }
 
+/** Suggests `--cluster` if some members were not asked. */
+function askAllHint(reports: readonly Report[], members: readonly Member[]): string {
+  return reports.length < members.length ? ' (--cluster asks all members)' : ''
+}
+
 /** Says how many more members may fail, if the members report that. */
 function toleranceNote(reports: readonly Report[], members: readonly Member[]): string[] {
   const health = reportedHealth(reports, members)
   if (health === undefined) return []
-  const { tolerance, unknown, reasons } = health
-  const why = reasons.length === 0 ? '' : `: ${reasons.join('; ')}`
 
   // `tolerance` is the number of further failures that the cluster survives. It is negative once there are too many.
+  const { tolerance, unknown: votersOfUnknownHealth, reasons } = health
+  const hasUnhealthyVoters = reasons.length > 0
+  const why = hasUnhealthyVoters ? `: ${reasons.join('; ')}` : ''
+
   if (tolerance < 0) return [`no quorum can store writes${why}`]
   if (tolerance === 0) {
     const { voters, needed } = quorumOf(reports, members)
-    const tooFew = voters === needed ? `: it has only ${voters} ${voters === 1 ? 'voter' : 'voters'}` : ''
-    return [`the cluster tolerates no failures${why || tooFew}`]
+    const tooFewVoters = voters === needed ? `: it has only ${voters} ${voters === 1 ? 'voter' : 'voters'}` : ''
+    return [`the cluster tolerates no failures${hasUnhealthyVoters ? why : tooFewVoters}`]
   }
 
-  const failures = `${tolerance} ${why === '' ? '' : 'more '}${tolerance === 1 ? 'failure' : 'failures'}`
-  if (unknown.length === 0) return [`the cluster tolerates ${failures}${why}`]
-  const hint = reports.length < members.length ? ' (--cluster asks all members)' : ''
+  // For example, "1 failure" or "2 more failures".
+  const failures = `${tolerance} ${hasUnhealthyVoters ? 'more ' : ''}${tolerance === 1 ? 'failure' : 'failures'}`
+  if (votersOfUnknownHealth.length === 0) return [`the cluster tolerates ${failures}${why}`]
+
+  // Members of older releases do not tell their peers how they are, so the tolerance is only an upper bound.
   return [
     `the cluster tolerates at most ${failures}${why}`,
-    `not upgraded, so their health is unknown: ${unknown.join(', ')}${hint}`,
+    `not upgraded, so their health is unknown: ${votersOfUnknownHealth.join(', ')}${askAllHint(reports, members)}`,
   ]
 }
 
-/** Lists PBFT's views. Members differ during a view change or a checkpoint, or if one is Byzantine. */
+/**
+ * Lists each member's view, which is PBFT's word for a term, with that view's primary (leader). Members differ during a
+ * change of leader or a checkpoint, or if one is Byzantine.
+ */
 function viewNotes(reports: readonly Report[], members: readonly Member[]): string[] {
   const namesByView = new Map<string, string[]>()
   for (const report of reports) {
@@ -255,32 +296,31 @@ function viewNotes(reports: readonly Report[], members: readonly Member[]): stri
     const primary = response.leader === 0n ? 'no primary yet' : `primary ${titleOfMember(response.leader, members)}`
     const window = response.windowHigh === 0 ? '' : `, window ${response.windowLow + 1} to ${response.windowHigh}`
     const view = `view ${response.raftTerm}, ${primary}${window}`
-    namesByView.set(view, [...(namesByView.get(view) ?? []), titleOf(report)])
+    namesByView.set(view, [...(namesByView.get(view) ?? []), reportLabel(report)])
   }
-  return groupLines(namesByView)
+  return linesByText(namesByView)
 }
 
-/**
- * Names the members that do not respond, and those that most of the others cannot hear. One member's word is not
- * enough, because it may be Byzantine.
- */
+/** Names the members that do not respond to this command, and those that most of the other members cannot hear. */
 function absentMembers(reports: readonly Report[], members: readonly Member[]): string[] {
   const silent = reports.filter(
-    (report) => report.response === undefined && failureOf(report, reports, members) === 'silent',
+    (report) => report.response === undefined && classifyFailure(report, reports, members) === 'silent',
   )
-  const unheard = members.filter(({ id }) => {
-    const others = reports.flatMap(({ response }) =>
-      response === undefined || response.header.memberId === id ? [] : response,
-    )
-    const notHearing = others.filter(({ phis }) => phis.some((peer) => peer.id === id && peer.phi >= phiOfTheDead))
-    return notHearing.length > others.length / 2
-  })
+  const unheard = members.filter(({ id }) => isUnheardByMost(id, reports))
 
   const names = new Set([
     ...silent.map(({ name, url }) => name ?? url ?? '-'),
     ...unheard.map(({ id }) => titleOfMember(id, members)),
   ])
   return [...names]
+}
+
+/** Whether most of the other members consider this one dead. One member's word is not enough, because it may lie. */
+function isUnheardByMost(id: bigint, reports: readonly Report[]): boolean {
+  const responses = reports.flatMap(({ response }) => response ?? [])
+  const others = responses.filter(({ header }) => header.memberId !== id)
+  const notHearing = others.filter(({ phis }) => phis.some((peer) => peer.id === id && peer.phi >= deadPeerPhi))
+  return notHearing.length > others.length / 2
 }
 
 /** Lists the members' versions, which differ during an upgrade. */
@@ -291,20 +331,20 @@ function versionNotes(reports: readonly Report[]): string[] {
     if (response === undefined) continue
     const synod = response.synodVersion === '' ? '' : `Synod ${response.synodVersion} with ${response.engine}, `
     const version = `${synod}etcd API ${response.version}`
-    namesByVersion.set(version, [...(namesByVersion.get(version) ?? []), titleOf(report)])
+    namesByVersion.set(version, [...(namesByVersion.get(version) ?? []), reportLabel(report)])
   }
-  return groupLines(namesByVersion)
+  return linesByText(namesByVersion)
 }
 
 /** One line for each text. It names the members that it applies to, unless all have the same text. */
-function groupLines(namesByText: ReadonlyMap<string, readonly string[]>): string[] {
+function linesByText(namesByText: ReadonlyMap<string, readonly string[]>): string[] {
   if (namesByText.size === 1) return [...namesByText.keys()]
   return [...namesByText].map(([text, names]) => `${names.join(', ')}: ${text}`)
 }
 
 /** Returns a note if the member `reporter` considers this peer dead, and nothing otherwise. */
 function silentPeerNote(reporter: string, { id, phi }: Decoded<'synod.PeerPhi'>, members: readonly Member[]): string[] {
-  if (phi < phiOfTheDead) return []
+  if (phi < deadPeerPhi) return []
 
   const member = members.find((candidate) => candidate.id === id)
   // A member publishes its name when it first joins.

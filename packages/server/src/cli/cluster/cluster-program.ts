@@ -14,7 +14,13 @@ import { addSnapshotCommands } from '../snapshot/snapshot-program.ts'
 import type { TargetOptions } from './targets.ts'
 import { addTop } from '../top/top-program.ts'
 
-/** Adds the commands for operators. Their code is loaded only when they run. */
+/**
+ * Declares the commands for operators, with their flags and help. Each action imports the command's code only when it
+ * runs, which keeps the start fast, and passes the exit code to `done`.
+ *
+ * In the flags below, `environment: false` means that no SYNOD_* variable can set the flag. commander's
+ * `exitOverride()` makes a command throw on a usage error, instead of exiting the process.
+ */
 export function addClusterCommands(program: Command, done: Done): void {
   addMemberCommands(program, done)
   addAlarmCommands(program, done)
@@ -52,24 +58,24 @@ function addEndpointCommands(program: Command, done: Done): void {
     .command('endpoint')
     .description('Check the health, status or data hash of each member.')
     .exitOverride()
-  const subcommand = (name: string, description: string, settings: readonly Setting[] = []): Command =>
+  const addEndpointSubcommand = (name: string, description: string, settings: readonly Setting[] = []): Command =>
     addCommand(endpoint, name, description, [...settings, clusterSetting, ...clientSettings]).addHelpText(
       'after',
       `\nExample:\n  synod endpoint ${name} --cluster`,
     )
 
-  subcommand(
+  addEndpointSubcommand(
     'health',
     'Check that each member can serve a linearizable read. Exits with 1 if one cannot, as without a quorum, if one reports a problem such as a full disk, or if an alarm is active.',
   ).action(async (options: TargetOptions) =>
     done(await (await import('./endpoint-commands.ts')).endpointHealth(options)),
   )
 
-  subcommand('status', 'Same as synod status.').action(async (options: TargetOptions) =>
+  addEndpointSubcommand('status', 'Same as synod status.').action(async (options: TargetOptions) =>
     done(await (await import('./cluster-commands.ts')).status(options)),
   )
 
-  subcommand(
+  addEndpointSubcommand(
     'hashkv',
     'Compare hashes of the data at a common revision. Exits with 1 if they differ, or if a member does not respond.',
     [
@@ -85,6 +91,7 @@ function addEndpointCommands(program: Command, done: Done): void {
     done(await (await import('./endpoint-commands.ts')).endpointHashKv(options)),
   )
 
+  // `defrag` is a top-level command, as in etcdctl. It is here because it too is sent to each endpoint.
   addCommand(program, 'defrag', 'Do nothing (for scripts that were written for etcd).', [
     clusterSetting,
     ...clientSettings,
@@ -96,7 +103,7 @@ function addEndpointCommands(program: Command, done: Done): void {
     .action(async (options: TargetOptions) => done(await (await import('./endpoint-commands.ts')).defrag(options)))
 }
 
-const peerUrls: Setting = {
+const peerUrlsSetting: Setting = {
   flag: '--peer-urls',
   argument: 'urls',
   description: 'URLs at which the other members reach this member',
@@ -118,7 +125,7 @@ function addMemberCommands(program: Command, done: Done): void {
     )
 
   addCommand(member, 'add', 'Add a member and print the command that starts it.', [
-    peerUrls,
+    peerUrlsSetting,
     { flag: '--learner', description: 'Add a learner, which does not vote until it is promoted', environment: false },
     {
       flag: '--signers-file',
@@ -134,21 +141,22 @@ function addMemberCommands(program: Command, done: Done): void {
       done(await (await import('./member-commands.ts')).memberAdd(name, options)),
     )
 
-  const subcommand = (name: 'promote' | 'remove', description: string, example: string): Command =>
+  // `promote` and `remove` take nothing but the member.
+  const addMemberSubcommand = (name: 'promote' | 'remove', description: string, example: string): Command =>
     addCommand(member, name, description, clientSettings)
       .argument('<member>', 'Member ID or name')
       .addHelpText('after', `\nExample:\n  synod member ${name} ${example}`)
 
-  subcommand('promote', 'Promote a learner that has caught up to a voter.', 'm4').action(
+  addMemberSubcommand('promote', 'Promote a learner that has caught up to a voter.', 'm4').action(
     async (idOrName: string, options: ClientOptions) =>
       done(await (await import('./member-commands.ts')).memberPromote(idOrName, options)),
   )
-  subcommand('remove', 'Remove a member. If it is running, its process exits.', '8e9e05c52164694d').action(
+  addMemberSubcommand('remove', 'Remove a member. If it is running, its process exits.', '8e9e05c52164694d').action(
     async (idOrName: string, options: ClientOptions) =>
       done(await (await import('./member-commands.ts')).memberRemove(idOrName, options)),
   )
 
-  addCommand(member, 'update', 'Change the peer URLs of a member.', [peerUrls, ...clientSettings])
+  addCommand(member, 'update', 'Change the peer URLs of a member.', [peerUrlsSetting, ...clientSettings])
     .argument('<member>', 'Member ID or name')
     .addHelpText('after', '\nExample:\n  synod member update m2 --peer-urls http://10.0.0.22:2380')
     .action(async (idOrName: string, options: MemberUpdateOptions) =>

@@ -28,13 +28,13 @@ interface Health {
 
 /** Checks that each member serves a linearizable read and reports no problem, and that no alarm is active. */
 export async function endpointHealth(options: TargetOptions): Promise<number> {
-  const all = await withClient(options, async (client) => {
+  const healths = await withClient(options, async (client) => {
     const targets = await targetsOf(client, options)
     return Promise.all(targets.map(async (target) => healthOf(client, target)))
   })
 
   if (options.json === true) {
-    const endpoints = all.map(({ endpoint, ms, error }) => ({
+    const endpoints = healths.map(({ endpoint, ms, error }) => ({
       endpoint,
       health: error === undefined,
       took: durationText(ms),
@@ -42,14 +42,14 @@ export async function endpointHealth(options: TargetOptions): Promise<number> {
     }))
     printJson({ endpoints })
   } else {
-    for (const { endpoint, ms, error } of all) {
+    for (const { endpoint, ms, error } of healths) {
       if (error === undefined)
         printLine(`${endpoint} is healthy: successfully committed proposal: took = ${durationText(ms)}`)
       else printLine(`${endpoint} is unhealthy: ${error}`)
     }
   }
 
-  return all.every(({ error }) => error === undefined) ? exitCodes.ok : exitCodes.failed
+  return healths.every(({ error }) => error === undefined) ? exitCodes.ok : exitCodes.failed
 }
 
 function durationText(ms: number): string {
@@ -58,63 +58,65 @@ function durationText(ms: number): string {
 
 async function healthOf(client: Client, target: Target): Promise<Health> {
   const endpoint = titleOf(target)
-  // Any key will do: a linearizable read succeeds only if the member can reach a quorum.
-  const request = range(new TextEncoder().encode('health'))
-  const read = await askTarget(
-    client,
-    target,
-    '/etcdserverpb.KV/Range',
-    (out) => writeRange(out, request),
-    readRangeResponse,
-  )
-
-  // The wording is etcdctl's. A read that is denied for lack of permission does not make the member unhealthy.
+  // The wording is etcdctl's.
   const failed = (error: string): Health => ({ endpoint, ms: 0, error: `failed to commit proposal: ${error}` })
-  if ('error' in read && !read.error.includes(errors.permissionDenied.message)) return failed(read.error)
+
+  // First, can the member reach a quorum? A linearizable read of any key proves that it can. If this user may not read
+  // the key, that is not the member's fault, and the question stays open for now.
+  const read = await readAnyKey(client, target)
+  const isReadDenied = 'error' in read && read.error.includes(errors.permissionDenied.message)
+  if ('error' in read && !isReadDenied) return failed(read.error)
 
   const [alarms, status] = await Promise.all([
     askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Alarm')),
     askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Status')),
   ])
-  // Listing the alarms needs a quorum too, so it replaces the read for a user who may not read the key.
-  const confirmed = 'error' in read ? alarms : read
-  if ('error' in confirmed) return failed(confirmed.error)
-  const { ms } = confirmed
+  // Listing the alarms needs a quorum too, so it can stand in for the denied read.
+  const quorumProof = isReadDenied ? alarms : read
+  if ('error' in quorumProof) return failed(quorumProof.error)
+  const { ms } = quorumProof
 
+  // Second, does an alarm block writes?
   const active = 'error' in alarms ? [] : alarms.answer.alarms.map(({ alarm }) => alarmName(alarm))
   if (active.length > 0) return { endpoint, ms, error: `Active Alarm(s): ${active.join(', ')}` }
 
-  // A member whose disk hangs still serves reads.
+  // Third, does the member report a problem? The read does not show all: a member whose disk hangs still serves reads.
   const problem = 'error' in status ? undefined : ownProblem(status.answer)
   return { endpoint, ms, error: problem === undefined ? undefined : printable(problem) }
+}
+
+async function readAnyKey(client: Client, target: Target): Promise<EndpointResult<unknown>> {
+  const request = range(new TextEncoder().encode('health'))
+  return askTarget(client, target, '/etcdserverpb.KV/Range', (out) => writeRange(out, request), readRangeResponse)
 }
 
 export interface HashKvOptions extends TargetOptions {
   readonly rev?: number
 }
 
-/** Hashes all members at the same revision. Exits with 1 if they differ. */
+/** Hashes all members' data at the same revision. Exits with 1 if a member returns no hash, or if the hashes differ. */
 export async function endpointHashKv(options: HashKvOptions): Promise<number> {
-  const { targets, results } = await withLocalClient(options, async (client) => {
-    const asked = await targetsOf(client, options)
-    const revision = options.rev ?? (await commonRevision(client, asked))
+  // A "local" client works without a quorum.
+  const reports = await withLocalClient(options, async (client) => {
+    const targets = await targetsOf(client, options)
+    const revision = options.rev ?? (await commonRevision(client, targets))
     const call = rpc('/etcdserverpb.Maintenance/HashKV', { revision })
-    const hashes = asked.map(async (target) => askTarget(client, target, ...call))
-    return { targets: asked, results: await Promise.all(hashes) }
+    return Promise.all(
+      targets.map(async (target) => hashReport(titleOf(target), await askTarget(client, target, ...call))),
+    )
   })
 
-  const endpoints = targets.map((target, i) => hashReport(titleOf(target), results[i]))
-  if (options.json === true) printJson({ endpoints })
-  else
-    for (const result of endpoints)
-      printLine(
-        'error' in result
-          ? `${result.endpoint} returned no hash: ${result.error}`
-          : `${result.endpoint}, ${result.hash}`,
-      )
+  if (options.json === true) {
+    printJson({ endpoints: reports })
+  } else {
+    for (const report of reports) {
+      if ('error' in report) printLine(`${report.endpoint} returned no hash: ${report.error}`)
+      else printLine(`${report.endpoint}, ${report.hash}`)
+    }
+  }
 
-  if (results.some((result) => 'error' in result)) return exitCodes.failed
-  if (!hashesAgree(results))
+  if (reports.some((report) => 'error' in report)) return exitCodes.failed
+  if (!hashesAgree(reports))
     throw new CommandError('the members differ: see docs/operate/troubleshooting.md#members-have-different-data')
   return exitCodes.ok
 }
@@ -127,25 +129,27 @@ async function commonRevision(client: Client, targets: readonly Target[]): Promi
   return revisions.length === 0 ? 0 : Math.min(...revisions)
 }
 
+/** One member's hash, or why it returned none. */
 type HashReport = { readonly endpoint: string } & ({ readonly error: string } | Omit<HashKvResponse, 'header'>)
 
-function hashReport(endpoint: string, result: EndpointResult<HashKvResponse> | undefined): HashReport {
-  if (result === undefined || 'error' in result) return { endpoint, error: result?.error ?? '' }
+function hashReport(endpoint: string, result: EndpointResult<HashKvResponse>): HashReport {
+  if ('error' in result) return { endpoint, error: result.error }
 
-  // A member that has never compacted reports a `compactRevision` of -1, which is shown as 0.
+  // Before the first compaction, some releases report a `compactRevision` of -1 and others 0. Use 0 for both.
   const { hash, hashRevision, compactRevision } = result.answer
   return { endpoint, hash, hashRevision, compactRevision: Math.max(0, compactRevision) }
 }
 
-/** Whether members with the same compaction revision have the same hash. Other hashes cannot be compared. */
-function hashesAgree(results: readonly EndpointResult<HashKvResponse>[]): boolean {
+/**
+ * A hash covers the history since the last compaction. So only members that have compacted at the same revision must
+ * have the same hash.
+ */
+function hashesAgree(reports: readonly HashReport[]): boolean {
   const hashByCompaction = new Map<number, number>()
-  for (const result of results) {
-    if ('error' in result) continue
+  for (const report of reports) {
+    if ('error' in report) continue
 
-    const { hash } = result.answer
-    // Before the first compaction, some Synod releases report -1 and others 0. Treat the two as equal.
-    const compactRevision = Math.max(0, result.answer.compactRevision)
+    const { hash, compactRevision } = report
     const expected = hashByCompaction.get(compactRevision) ?? hash
     if (hash !== expected) return false
     hashByCompaction.set(compactRevision, hash)
@@ -153,15 +157,15 @@ function hashesAgree(results: readonly EndpointResult<HashKvResponse>[]): boolea
   return true
 }
 
-/** Sends the request to each member. Synod members have nothing to defragment. */
+/** Sends etcd's Defragment request to each member. Synod accepts it and does nothing, so that etcd's scripts work. */
 export async function defrag(options: TargetOptions): Promise<number> {
   const results = await withClient(options, async (client) => {
-    const asked = await targetsOf(client, options)
-    const all = asked.map(async (target) => ({
+    const targets = await targetsOf(client, options)
+    const pending = targets.map(async (target) => ({
       endpoint: titleOf(target),
       result: await askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Defragment')),
     }))
-    return Promise.all(all)
+    return Promise.all(pending)
   })
 
   if (options.json === true) {

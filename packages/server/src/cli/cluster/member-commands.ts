@@ -1,5 +1,8 @@
-// `synod member list`, `add`, `remove`, `promote` and `update`, and `synod move-leader`. cluster-program.ts declares
-// them. They use etcd's API, so they also work against etcd. Each returns its exit code.
+// `synod member list`, `add`, `remove`, `promote` and `update`, and `synod move-leader`. Each command returns its exit
+// code. They use etcd's API, so they also work against etcd.
+//
+// A Synod cluster runs one of several consensus protocols, called "engines". Only PBFT needs special treatment here: it
+// tolerates Byzantine (lying) members, so its members sign their messages, and none can change the membership alone.
 
 import { dirname } from 'node:path'
 import { Rejected, type Endpoint } from '@synod/client/internal/cluster'
@@ -25,7 +28,7 @@ type MembersResponse = Decoded<'MemberListResponse'>
 type MemberAddResponse = Decoded<'MemberAddResponse'>
 
 /** Gets the committed membership with a linearizable read. */
-async function askMembers(client: Client): Promise<MembersResponse> {
+async function askConfirmedMembers(client: Client): Promise<MembersResponse> {
   return client.ask(...rpc('/etcdserverpb.Cluster/MemberList', { linearizable: true }))
 }
 
@@ -44,8 +47,11 @@ export interface MemberListOptions extends ClientOptions {
   readonly serializable?: boolean
 }
 
-/** An operator needs this list most when there is no quorum, so it falls back to what one member knows. */
-async function askMembersOrKnown(client: LocalClient): Promise<MembersResponse> {
+/**
+ * An operator needs the member list most when there is no quorum. So if no quorum confirms the list, this falls back to
+ * what one member knows. `requireLeader` makes a member without a leader fail at once, instead of waiting for one.
+ */
+async function askConfirmedOrKnownMembers(client: LocalClient): Promise<MembersResponse> {
   const call = rpc('/etcdserverpb.Cluster/MemberList', { linearizable: true })
   const defaultTimeout = undefined
   try {
@@ -62,7 +68,7 @@ async function askMembersOrKnown(client: LocalClient): Promise<MembersResponse> 
 }
 
 export async function memberList(options: MemberListOptions): Promise<number> {
-  const ask = options.serializable === true ? askKnownMembers : askMembersOrKnown
+  const ask = options.serializable === true ? askKnownMembers : askConfirmedOrKnownMembers
   const { header, members } = await withLocalClient(options, ask)
 
   if (options.json === true) {
@@ -93,7 +99,8 @@ export interface MemberAddOptions extends ClientOptions {
 }
 
 /** Ends the error message for a membership change whose outcome is unknown. */
-const changeUnknown = 'the change may have been made, or may still be. Check `synod member list` before you retry.'
+const unknownChangeAdvice =
+  'the change may have been made, or may still be. Check `synod member list` before you retry.'
 
 /** Adds a member that is not running yet, and prints the command to start it. Does not wait until it votes. */
 export async function memberAdd(name: string, options: MemberAddOptions): Promise<number> {
@@ -101,7 +108,7 @@ export async function memberAdd(name: string, options: MemberAddOptions): Promis
   const addresses = parseAddresses(options.peerUrls, '--peer-urls')
   for (const address of addresses) checkReachable(address, '--peer-urls')
 
-  const { engine, added } = await addMember(name, addresses, options)
+  const { engine, added } = await requestAddition(name, addresses, options)
   const { header, member, members } = added
   const [peer] = addresses
   if (member === undefined || peer === undefined)
@@ -121,7 +128,8 @@ export async function memberAdd(name: string, options: MemberAddOptions): Promis
   printLine(`member ${hexadecimal(member.id)} is added to cluster ${hexadecimal(header.clusterId)}, ${role}.`)
   printLine(`Start it on its own host with an empty data directory. This example serves clients at ${clientUrl}:`)
   printLine(`  ${command}`)
-  if (command.includes('-cert-file=')) {
+  const needsCertificates = command.includes('-cert-file=')
+  if (needsCertificates) {
     printLine('It reads its certificates from the working directory. If it has none yet, create them:')
     printLine(`  ${invocation()} certificates create --directory … --members ${quoted(`${name}=${peer.host}`)}`)
   }
@@ -135,7 +143,7 @@ export async function memberAdd(name: string, options: MemberAddOptions): Promis
 /**
  * Adds the member, unless the name is taken. If the outcome is unknown, checks whether the member was added after all.
  */
-async function addMember(
+async function requestAddition(
   name: string,
   addresses: readonly Address[],
   options: MemberAddOptions,
@@ -143,28 +151,32 @@ async function addMember(
   const peerUrls = addresses.map(({ url }) => url)
   const request = { peerUrls, isLearner: options.learner === true }
 
+  // These two are declared out here because the `catch` below needs them too.
   let membersBefore: readonly Member[] = []
   let engine = ''
   try {
     const added = await withClient(options, async (client) => {
-      membersBefore = (await askMembers(client)).members
+      membersBefore = (await askConfirmedMembers(client)).members
       if (membersBefore.some((member) => member.name === name))
         throw new CommandError(`a member named ${name} already exists: choose another name`)
 
       engine = await askEngine(client)
+      // A PBFT cluster must be told the public key with which the new member will sign.
       const signer = reportedFaultModel(engine).isByzantine ? { 'synod-signer': publicKeyOf(name, options) } : {}
       const call = rpc('/etcdserverpb.Cluster/MemberAdd', request)
-      return changeMembers(client, { engine, members: membersBefore }, ...call, {
-        // Get the response as soon as the change commits. The new member cannot vote until the user has run the start
-        // command, which is printed only after this response.
+      return sendMembershipChange(client, { engine, members: membersBefore }, ...call, {
+        // This header asks for the response as soon as the change commits, without waiting until the new member votes.
+        // That wait could never end: the user starts the member with a command that is printed only after the response.
         metadata: { 'synod-answer': 'decided', ...signer },
-        unknown: changeUnknown,
+        unknown: unknownChangeAdvice,
       })
     })
     return { engine, added }
   } catch (error) {
-    if (!(error instanceof CommandError) || error.exitCode !== exitCodes.unknown) throw error
-    const added = await findAdded(peerUrls, membersBefore, options)
+    const isOutcomeUnknown = error instanceof CommandError && error.exitCode === exitCodes.unknown
+    if (!isOutcomeUnknown) throw error
+
+    const added = await findAddedMember(peerUrls, membersBefore, options)
     if (added === undefined) throw error
     return { engine, added }
   }
@@ -185,17 +197,18 @@ function publicKeyOf(name: string, { signersFile }: MemberAddOptions): string {
  * After an unknown outcome, looks for the new member in the member list. Returns undefined if it is not listed, or if
  * the list cannot be read.
  */
-async function findAdded(
+async function findAddedMember(
   peerUrls: readonly string[],
   membersBefore: readonly Member[],
   options: ClientOptions,
 ): Promise<MemberAddResponse | undefined> {
-  const known = new Set(membersBefore.map(({ id }) => id))
+  const earlierIds = new Set(membersBefore.map(({ id }) => id))
+  const isAddedMember = (member: Member): boolean =>
+    !earlierIds.has(member.id) && member.peerUrls.some((url) => peerUrls.includes(url))
+
   try {
-    const { header, members } = await withClient({ ...options, commandTimeout: '2s' }, askMembers)
-    const member = members.find(
-      ({ id, peerUrls: urls }) => !known.has(id) && urls.some((url) => peerUrls.includes(url)),
-    )
+    const { header, members } = await withClient({ ...options, commandTimeout: '2s' }, askConfirmedMembers)
+    const member = members.find(isAddedMember)
     return member === undefined ? undefined : { header, member, members }
   } catch (error) {
     // The outcome stays unknown, which the caller reports.
@@ -205,11 +218,11 @@ async function findAdded(
 }
 
 export async function memberRemove(member: string, options: ClientOptions): Promise<number> {
-  return changeMember(member, options, 'MemberRemove', 'is removed. If it is running, its process will exit')
+  return runMemberCommand(member, options, 'MemberRemove', 'is removed. If it is running, its process will exit')
 }
 
 export async function memberPromote(member: string, options: ClientOptions): Promise<number> {
-  return changeMember(member, options, 'MemberPromote', 'is a voter')
+  return runMemberCommand(member, options, 'MemberPromote', 'is a voter')
 }
 
 export interface MemberUpdateOptions extends ClientOptions {
@@ -219,11 +232,14 @@ export interface MemberUpdateOptions extends ClientOptions {
 export async function memberUpdate(member: string, options: MemberUpdateOptions): Promise<number> {
   const peerUrls = parseAddresses(options.peerUrls, '--peer-urls').map(({ url }) => url)
   const confirmation = `now has the peer URLs ${peerUrls.join(', ')}`
-  return changeMember(member, options, 'MemberUpdate', confirmation, peerUrls)
+  return runMemberCommand(member, options, 'MemberUpdate', confirmation, peerUrls)
 }
 
-/** Removes, promotes or updates a member. `confirmation` completes a sentence that begins with the member. */
-async function changeMember(
+/**
+ * The common part of `remove`, `promote` and `update`: finds the member, sends the request, and prints the result as
+ * "member ID (NAME) `confirmation`". `peerUrls` is only for an update.
+ */
+async function runMemberCommand(
   idOrName: string,
   options: ClientOptions,
   method: 'MemberRemove' | 'MemberPromote' | 'MemberUpdate',
@@ -231,36 +247,38 @@ async function changeMember(
   peerUrls?: readonly string[],
 ): Promise<number> {
   const { member, members } = await withClient(options, async (client) => {
-    const { members: before } = await askMembers(client)
-    const found = memberNamed(idOrName, before)
+    const { members: before } = await askConfirmedMembers(client)
+    const found = findMember(idOrName, before)
     const request = { id: found.id, peerUrls }
     const call = rpc(`/etcdserverpb.Cluster/${method}`, request)
-    // An update needs no consent from a PBFT quorum, because each member changes its own addresses. With an empty
-    // engine name, `changeMembers` sends one ordinary request.
+    // Even with PBFT, an update needs no consent from a quorum, because each member changes its own addresses. So the
+    // engine is not asked for, and an empty name makes `sendMembershipChange` send one ordinary request.
     const engine = method === 'MemberUpdate' ? '' : await askEngine(client)
-    const response = await changeMembers(client, { engine, members: before }, ...call, { unknown: changeUnknown })
+    const response = await sendMembershipChange(client, { engine, members: before }, ...call, {
+      unknown: unknownChangeAdvice,
+    })
     return { member: found, ...response }
   })
 
   if (options.json === true) printJson({ member: hexadecimal(member.id), members: members.map(memberJson) })
-  else printLine(`member ${title(member)} ${confirmation}`)
+  else printLine(`member ${idWithName(member)} ${confirmation}`)
   return exitCodes.ok
 }
 
-function title({ id, name }: Member): string {
+function idWithName({ id, name }: Member): string {
   return name === '' ? hexadecimal(id) : `${hexadecimal(id)} (${printable(name)})`
 }
 
 /** Finds a member by its unique name, or else by its hexadecimal ID. */
-function memberNamed(text: string, members: readonly Member[]): Member {
-  const id = /^(0x)?[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text.replace(/^0x/i, '')}`) : undefined
-  const byId = members.find((member) => member.id === id)
+function findMember(text: string, members: readonly Member[]): Member {
   const byName = members.filter((member) => member.name === text)
-  const found = byName[0] ?? byId
-
   if (byName.length > 1) throw new UsageError(`${byName.length} members are named ${text}: use the member ID`)
+
+  const id = /^(0x)?[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text.replace(/^0x/i, '')}`) : undefined
+  const found = byName[0] ?? members.find((member) => member.id === id)
   if (found !== undefined) return found
-  const known = members.map((member) => title(member)).join(', ')
+
+  const known = members.map((member) => idWithName(member)).join(', ')
   throw new CommandError(`there is no member ${text}: the members are ${known}${unnamedMembersHint(members)}`)
 }
 
@@ -272,22 +290,23 @@ function unnamedMembersHint(members: readonly Member[]): string {
   return `. A member has no name until it has started and joined, so use its ID: ${listed}`
 }
 
-const transferUnknown = 'leadership may still move. Check `synod status --cluster`.'
+/** Ends the error message for a transfer of leadership whose outcome is unknown. */
+const unknownTransferAdvice = 'leadership may still move. Check `synod status --cluster`.'
 
 /** Finds the leader and asks it to transfer leadership. */
 export async function moveLeader(target: string, options: ClientOptions): Promise<number> {
   const member = await withClient(options, async (client) => {
-    const { members } = await askMembers(client)
-    const found = memberNamed(target, members)
+    const { members } = await askConfirmedMembers(client)
+    const found = findMember(target, members)
 
     const leader = await findLeader(client, members)
     const call = rpc('/etcdserverpb.Maintenance/MoveLeader', { target: found.id })
-    await client.changeAt(leader, ...call, { unknown: transferUnknown })
+    await client.changeAt(leader, ...call, { unknown: unknownTransferAdvice })
     return found
   })
 
   if (options.json === true) printJson({ leader: hexadecimal(member.id) })
-  else printLine(`member ${title(member)} is the leader`)
+  else printLine(`member ${idWithName(member)} is the leader`)
   return exitCodes.ok
 }
 
@@ -324,10 +343,12 @@ async function isLeader(client: Client, address: Endpoint): Promise<boolean> {
 }
 
 /**
- * Changes the membership. With `--engine pbft`, no single member can do that: every endpoint is asked to consent, and
- * the change takes effect once a quorum has.
+ * Sends a membership change. The arguments after the second are those of `client.change`.
+ *
+ * With most engines, that is one request to any member. With PBFT, each member must be asked separately to consent, and
+ * the change takes effect once a quorum has. The request then goes to all endpoints, and the first success is returned.
  */
-async function changeMembers<Answer>(
+async function sendMembershipChange<Answer>(
   client: Client,
   { engine, members }: { readonly engine: string; readonly members: readonly Member[] },
   ...[path, write, read, options]: Parameters<typeof client.change<Answer>>
@@ -347,7 +368,7 @@ async function changeMembers<Answer>(
     return await Promise.any(asked)
   } catch (error) {
     const failures: readonly unknown[] = isInstance(error, AggregateError) ? error.errors : [error]
-    // An unknown outcome takes precedence over rejections from other members.
+    // All have failed. If any outcome is unknown, the change may still happen, so that error must be the one reported.
     const notRejected = failures.find((failure) => !(failure instanceof Rejected))
     if (notRejected !== undefined) throw notRejected
     throw new CommandError(failures.map((failure) => messageOf(failure)).join('\n'))

@@ -19,8 +19,9 @@ import {
 import { grpcErrorOnly } from '../local-client.ts'
 import type { LocalClient } from '../local-client.ts'
 
-/** The status that a member reports, or why it reports none. */
+/** The status that a member reports, or why it reports none. Exactly one of `response` and `error` is defined. */
 export interface MemberStatus {
+  /** Undefined if the member has no address at which it could be asked. */
   readonly url: string | undefined
   readonly response: StatusResponse | undefined
   readonly error: string | undefined
@@ -32,7 +33,7 @@ export interface MemberStatus {
  * A member reports its suspicion of each peer as a number φ (`phis` in its status), which grows while the peer is
  * silent. At this value or above, the peer counts as dead. See docs/operate/monitoring.md.
  */
-export const phiOfTheDead = 8
+export const deadPeerPhi = 8
 
 export const lostQuorumAdvice: string =
   'keep the running members up and start the missing ones; do not remove any. Only if they are lost for good, recover ' +
@@ -58,6 +59,7 @@ export function stalledRepairAdvice({ isByzantine }: { readonly isByzantine: boo
   )
 }
 
+/** What to do about a member for which `isWaitingForQuorum` is true. */
 export const waitingAdvice: string =
   'keep it running, and start the other members: it reports its status once it has caught up with a quorum. If all are ' +
   'running and this persists, see docs/operate/troubleshooting.md'
@@ -74,12 +76,15 @@ export async function askStatus(client: LocalClient, endpoint: Endpoint): Promis
   return { url, response, error: undefined }
 }
 
-/** Whether this command rejected the member's certificate. `tlsFailure` begins all such reasons with these words. */
+/** Whether this command rejected the member's certificate. The client begins all such errors with these words. */
 export function isUntrusted(error: string): boolean {
   return error.startsWith('its certificate ')
 }
 
-/** Whether the member refuses every user, because only a quorum can tell it which permissions are in force. */
+/**
+ * Whether the member refuses all users for now. A member that is catching up or being repaired may have outdated
+ * permissions, so it checks none until it has heard from a quorum.
+ */
 export function isWaitingForQuorum(error: string): boolean {
   return error.includes(catchUpRefusal) || error.includes(repairRefusal)
 }
@@ -87,11 +92,14 @@ export function isWaitingForQuorum(error: string): boolean {
 /** Whether another member hears from this one. If so it is running, even if its client URL is unreachable from here. */
 export function isHeardByPeers(id: bigint, statuses: readonly MemberStatus[]): boolean {
   return statuses.some(
-    ({ response }) => response?.phis.some((peer) => peer.id === id && peer.phi < phiOfTheDead) === true,
+    ({ response }) => response?.phis.some((peer) => peer.id === id && peer.phi < deadPeerPhi) === true,
   )
 }
 
-/** Why a member considers itself unhealthy, if it does. Releases that report no conditions still report this. */
+/**
+ * Returns the error with which a member says that it is being repaired or cannot apply its log, if there is one. All
+ * Synod releases report these.
+ */
 export function ownProblem({ errors }: StatusResponse): string | undefined {
   return errors.find((error) => error === repairingError || error.startsWith(cannotApplyError))
 }
@@ -109,32 +117,44 @@ export interface ReportedHealth {
 }
 
 /**
- * The cluster's health, as the member with the median tolerance sees it: a single member may be cut off, or Byzantine.
- * Each member reports a "condition" for every member, such as `healthy`. Returns undefined if none does, as with etcd
- * and with Synod releases that predate conditions.
+ * Works out the cluster's health from the members' reports.
+ *
+ * Each member reports a "condition" for every member, such as `healthy` or `unreachable`, and the resulting tolerance.
+ * One member's report may be wrong, because that member is cut off or Byzantine, so the report with the median
+ * tolerance is used. Returns undefined if nobody reports conditions, as with etcd and with older Synod releases.
  */
 export function reportedHealth(
   statuses: readonly MemberStatus[],
   members: readonly Member[],
 ): ReportedHealth | undefined {
-  const views = statuses.flatMap(({ response }) => response ?? []).filter((report) => report.conditions.length > 0)
-  const medianView = views.toSorted((a, b) => a.tolerance - b.tolerance)[Math.floor(views.length / 2)]
-  if (medianView === undefined) return undefined
+  const responsesWithConditions = statuses
+    .flatMap(({ response }) => response ?? [])
+    .filter((report) => report.conditions.length > 0)
+  const medianResponse = responsesWithConditions.toSorted((a, b) => a.tolerance - b.tolerance)[
+    Math.floor(responsesWithConditions.length / 2)
+  ]
+  if (medianResponse === undefined) return undefined
 
-  let { tolerance } = medianView
+  let { tolerance } = medianResponse
   const unknown: string[] = []
   const reasons: string[] = []
-  for (const { id, condition } of medianView.conditions) {
+  for (const { id, condition } of medianResponse.conditions) {
     const isLearner = members.some((member) => member.id === id && member.isLearner)
     if (condition === 'healthy' || isLearner) continue
 
     const title = printable(titleOfMember(id, members))
+    if (condition !== 'unknown') {
+      reasons.push(`${title} ${conditionText(condition)}`)
+      continue
+    }
+
+    // This member runs an older release, which does not tell its peers how it is, so `tolerance` counts it as healthy.
+    // But it does tell clients, so look at its own status.
     const selfReport = statuses.find(({ response }) => response?.header.memberId === id)?.response
-    if (condition !== 'unknown') reasons.push(`${title} ${conditionText(condition)}`)
-    else if (selfReport === undefined) unknown.push(title)
-    else if (ownProblem(selfReport) !== undefined) {
-      // This member's release predates conditions, so it tells only clients of its problem, and its peers have not
-      // counted it. It may still vote, so the tolerance does not go below 0, which would claim an outage.
+    if (selfReport === undefined) {
+      unknown.push(title)
+    } else if (ownProblem(selfReport) !== undefined) {
+      // The member may still be voting. So stop at 0, because a negative tolerance would claim an outage.
       if (tolerance > 0) tolerance--
       reasons.push(`${title} is not ready`)
     }
@@ -149,7 +169,9 @@ export function titleOfMember(id: bigint, members: readonly Member[]): string {
   return name === '' ? hexadecimal(id) : name
 }
 
-/** An entry of `StatusResponse.errors`, with names for the members that a repair is waiting for. */
+/**
+ * A member under repair reports an error that lists the IDs of the peers it waits for. This replaces them with names.
+ */
 export function withMemberNames(error: string, members: readonly Member[]): string {
   if (!error.startsWith(repairWaitError)) return error
 
@@ -179,28 +201,31 @@ export interface QuorumState {
 }
 
 export function quorumOf(statuses: readonly MemberStatus[], members: readonly Member[]): QuorumState {
-  const reports = statuses.flatMap(({ response }) => response ?? [])
+  const responses = statuses.flatMap(({ response }) => response ?? [])
   const voters = members.filter(({ isLearner }) => !isLearner)
 
+  // A voter is running if it has responded, if it has at least refused the request, or if a peer hears from it.
   const isRunning = ({ id, clientUrls }: Member): boolean =>
-    reports.some(({ header }) => header.memberId === id) ||
+    responses.some(({ header }) => header.memberId === id) ||
     statuses.some(({ url = '', refuses }) => refuses === true && clientUrls.includes(url)) ||
     isHeardByPeers(id, statuses)
   const isRepairing = ({ id }: Member): boolean =>
-    reports.some(({ header, errors }) => header.memberId === id && errors.includes(repairingError))
+    responses.some(({ header, errors }) => header.memberId === id && errors.includes(repairingError))
   const running = voters.filter(isRunning).length
   const repairing = voters.filter(isRepairing).length
 
-  const needed = reportedFaultModel(reports[0]?.engine).quorum(voters.length)
-  // An elected leader steps down when it has no quorum, so having one suggests a quorum. A PBFT primary stays in place
-  // without a quorum, so it proves nothing.
-  const hasLeader = reports.some(({ leader, engine }) => leader !== 0n && !reportedFaultModel(engine).isByzantine)
+  const needed = reportedFaultModel(responses[0]?.engine).quorum(voters.length)
+  // With most engines, a leader steps down when it loses its quorum. So if there is a leader, a quorum probably exists,
+  // even if this command cannot reach it. PBFT's leader stays in place without a quorum, so it proves nothing.
+  const hasLeaderWithQuorum = responses.some(
+    ({ leader, engine }) => leader !== 0n && !reportedFaultModel(engine).isByzantine,
+  )
 
   return {
     voters: voters.length,
     running,
     repairing,
     needed,
-    isLost: voters.length > 0 && running < needed && !hasLeader,
+    isLost: voters.length > 0 && running < needed && !hasLeaderWithQuorum,
   }
 }

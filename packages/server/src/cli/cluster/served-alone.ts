@@ -4,9 +4,11 @@ import type { StatusResponse } from '../../proto/message-types.ts'
 /**
  * Whether this member serves clients although its status names no leader (`leader` is 0).
  *
- * That happens with PBFT when the member alone has asked for a view change. It then follows no primary, but the others
- * continue in the old view and still serve it. A member that really cannot serve also reports "no leader" as an error.
+ * That happens with PBFT, the Byzantine engine, when only this member has asked to replace the leader. The member stops
+ * following that leader, but the others carry on, and they still process its clients' requests. A member that really
+ * cannot serve differs in that it also lists "no leader" among its errors.
  */
 export function isServedAlone({ engine, leader, errors }: StatusResponse): boolean {
-  return reportedFaultModel(engine).isByzantine && leader === 0n && !errors.includes('etcdserver: no leader')
+  const isPbft = reportedFaultModel(engine).isByzantine
+  return isPbft && leader === 0n && !errors.includes('etcdserver: no leader')
 }

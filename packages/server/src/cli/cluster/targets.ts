@@ -10,13 +10,16 @@ import type { Client, ClientOptions } from '../client.ts'
 import { askKnownMembers } from './member-commands.ts'
 
 export interface TargetOptions extends ClientOptions {
-  /** All members that the first endpoint knows, instead of the endpoints. */
+  /** The flag `--cluster`: query all members that the first responding endpoint knows, not just `--endpoints`. */
   readonly cluster?: boolean
 }
 
 /** A member that a command such as `synod status` or `synod endpoint health` queries individually. */
 export interface Target {
-  /** Undefined if the member has never started, never reached a quorum, or serves only Unix sockets. */
+  /**
+   * Where to reach the member. A member publishes its client URLs only after it has started and reached a quorum. This
+   * is undefined until then, and also if all those URLs are Unix sockets.
+   */
   readonly address: Endpoint | undefined
   /** The entry in the member list. Undefined for an endpoint that the user has named. */
   readonly member: Member | undefined
@@ -31,7 +34,7 @@ export async function targetsOf(client: Client, options: TargetOptions): Promise
   return inOrder.map((member) => ({ address: networkAddressIn(member.clientUrls), member }))
 }
 
-/** Why a target has no address. If its member has a client URL nonetheless, that must be a Unix socket. */
+/** Explains a target without an `address`: its member has either no client URL, or only Unix sockets. */
 export function whyNoAddress(member: Member | undefined): string {
   const [socket] = member?.clientUrls ?? []
   if (socket === undefined) return 'it has not published a client URL'
@@ -48,7 +51,7 @@ export function titleOf({ address, member }: Target): string {
 /** One member's response, or why there is none. */
 export type EndpointResult<Answer> = { readonly answer: Answer; readonly ms: number } | { readonly error: string }
 
-/** Sends one call to one target, and measures how long it takes. */
+/** Sends one call, as built by `rpc()`, to one target, and measures how long it takes. A failed call does not throw. */
 export async function askTarget<Answer>(
   client: Client,
   { address, member }: Target,

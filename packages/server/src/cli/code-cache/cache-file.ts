@@ -5,9 +5,11 @@ import { cachedDataVersionTag } from 'node:v8'
 import { crc32 } from 'node:zlib'
 import { isOpenToOthers } from '../../base/file-modes.ts'
 
-// Reads and writes the file in which `CachedBundle` keeps V8's bytecode between starts, in ~/.cache/synod.
+// To start faster, the `synod` command keeps V8's compiled bytecode between starts, in a file in ~/.cache/synod. This
+// module reads and writes that file.
 //
-// The file has a u32 checksum of the rest, and then for each script its u32 key, a u32 length and V8's data.
+// The file begins with a checksum of the rest. Then, for each script, it has a key (the checksum of the script's
+// source), the length of the bytecode, and the bytecode. All numbers are unsigned 32-bit, little-endian.
 
 const checksumBytes = 4
 const keyBytes = 4
@@ -24,10 +26,12 @@ const retentionMs = 7 * 86_400_000
  * because the bytecode does. Returns undefined if the cache is disabled, or if there is no cache or home directory.
  */
 export function cacheFileFor(folder: string, environment: NodeJS.ProcessEnv): string | undefined {
-  const { NODE_DISABLE_COMPILE_CACHE: disabled = '', XDG_CACHE_HOME: caches = '', HOME: home = '' } = environment
-  const base = [caches, join(home, '.cache')].find((path) => isAbsolute(path))
+  const { NODE_DISABLE_COMPILE_CACHE: disabled = '', XDG_CACHE_HOME: cacheHome = '', HOME: home = '' } = environment
+  // An unset variable gives a relative path, which is skipped.
+  const base = [cacheHome, join(home, '.cache')].find((path) => isAbsolute(path))
   if (disabled !== '' || base === undefined) return undefined
 
+  // The second argument is the checksum's initial value. It is V8's own hash of its version and flags.
   const key = crc32(`${folder} ${process.execPath} ${process.version} ${process.arch}`, cachedDataVersionTag())
   return join(base, 'synod', `code-${key.toString(16)}`)
 }
@@ -40,9 +44,10 @@ export function readCacheFile(path: string): CompiledCode {
 
   const code = new Map<number, Buffer>()
   for (let offset = checksumBytes; offset < bytes.length;) {
+    const key = bytes.readUInt32LE(offset)
     const start = offset + keyBytes + lengthBytes
     const end = start + bytes.readUInt32LE(offset + keyBytes)
-    code.set(bytes.readUInt32LE(offset), bytes.subarray(start, end))
+    code.set(key, bytes.subarray(start, end))
     offset = end
   }
   return code
@@ -50,7 +55,7 @@ export function readCacheFile(path: string): CompiledCode {
 
 function readPrivateFile(path: string): Buffer {
   checkPrivate(dirname(path), statSync(dirname(path)))
-  // Without O_NONBLOCK, opening a FIFO would wait for a writer.
+  // O_NOFOLLOW refuses a symbolic link. O_NONBLOCK keeps the call from hanging if someone has put a FIFO there.
   const descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
   try {
     checkPrivate(path, fstatSync(descriptor))
@@ -73,20 +78,30 @@ export async function writeCacheFile(path: string, collect: () => CompiledCode):
   createOwnDirectory(directory)
   checkPrivate(directory, statSync(directory))
 
-  const body = Buffer.concat([...collect()].flatMap(([key, data]) => [u32(key), u32(data.length), data]))
+  const body = Buffer.concat(
+    [...collect()].flatMap(([key, data]) => [encodeUint32(key), encodeUint32(data.length), data]),
+  )
+
+  // Write under another name and rename, so that a concurrent start never reads a partial file.
   const temporary = `${path}-${process.pid}`
   try {
-    await promises.writeFile(temporary, [u32(crc32(body)), body], { mode: 0o600, flag: 'wx' })
+    await promises.writeFile(temporary, [encodeUint32(crc32(body)), body], { mode: 0o600, flag: 'wx' })
     await promises.rename(temporary, path)
   } finally {
     await promises.rm(temporary, { force: true })
   }
 
-  // Remove the cache files that have not been written for a week.
+  await removeOldCacheFiles(directory)
+}
+
+async function removeOldCacheFiles(directory: string): Promise<void> {
   for (const name of await promises.readdir(directory)) {
+    const isCacheFile = /^code-[\da-f-]+$/.test(name)
+    if (!isCacheFile) continue
+
     const file = join(directory, name)
-    if (/^code-[\da-f-]+$/.test(name) && (await promises.stat(file)).mtimeMs < Date.now() - retentionMs)
-      await promises.rm(file, { force: true })
+    const { mtimeMs } = await promises.stat(file)
+    if (mtimeMs < Date.now() - retentionMs) await promises.rm(file, { force: true })
   }
 }
 
@@ -98,13 +113,13 @@ function createOwnDirectory(path: string): void {
   if (statSync(path, { throwIfNoEntry: false }) !== undefined) return
 
   const parent = dirname(path)
-  // `~/.cache` may not exist yet. The owner of the home directory then decides.
+  // If the parent (`~/.cache`) does not exist yet, check the owner of the home directory instead.
   const { uid } = statSync(parent, { throwIfNoEntry: false }) ?? statSync(dirname(parent))
   if (uid !== process.geteuid?.()) throw new Error(`${parent} belongs to another user`)
   mkdirSync(path, { recursive: true, mode: 0o700 })
 }
 
-function u32(value: number): Buffer {
+function encodeUint32(value: number): Buffer {
   const bytes = Buffer.alloc(4)
   bytes.writeUInt32LE(value)
   return bytes

@@ -7,9 +7,11 @@ import type { Logger } from 'synod/internal/core'
 import { readCacheFile, writeCacheFile, type CompiledCode } from './cache-file.ts'
 
 /**
- * Loads the bundle's files with the bytecode that an earlier start has saved. Unlike Node's own compile cache, this one
- * is saved after the code has run, so it includes the functions that V8 compiles at their first call. cached-main.ts
- * loads the command through it, and `synod start` calls `save`.
+ * A CommonJS loader for the files of the bundled `synod` command, which speeds up the start by reusing V8's bytecode
+ * from an earlier start.
+ *
+ * Node.js has a compile cache of its own, but that misses the functions that V8 compiles only at their first call. This
+ * cache includes them, because `synod start` calls `save` after the code has run.
  */
 export class CachedBundle {
   /** The bundle from which this process runs, if it uses the cache. */
@@ -22,23 +24,26 @@ export class CachedBundle {
   /** The scripts compiled so far, by the checksum of their source. */
   private readonly scripts = new Map<number, Script>()
   /** The bytecode that was read from the cache file. */
-  private code: CompiledCode = new Map()
-  /** Why the cache must be written again, if it must. */
+  private cachedCode: CompiledCode = new Map()
+  /** Why the cache file could not supply all bytecode, and so must be written again. Undefined if it could. */
   private missReason: string | undefined
 
   constructor(folder: string, cacheFile: string) {
     this.folder = folder
     this.cacheFile = cacheFile
+    // The trailing slash tells `createRequire` that this is a directory.
     this.require = createRequire(join(folder, '/'))
     try {
-      this.code = readCacheFile(cacheFile)
+      this.cachedCode = readCacheFile(cacheFile)
     } catch (error) {
+      // A missing or unusable cache is no error. The files are then compiled from source.
       this.missReason = String(error)
     }
   }
 
-  /** Takes the place of `require` in the bundle's files. Names of other modules are passed on to Node.js. */
+  /** Takes the place of `require` in the bundle's files. Those refer to each other as `./NAME`. */
   readonly load = (name: string): unknown => {
+    // Other modules, such as Node's own, are loaded as usual.
     if (!name.startsWith('./')) return this.require(name)
 
     // A module must not run twice, whether this class or Node.js has loaded it.
@@ -64,24 +69,28 @@ export class CachedBundle {
     // V8 checks only the length of the source against cached code, so the key must cover its contents.
     const key = crc32(source)
     const wrapped = `(function (exports, require, module, __filename, __dirname) {${source.toString()}\n})`
-    const script = new Script(wrapped, { filename, cachedData: this.code.get(key) })
+    const script = new Script(wrapped, { filename, cachedData: this.cachedCode.get(key) })
 
-    // `cachedDataRejected` is undefined if the cache had no code, and true if V8 refused the code.
+    // `cachedDataRejected` is false only if the bytecode was used: it is true if V8 refused it, and undefined without
+    // any.
     if (script.cachedDataRejected !== false) this.missReason ??= `it had no code for ${filename}`
     this.scripts.set(key, script)
     return script
   }
 
   /**
-   * Saves the code that has run so far, unless the cache had every file. V8's flags must be as they were at startup,
-   * but the caller may change them without awaiting the result. A failure only makes the next start slower.
+   * Saves the bytecode of everything that has run so far, unless the cache was complete. A failure is only logged,
+   * because it only makes the next start slower.
+   *
+   * Bytecode is valid only for the V8 flags under which it was produced, so call this before changing any. The bytecode
+   * is collected before the first `await`, so the caller need not wait for the result.
    */
   async save(log: Pick<Logger, 'debug'>): Promise<void> {
     const { cacheFile: file, missReason: reason } = this
     const scripts = [...this.scripts]
     // Free the memory: the cache is saved only once.
     this.scripts.clear()
-    this.code = new Map()
+    this.cachedCode = new Map()
 
     if (reason === undefined) return log.debug('started from the code cache', { file })
 

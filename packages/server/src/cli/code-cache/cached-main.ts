@@ -3,15 +3,21 @@ import { hasFileModes } from '../../base/file-modes.ts'
 import { cacheFileFor } from './cache-file.ts'
 import { CachedBundle } from './cached-bundle.ts'
 
-// Runs the bundled command with a code cache where that is possible, and with Node's own loader otherwise.
+// The entry point of the bundled `synod` command. It loads the real program, main.cjs. Where possible, it does so
+// through `CachedBundle`, which starts faster because it reuses V8's bytecode from an earlier start.
+
+function canUseCache(): boolean {
+  const isNode = process.versions['bun'] === undefined && process.versions['deno'] === undefined
+  // The cache file is executed, so it must be private to this user. Checking that takes Unix file modes.
+  const canCheckPrivacy = hasFileModes()
+  // Source maps work only with Node's own loader.
+  return isNode && canCheckPrivacy && !process.sourceMapsEnabled
+}
 
 const folder = import.meta.dirname
-const isNode = process.versions['bun'] === undefined && process.versions['deno'] === undefined
-// Without Unix file modes, the cache file cannot be checked to be private. And only Node's own loader applies source
-// maps.
-const canCache = isNode && hasFileModes() && !process.sourceMapsEnabled
-const file = canCache ? cacheFileFor(folder, process.env) : undefined
-if (file !== undefined) CachedBundle.running = new CachedBundle(folder, file)
+const cacheFile = canUseCache() ? cacheFileFor(folder, process.env) : undefined
+// The program finds the loader in this static field when it is time to save the cache.
+if (cacheFile !== undefined) CachedBundle.running = new CachedBundle(folder, cacheFile)
 
 const load = CachedBundle.running?.load ?? createRequire(import.meta.url)
 load('./main.cjs')

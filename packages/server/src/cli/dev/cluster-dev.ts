@@ -64,6 +64,8 @@ export async function clusterDev(options: DevOptions, environment: Environment):
   const { initialMembers, isByzantine } = faultModels[engine]
   const tls = isYes(options.tls)
   const dataDir = resolve(options.dataDir)
+
+  // Every engine (consensus protocol) except PBFT can run with a single member.
   if (nodes < initialMembers.min)
     throw new UsageError('--engine pbft needs at least four members to tolerate one Byzantine fault: add --nodes 4')
   const adversaries = adversariesIn(options)
@@ -72,15 +74,16 @@ export async function clusterDev(options: DevOptions, environment: Environment):
   const shape = { nodes, basePort, tls, engine }
   claimDirectory(dataDir, shape)
 
+  // The same directory of certificates has the keys for TLS, and the keys with which PBFT members sign messages.
   const certificates = tls || isByzantine ? await devCertificates(dataDir, nodes) : undefined
   const tlsCertificates = tls ? certificates : undefined
   const signingKeys = isByzantine ? certificates : undefined
 
   const cluster = new DevCluster(options, tlsCertificates, signingKeys, adversaries)
   try {
-    // An equivocating member signs contradictory messages. Once the cluster is ready, record that member in the
-    // directory, because such a cluster cannot be restarted.
-    const [equivocator] = [...adversaries].find(([, attack]) => attack === 'equivocate') ?? []
+    // A member that "equivocates" signs contradictory messages, after which the cluster cannot be restarted. So once
+    // the cluster is ready, note that member's name in the directory, where the next run will find it.
+    const equivocator = [...adversaries.keys()].find((name) => adversaries.get(name) === 'equivocate')
     return await cluster.run(() => {
       if (equivocator !== undefined) writeShape(dataDir, { ...shape, equivocator })
     })
@@ -89,7 +92,7 @@ export async function clusterDev(options: DevOptions, environment: Environment):
   }
 }
 
-/** The Byzantine members and their attacks. */
+/** Parses `--adversary`, such as `m2=equivocate`. Returns the attack of each member that is to misbehave, by name. */
 function adversariesIn({ adversary, nodes, engine }: DevOptions): ReadonlyMap<string, Attack> {
   const adversaries = new Map<string, Attack>()
   if (adversary === undefined) return adversaries
@@ -97,15 +100,16 @@ function adversariesIn({ adversary, nodes, engine }: DevOptions): ReadonlyMap<st
     throw new UsageError('--adversary needs --engine pbft: the other engines do not tolerate Byzantine faults')
 
   for (const part of adversary.split(',')) {
+    // Split at the first equals sign only.
     const [name = '', attackName] = part.trim().split(/=(.*)/s)
     const attack = attacks.find((known) => known === attackName)
-    const isMember = /^m[1-9]\d?$/.test(name) && Number(name.slice(1)) <= nodes
-    if (attack !== undefined && !isMember)
-      throw new UsageError(`--adversary ${JSON.stringify(part)}: the members are m1 to m${nodes}`)
     if (attack === undefined)
       throw new UsageError(
         `--adversary ${JSON.stringify(part)}: expected a member and an attack, such as m2=equivocate. The attacks are ${attacks.join(', ')}`,
       )
+
+    const isMember = /^m[1-9]\d?$/.test(name) && Number(name.slice(1)) <= nodes
+    if (!isMember) throw new UsageError(`--adversary ${JSON.stringify(part)}: the members are m1 to m${nodes}`)
     if (adversaries.has(name)) throw new UsageError(`--adversary names ${name} twice`)
     adversaries.set(name, attack)
   }
@@ -120,12 +124,13 @@ function rejectPerMemberVariables(environment: Environment): void {
   for (const { flag } of startSettings) {
     const name = environmentName(flag)
     const value = environment[name] ?? ''
-    if (allowed.has(flag) || value === '' || yesOrNo(value) === false) continue
+    const isUnsetOrFalse = value === '' || yesOrNo(value) === false
+    if (allowed.has(flag) || isUnsetOrFalse) continue
     throw new UsageError(`${name} is set, but cluster dev gives each member its own ${flag}: unset it`)
   }
 }
 
-/** The shared settings that differ from a member's defaults. */
+/** The flags that all members get: each shared setting whose value is not its default (`fallback`). */
 function sharedFlags(options: DevOptions): string[] {
   return sharedSettings.flatMap(({ flag, fallback }) => {
     const camelCaseName = flag.slice('--'.length).replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
@@ -137,24 +142,27 @@ function sharedFlags(options: DevOptions): string[] {
 interface DevMember {
   readonly process: MemberProcess
   readonly id: bigint
+  /** Where the member serves clients. */
   readonly client: Address
 }
 
 /** Supervises the members' processes, polls them for the leader, and prints what happens. */
 class DevCluster {
   private readonly options: DevOptions
+  /** Undefined without TLS. */
   private readonly certificates: DevCertificates | undefined
   private readonly scheme: 'http' | 'https'
   /** The initial members, except those that were removed. */
   private members: readonly DevMember[]
-  /** Resolves with the exit code. */
-  private readonly stop: Resolvers<number> = withResolvers()
+  /** Resolving this makes `run` stop all members. The value is the command's exit code. */
+  private readonly stopRequest: Resolvers<number> = withResolvers()
+  /** Whether `run` has begun to stop the members. */
   private stopping = false
   /** Whether the cluster has become ready and its summary has been printed. */
   private isSummaryPrinted = false
   private readonly removeSignalHandlers: () => void
   /** The file descriptor of cluster.log. */
-  private readonly log: number
+  private readonly logDescriptor: number
 
   constructor(
     options: DevOptions,
@@ -165,24 +173,37 @@ class DevCluster {
     this.options = options
     this.certificates = certificates
     this.scheme = certificates === undefined ? 'http' : 'https'
-    const { nodes, basePort } = options
     const dataDir = resolve(options.dataDir)
-    this.log = openLog(dataDir, 'cluster.log')
+    this.logDescriptor = openLog(dataDir, 'cluster.log')
     this.removeSignalHandlers = onStopSignals(
+      // The first signal stops gracefully, and the second at once.
       () => this.onStopSignal(),
       () => this.stopAtOnce(),
       serverStopSignals(),
     )
+    this.members = this.createMembers(dataDir, signing, adversaries)
+  }
 
+  /** Works out each member's flags and opens its log file. The processes are started later, by `run`. */
+  private createMembers(
+    dataDir: string,
+    signing: Pick<DevCertificates, 'signingFlagsOf'> | undefined,
+    adversaries: ReadonlyMap<string, Attack>,
+  ): DevMember[] {
+    const { options, certificates } = this
+    const { nodes, basePort } = options
+
+    // Each member takes two consecutive ports: the first for clients, and the second for peers.
     const initial = Array.from({ length: nodes }, (_, i) => ({
       name: `m${i + 1}`,
       peerUrl: `${this.scheme}://127.0.0.1:${basePort + 1 + 2 * i}`,
     }))
     const initialCluster = initial.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
     const token = 'synod-cluster-dev'
+    // A member's ID is derived from the initial members and the token, so the IDs are known before anyone starts.
     const ids = new Map(identify(initial, token).members.map(({ name, id }) => [name, id]))
 
-    this.members = initial.map(({ name }, i) => {
+    return initial.map(({ name }, i) => {
       const client = parseAddress(`${this.scheme}://127.0.0.1:${basePort + 2 * i}`, '--base-port')
       const flags = [
         `--name=${name}`,
@@ -202,15 +223,17 @@ class DevCluster {
         exited: (how: string) => void this.onExit(name, how, flags),
       }
 
+      // `synod start` cannot misbehave, so an adversary is run by a separate, hidden command.
       const command = attack === undefined ? ['start'] : ['cluster', 'adversary', `--attack=${attack}`]
-      const process = new MemberProcess(name, flags, openLog(dataDir, `${name}.log`), watcher, command)
-      return { process, id: ids.get(name) ?? 0n, client }
+      const memberProcess = new MemberProcess(name, flags, openLog(dataDir, `${name}.log`), watcher, command)
+      return { process: memberProcess, id: ids.get(name) ?? 0n, client }
     })
   }
 
   /** Calls `onReady` once, when the cluster starts to serve clients. */
   async run(onReady: () => void): Promise<number> {
-    // Keep serving clients even if nobody reads the output. Everything is also in the log.
+    // By default, a command exits when its standard output is closed. This one must keep the cluster running, and
+    // everything that it prints is also in cluster.log.
     reader.needed = false
     this.print(
       `starting ${this.options.nodes} member${this.options.nodes === 1 ? '' : 's'}, data in ${this.options.dataDir}`,
@@ -220,48 +243,52 @@ class DevCluster {
     for (const member of this.members) member.process.start()
     void this.watchLeader(onReady)
 
-    const exitCode = await this.stop.promise
+    const exitCode = await this.stopRequest.promise
     await this.stopAll()
     return exitCode
   }
 
   private stopAtOnce(): void {
-    // In the loop, `process` is a member's. After it, it is this one.
-    for (const { process } of this.members) process.kill()
+    for (const member of this.members) member.process.kill()
     process.exit(exitCodes.failed)
   }
 
   private onStopSignal(): void {
     this.print('stopping: transferring leadership and finishing requests in progress (Ctrl-C again stops at once)')
-    this.stop.resolve(exitCodes.ok)
+    this.stopRequest.resolve(exitCodes.ok)
   }
 
   private async stopAll(): Promise<void> {
     this.stopping = true
     for (const { process } of this.members) process.terminate()
 
-    const stopTimeout = new AbortController()
+    // Kill the members that have not ended in time.
+    const timer = new AbortController()
     const allEnded = Promise.all(this.members.map(async ({ process }) => process.ended))
-    const timeout = sleep(stopTimeoutMs, 'late', { signal: stopTimeout.signal }).catch(() => 'done')
+    // Aborting the timer, at the end of this method, rejects its promise. That rejection means nothing.
+    const timeout = sleep(stopTimeoutMs, 'late', { signal: timer.signal }).catch(() => 'done')
     const outcome = await Promise.race([allEnded, timeout])
     if (outcome === 'late') {
       for (const { process } of this.members) process.kill()
       await allEnded
     }
-    stopTimeout.abort()
+    timer.abort()
   }
 
-  /** Members cannot reach each other while they start or stop, so warnings from then go only to their logs. */
+  /**
+   * Shows a warning or an error from a member's log. While the cluster starts or stops, members warn that they cannot
+   * reach each other, which is expected. So warnings are shown only in between.
+   */
   private onProblem(name: string, line: string, level: number): void {
     const isRunningNormally = this.isSummaryPrinted && !this.stopping
     if (isRunningNormally || level >= severity.error) this.print(`${styleText('bold', name)} ${line}`)
 
-    // The member names one of its own flags, which the user has not given.
+    // The member's message advises changing a flag of `synod start`, which the user of this command cannot pass.
     if (level >= severity.error && portInUse.test(line))
       this.print('To use other ports, run: synod cluster dev --base-port PORT --data-dir NEW_DIRECTORY')
   }
 
-  /** Explains why a member's process has exited, and what the user can do. `how` is such as "exited with code 1". */
+  /** Explains why a member's process has exited, and what the user can do. `how` reads "exited with code 1". */
   private async onExit(name: string, how: string, flags: readonly string[]): Promise<void> {
     if (this.stopping) return
 
@@ -269,26 +296,32 @@ class DevCluster {
     if (exited?.gone === 'removed') {
       this.members = this.members.filter(({ process }) => process.name !== name)
       this.print(`${styleText('bold', name)} was removed from the cluster and has exited`)
-      this.stopIfNoMemberIsLeft(await this.askAll())
+      this.stopIfNoMemberIsLeft(await this.pollMembers())
       return
     }
     if (exited?.gone === 'lost-disk') {
       this.printLostDisk(name)
-      this.stopIfNoMemberIsLeft(await this.askAll())
+      this.stopIfNoMemberIsLeft(await this.pollMembers())
       return
     }
     if (exited?.ready !== true) {
       this.print(
         `${styleText('red', `${name} ${how} before it was ready`)}; its log is ${join(this.options.dataDir, `${name}.log`)}`,
       )
-      this.stop.resolve(exitCodes.failed)
+      this.stopRequest.resolve(exitCodes.failed)
       return
     }
 
+    await this.reportCrash(name, how, flags)
+  }
+
+  /** For a member that was serving: says whether the others still have a quorum, and how to restart the member. */
+  private async reportCrash(name: string, how: string, flags: readonly string[]): Promise<void> {
     // Count responding members, not child processes: the user may have restarted one with the command printed here.
-    const reports = await this.askAll()
+    const reports = await this.pollMembers()
     if (this.stopping) return
 
+    // A member that is still starting does not respond yet, but counts as running.
     const starting = this.members.filter(({ process }) => process.running && !process.ready)
     const respondingIds = reports.flatMap((report) => report?.id ?? [])
     const running = new Set([...respondingIds, ...starting.map(({ id }) => id)]).size
@@ -305,13 +338,14 @@ class DevCluster {
   }
 
   /**
-   * A restart cannot bring this member back. Its replacement gets another name and port, because the next `cluster dev`
-   * starts the lost member with the old ones again.
+   * Explains that a member has lost its data, and how to replace it. The replacement gets a new name and new ports,
+   * because the next `cluster dev` will start the lost member again with the old ones.
    */
   private printLostDisk(name: string): void {
     const { nodes, basePort, dataDir, engine } = this.options
     const cause = `${join(dataDir, name)} is empty or was replaced, so the other members will not let it rejoin`
     const what = styleText('red', `${name} has lost its disk and has exited`)
+    // Replacing a PBFT member also takes a new signing key, so the two commands below would not be enough.
     if (faultModels[engine].isByzantine) {
       this.print(`${what}: ${cause}. They continue without it`)
       return
@@ -327,36 +361,40 @@ class DevCluster {
     )
   }
 
-  /** Prints the leader initially and whenever it changes. */
+  /** Polls the members. Prints the summary when the cluster is ready, and after that every change of leader. */
   private async watchLeader(onReady: () => void): Promise<void> {
     let previousLeader: bigint | undefined
     while (!this.stopping) {
-      const reports = await this.askAll()
+      const reports = await this.pollMembers()
       this.stopIfNoMemberIsLeft(reports)
       const leader = leaderOf(reports)
-      const name = leader === undefined ? undefined : this.nameOf(leader)
 
-      const allReady = this.awaitedMembers.every(({ process }) => process.ready)
-      const allServe = reports.every((report) => isServedBy(report, leader))
-      if (!this.isSummaryPrinted && allReady && allServe && name !== undefined) {
+      if (this.isSummaryPrinted) {
+        if (leader !== previousLeader && !this.stopping) this.printLeader(leader)
+      } else if (leader !== undefined && this.isEveryMemberServing(reports, leader)) {
         this.isSummaryPrinted = true
         onReady()
-        this.summarize(name)
-      } else if (this.isSummaryPrinted && leader !== previousLeader && !this.stopping) {
-        const { leaderWord } = this
-        this.print(
-          name === undefined
-            ? styleText('yellow', `no ${leaderWord}`)
-            : `${styleText('green', name)} is the ${leaderWord}`,
-        )
+        this.printSummary(this.nameOf(leader))
       }
+
       previousLeader = leader
+      // Poll quickly while the user waits for the start.
       const pollIntervalMs = this.isSummaryPrinted ? 1000 : 100
       await sleep(pollIntervalMs)
     }
   }
 
-  /** The engine's word for its leader. */
+  private isEveryMemberServing(reports: readonly (MemberReport | undefined)[], leader: bigint): boolean {
+    const allReady = this.activeMembers.every(({ process }) => process.ready)
+    return allReady && reports.every((report) => servesClients(report, leader))
+  }
+
+  private printLeader(leader: bigint | undefined): void {
+    if (leader === undefined) this.print(styleText('yellow', `no ${this.leaderWord}`))
+    else this.print(`${styleText('green', this.nameOf(leader))} is the ${this.leaderWord}`)
+  }
+
+  /** The engine's word for its leader, such as "primary" for PBFT. */
   private get leaderWord(): string {
     return faultModels[this.options.engine].terms.leader
   }
@@ -370,33 +408,34 @@ class DevCluster {
    * The members that should respond. One that has lost its disk stays in `members`, since it still counts toward the
    * quorum's size, but it is left out here once its process has exited.
    */
-  private get awaitedMembers(): readonly DevMember[] {
+  private get activeMembers(): readonly DevMember[] {
     return this.members.filter(({ process }) => process.gone === undefined || process.running)
   }
 
   private endpoints(): string {
-    return this.awaitedMembers.map(({ client }) => `127.0.0.1:${client.port}`).join(',')
+    return this.activeMembers.map(({ client }) => `127.0.0.1:${client.port}`).join(',')
   }
 
   /** Asks each member for its status. An entry is undefined if that member does not respond. */
-  private async askAll(): Promise<readonly (MemberReport | undefined)[]> {
-    return Promise.all(this.awaitedMembers.map(async (member) => this.ask(member)))
+  private async pollMembers(): Promise<readonly (MemberReport | undefined)[]> {
+    return Promise.all(this.activeMembers.map(async (member) => this.pollMember(member)))
   }
 
   /** Stops when no member is left, neither a child process nor one that the user restarted. */
   private stopIfNoMemberIsLeft(reports: readonly (MemberReport | undefined)[]): void {
     const anyResponds = reports.some((report) => report !== undefined)
-    if (!anyResponds && !this.members.some(({ process }) => process.running)) this.stop.resolve(exitCodes.failed)
+    if (!anyResponds && !this.members.some(({ process }) => process.running)) this.stopRequest.resolve(exitCodes.failed)
   }
 
-  private async ask(member: DevMember): Promise<MemberReport | undefined> {
+  private async pollMember(member: DevMember): Promise<MemberReport | undefined> {
     const report = await reportOf(member.client, this.certificates?.client)
-    // Another server may be listening there.
+    // If the member is down, another server may have taken its port. Such a response does not count.
     return report?.id === member.id ? report : undefined
   }
 
-  private summarize(leader: string): void {
-    const rows = this.awaitedMembers.map(({ process, id, client }) => [
+  /** Prints the table of members, and some commands to try. */
+  private printSummary(leader: string): void {
+    const rows = this.activeMembers.map(({ process, id, client }) => [
       `  ${process.name}`,
       client.url,
       hexadecimal(id),
@@ -406,7 +445,7 @@ class DevCluster {
     const endpoints = this.endpoints()
     this.print(`\n${table(rows)}\n`)
 
-    const [firstMember] = this.awaitedMembers
+    const [firstMember] = this.activeMembers
     if (firstMember !== undefined && this.options['console'] !== 'off')
       this.print(`Web console: ${firstMember.client.url}/console/\n`)
     this.print('Try, in another terminal:')
@@ -420,7 +459,7 @@ class DevCluster {
     this.print(`  ${invocation()} status --endpoints ${endpoints}`)
 
     const etcdctlEndpoints = tls
-      ? `${this.awaitedMembers.map(({ client }) => client.url).join(',')}${this.certificates?.clientFlags}`
+      ? `${this.activeMembers.map(({ client }) => client.url).join(',')}${this.certificates?.clientFlags}`
       : endpoints
     // Only etcdctl before 3.4 needs the variable, and cmd.exe cannot set one for a single command.
     const etcdctl = isForCmd() ? 'etcdctl' : 'ETCDCTL_API=3 etcdctl'
@@ -431,18 +470,18 @@ class DevCluster {
   private print(line: string): void {
     // Not `printLine`, which would escape the colors. Text from the members is already escaped.
     process.stdout.write(`${line}\n`)
-    writeSync(this.log, `${new Date().toISOString()} ${line}\n`)
+    writeSync(this.logDescriptor, `${new Date().toISOString()} ${line}\n`)
   }
 
   close(): void {
     this.removeSignalHandlers()
-    closeSync(this.log)
+    closeSync(this.logDescriptor)
     reader.needed = true
   }
 }
 
 /** Whether the member follows `leader`, or serves clients without naming a leader. */
-function isServedBy(report: MemberReport | undefined, leader: bigint | undefined): boolean {
+function servesClients(report: MemberReport | undefined, leader: bigint): boolean {
   return report !== undefined && (report.leader === leader || report.serves)
 }
 

@@ -3,17 +3,17 @@ import { join } from 'node:path'
 import { asArgument, certificateFlags, signingFlags } from '../../config/certificate-flags.ts'
 import { exportCommand, quoted } from '../../base/shell.ts'
 
-/** The certificates of a `cluster dev` cluster. */
+/** The certificates of the local cluster that `synod cluster dev` runs. Its members are named m1, m2 and so on. */
 export interface DevCertificates {
   /** The TLS flags with which this member is started. */
   flagsOf(member: string): string[]
-  /** The member's flags for its signing keys, with an engine whose members sign their messages. */
+  /** The flags for the member's signing keys. Only the PBFT engine needs them, because its members sign messages. */
   signingFlagsOf(member: string): string[]
   /** The paths of the client's TLS files, by the name of their flag. */
   readonly client: Readonly<Record<'cacert' | 'cert' | 'key', string>>
-  /** Flags to append to a client command. Begins with a space. */
+  /** The flags that name the client's files, to be appended to a printed command. The text begins with a space. */
   readonly clientFlags: string
-  /** Shell commands that set variables in place of those flags. */
+  /** An alternative to `clientFlags`: shell commands that name the same files in SYNOD_* environment variables. */
   readonly exports: readonly string[]
 }
 
@@ -28,7 +28,7 @@ export async function devCertificates(dataDir: string, nodes: number): Promise<D
     createCertificates({ directory, members, clients: [], days: 365, authorityDays: 3650, renew: false })
   }
 
-  // A new certificate authority also issues one client certificate, named "client".
+  // `clients` is empty above, because the first `createCertificates` always issues one for a client named "client".
   const clientFolder = join(directory, 'clients', 'client')
   const client = {
     cacert: join(clientFolder, 'ca.crt'),

@@ -22,34 +22,32 @@ export const severity = { warning: 40, error: 50 } as const
 /** One member of `synod cluster dev`, in its own process. Its log goes to a file, and problems also to the watcher. */
 export class MemberProcess {
   readonly name: string
-  /** The member has reported that it serves. */
+  /** Whether the member has reported that it serves clients. */
   ready = false
-  /** Why the member left the cluster, as it reported. Restarting it would not help. */
+  /** Set if the member has reported that it is out of the cluster for good, so that a restart would not help. */
   gone: 'removed' | 'lost-disk' | undefined
   private readonly command: readonly string[]
   private readonly flags: readonly string[]
-  private readonly log: number
+  private readonly logDescriptor: number
   private readonly watcher: MemberWatcher
   private child: ChildProcess | undefined
-  private readonly end: Resolvers<void> = withResolvers()
+  private readonly endSignal: Resolvers<void> = withResolvers()
   private hasEnded = false
+  /** Whether the last write to the log file failed. A series of failures is reported only once. */
   private isLogFailing = false
 
-  /**
-   * `log` is the descriptor of an open file, which is closed when the process has ended. `command` is the subcommand of
-   * `synod` to run.
-   */
+  /** This object closes the log file when the process has ended. `command` is the subcommand of `synod` to run. */
   constructor(
     name: string,
     flags: readonly string[],
-    log: number,
+    logDescriptor: number,
     watcher: MemberWatcher,
     command: readonly string[] = ['start'],
   ) {
     this.name = name
     this.command = command
     this.flags = flags
-    this.log = log
+    this.logDescriptor = logDescriptor
     this.watcher = watcher
   }
 
@@ -63,34 +61,28 @@ export class MemberProcess {
 
   /** Resolves when the process has ended. */
   get ended(): Promise<void> {
-    return this.end.promise
+    return this.endSignal.promise
   }
 
   start(): void {
-    // Run the same program as this process. The member gets all its settings as flags, and none from the environment.
-    // The single executable contains the program. Node.js needs its own flags and the script's path.
+    // The member runs the same program as this process. If that is Synod's single executable, `process.execPath` is
+    // all it takes. Otherwise `process.execPath` is Node.js, which needs its own flags and the script's path.
     const program = isExecutable() ? [] : [...process.execArgv, process.argv[1] ?? '']
+    // The member gets all its settings as flags, so none may leak in from the environment.
     const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(SYNOD|ETCD)_/.test(name)))
 
-    // The child has its own process group, so Ctrl-C reaches only this process, which stops the members gracefully. The
-    // IPC channel closes when this process exits, so a member never outlives its terminal.
+    // `detached` gives the child its own process group. Ctrl-C then reaches only this process, which stops the members
+    // gracefully. If this process dies instead, the IPC channel closes, and the member exits when it notices that.
     const child = spawn(process.execPath, [...program, ...this.command, ...this.flags, '--log-format', 'json'], {
       detached: true,
       windowsHide: true,
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
-      // A development cluster writes nothing outside its data directory.
+      // Turn off the cache in ~/.cache, because a development cluster must write nothing outside its data directory.
       env: { ...environment, NODE_DISABLE_COMPILE_CACHE: '1' },
     })
     this.child = child
 
-    if (child.stderr !== null) {
-      createInterface({ input: child.stderr }).on('line', (line) => {
-        this.appendToLog(line)
-        const parsed = parseLogLine(line)
-        const level = parsed?.level ?? severity.error
-        if (level >= severity.warning) this.watcher.problem(readableLine(line) ?? printable(line), level)
-      })
-    }
+    if (child.stderr !== null) createInterface({ input: child.stderr }).on('line', (line) => this.onLogLine(line))
 
     // `synod start` reports its state over the IPC channel.
     child.on('message', (message) => {
@@ -100,16 +92,24 @@ export class MemberProcess {
     child.on('error', (error) => this.watcher.problem(`cannot be started: ${error.message}`, severity.error))
     child.on('close', (code, signal) => {
       this.hasEnded = true
-      closeSync(this.log)
-      this.end.resolve()
+      closeSync(this.logDescriptor)
+      this.endSignal.resolve()
       this.watcher.exited(signal === null ? `exited with code ${code ?? '?'}` : `was killed by ${signal}`)
     })
+  }
+
+  private onLogLine(line: string): void {
+    this.appendToLog(line)
+
+    // A line that is not a JSON log record, such as a stack trace, counts as an error.
+    const level = parseLogLine(line)?.level ?? severity.error
+    if (level >= severity.warning) this.watcher.problem(readableLine(line) ?? printable(line), level)
   }
 
   /** Appends to the log file. A full disk must not end this process, because all members would stop with it. */
   private appendToLog(line: string): void {
     try {
-      writeSync(this.log, `${line}\n`)
+      writeSync(this.logDescriptor, `${line}\n`)
       this.isLogFailing = false
     } catch (error) {
       if (!this.isLogFailing) this.watcher.problem(`cannot write its log file: ${messageOf(error)}`, severity.error)
@@ -120,7 +120,7 @@ export class MemberProcess {
   /** Asks the member to stop gracefully. If it is not running, `ended` resolves now, so that nobody waits for it. */
   terminate(): void {
     if (this.running) this.child?.kill('SIGTERM')
-    else this.end.resolve()
+    else this.endSignal.resolve()
   }
 
   kill(): void {

@@ -8,32 +8,33 @@ import { Client } from '../client.ts'
 import { isServedAlone } from '../cluster/served-alone.ts'
 import type { DevCertificates } from './dev-certificates.ts'
 
-/** What a member of `cluster dev` reports about itself. */
+/** What a member of the local cluster of `synod cluster dev` reports about itself. */
 export interface MemberReport {
   readonly id: bigint
   readonly term: number
   /** 0 if the member names no leader. */
   readonly leader: bigint
   /**
-   * True if the member is known to serve clients, whatever `leader` says. False proves nothing: a member that names the
-   * current leader serves too. It is needed because a member can serve while `leader` is 0, in two cases:
+   * Normally a member is known to serve clients because it names the leader. This flag covers two cases in which a
+   * member serves although `leader` is 0. If it is false, go by `leader`.
    *
-   * - A PBFT member that alone has asked for a view change names no primary, but the others still serve it.
-   * - A follower's metrics say that it has a leader, but not which one.
+   * - With PBFT, a member that alone wants a new leader names none, but the others still process its requests.
+   * - If the report comes from a follower's metrics, those say that it has a leader, but not which one.
    */
   readonly serves: boolean
 }
 
-type Tls = DevCertificates['client'] | undefined
+/** Undefined if the cluster does not use TLS. */
+type ClientTlsFiles = DevCertificates['client'] | undefined
 
 const timeoutMs = 1000
-const needsLogin = /user name is empty|permission denied/
+const loginRequiredError = /user name is empty|permission denied/
 
 /**
  * Asks a member for its status, as `cluster dev` does to follow the leader. Returns undefined if the member is down or
  * not ready yet. That is no error here, because a process that exits is reported separately.
  */
-export async function reportOf(address: Address, tls: Tls): Promise<MemberReport | undefined> {
+export async function reportOf(address: Address, tls: ClientTlsFiles): Promise<MemberReport | undefined> {
   const client = new Client({ endpoints: address.url, commandTimeout: `${timeoutMs}ms`, ...tls })
   try {
     const status = await client.askOne(address, ...rpc('/etcdserverpb.Maintenance/Status'))
@@ -41,7 +42,7 @@ export async function reportOf(address: Address, tls: Tls): Promise<MemberReport
     return { id: status.header.memberId, term: status.raftTerm, leader: status.leader, serves: servesWithoutPrimary }
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error
-    if (!needsLogin.test(error.message)) return undefined
+    if (!loginRequiredError.test(error.message)) return undefined
 
     // With authentication enabled, the status needs a user, but the metrics do not. If they fail too, the member counts
     // as down.
@@ -51,7 +52,7 @@ export async function reportOf(address: Address, tls: Tls): Promise<MemberReport
   }
 }
 
-async function fetchMetrics({ url }: Address, tls: Tls): Promise<string> {
+async function fetchMetrics({ url }: Address, tls: ClientTlsFiles): Promise<string> {
   const { get } = tls === undefined ? await import('node:http') : await import('node:https')
   const files = tls && { ca: readFileSync(tls.cacert), cert: readFileSync(tls.cert), key: readFileSync(tls.key) }
   const options = { agent: false, signal: AbortSignal.timeout(timeoutMs), ...files }
@@ -62,6 +63,7 @@ async function fetchMetrics({ url }: Address, tls: Tls): Promise<string> {
   return text(response)
 }
 
+/** Extracts the same facts from the member's metrics, which are in Prometheus's text format. */
 function reportFromMetrics(metrics: string): MemberReport | undefined {
   const [, hexId] = /^etcd_server_id\{server_id="([\da-f]+)"\}/m.exec(metrics) ?? []
   const [, term] = /^synod_term (\d+)$/m.exec(metrics) ?? []

@@ -1,4 +1,5 @@
-// The checks of `synod doctor` for TLS files: certificates, private keys and revocation lists.
+// The checks of `synod doctor` for TLS files: certificates, private keys and revocation lists. Each result is a
+// finding, built as `ok`, `unknown`, `warning` or `problem` from the check's name, what was found, and any advice.
 
 import type { X509Certificate } from 'node:crypto'
 import { statSync } from 'node:fs'
@@ -16,36 +17,47 @@ import type { Finding } from './finding.ts'
 
 /** Reports the names and expiry date of every certificate in a file. `flag` is the setting that names the file. */
 export function checkCertificates(flag: string, file: string, now: number): Finding[] {
-  const check = `certificate ${flag}`
+  const checkName = `certificate ${flag}`
   let certificates: X509Certificate[]
   try {
+    // The first argument is the path, and the second is what an error message calls the file.
     certificates = certificatesIn(pemOf(readTlsFile(file, file)))
   } catch (error) {
+    // The message of a `CommandError` already names the file.
     const found = error instanceof CommandError ? error.message : `${file} cannot be read: ${messageOf(error)}`
-    return [problem(check, found, 'specify a PEM file that this user can read')]
+    return [problem(checkName, found, 'specify a PEM file that this user can read')]
   }
   if (certificates.length === 0) {
-    return [problem(check, `${file} contains no certificate`, 'specify a file with -----BEGIN CERTIFICATE-----')]
+    return [problem(checkName, `${file} contains no certificate`, 'specify a file with -----BEGIN CERTIFICATE-----')]
   }
 
-  return certificates.map((certificate) => checkValidity(check, file, certificate, now))
+  return certificates.map((certificate) => checkValidity(checkName, file, certificate, now))
 }
 
 /** Reports which users can read a private key. Its contents are checked where it is used. */
 export function checkKey(flag: string, file: string): Finding {
-  const check = `key ${flag}`
+  const checkName = `key ${flag}`
   let mode: number
   try {
     mode = statSync(file).mode
   } catch (error) {
-    return problem(check, `${file} cannot be accessed: ${messageOf(error)}`, 'specify a file that this user can read')
+    return problem(
+      checkName,
+      `${file} cannot be accessed: ${messageOf(error)}`,
+      'specify a file that this user can read',
+    )
   }
-  if (!hasFileModes()) return unknown(check, `the access control list of ${file} was not checked`)
+  // Windows has access control lists instead of file modes.
+  if (!hasFileModes()) return unknown(checkName, `the access control list of ${file} was not checked`)
 
   const permissions = `mode 0${(mode & 0o777).toString(8)}`
-  if (!isOpenToAll({ mode })) return ok(check, `${file} is not world-readable (${permissions})`)
+  if (!isOpenToAll({ mode })) return ok(checkName, `${file} is not world-readable (${permissions})`)
   const found = `${file} is accessible to all users (${permissions}): anyone who reads it can impersonate its owner`
-  return warning(check, found, `chmod 600 ${quoted(file)}, and renew the certificate if others may have read the key`)
+  return warning(
+    checkName,
+    found,
+    `chmod 600 ${quoted(file)}, and renew the certificate if others may have read the key`,
+  )
 }
 
 /**
@@ -58,6 +70,8 @@ export function checkPeerRevocation(peers: TlsSettings | undefined): Finding[] {
   const advice = `replace the certificate, or correct ${peers.revocations.flag} ${peers.revocations.path}`
   // The member may have a separate certificate and key for its outgoing connections.
   const settingsToCheck = peers.outgoing === undefined ? [peers] : [peers, { ...peers, ...peers.outgoing }]
+
+  // `readMaterial` can also validate what it reads. Other checks do that, so here it only has to load the files.
   const noRequiredPurposes = [] as const
   const noFurtherCheck = (): undefined => undefined
   return settingsToCheck.flatMap((settings) => {
@@ -67,25 +81,25 @@ export function checkPeerRevocation(peers: TlsSettings | undefined): Finding[] {
       noFurtherCheck,
     )
     const reason = revocationProblem(certificate, [...intermediates, ...authorities], revoked)
-    const check = `certificate ${settings.certificate.flag}`
-    return reason === undefined ? [] : problem(check, `peers would refuse this member, because ${reason}`, advice)
+    const checkName = `certificate ${settings.certificate.flag}`
+    return reason === undefined ? [] : problem(checkName, `peers would refuse this member, because ${reason}`, advice)
   })
 }
 
-function checkValidity(check: string, file: string, certificate: X509Certificate, now: number): Finding {
-  const from = Date.parse(certificate.validFrom)
-  const to = Date.parse(certificate.validTo)
+function checkValidity(checkName: string, file: string, certificate: X509Certificate, now: number): Finding {
+  const validFrom = Date.parse(certificate.validFrom)
+  const validTo = Date.parse(certificate.validTo)
   const days = daysLeft(certificate, now)
   const names = certificate.subjectAltName ?? subjectText(certificate.subject)
   const subject = `${file} (${names})`
-  const renew = 'renew it; changed files are reloaded without a restart (docs/operate/tls.md)'
+  const renewAdvice = 'renew it; changed files are reloaded without a restart (docs/operate/tls.md)'
 
-  if (now < from) {
+  if (now < validFrom) {
     const found = `${subject} is not valid before ${certificate.validFrom}`
-    return problem(check, found, 'check the clock of this machine and of the one that issued the certificate')
+    return problem(checkName, found, 'check the clock of this machine and of the one that issued the certificate')
   }
-  if (now > to) return problem(check, `${subject} expired on ${certificate.validTo}`, renew)
+  if (now > validTo) return problem(checkName, `${subject} expired on ${certificate.validTo}`, renewAdvice)
   if (expiresSoon(certificate, now))
-    return warning(check, `${subject} expires in ${days} days, on ${certificate.validTo}`, renew)
-  return ok(check, `${subject} is valid for ${days} days, until ${certificate.validTo}`)
+    return warning(checkName, `${subject} expires in ${days} days, on ${certificate.validTo}`, renewAdvice)
+  return ok(checkName, `${subject} is valid for ${days} days, until ${certificate.validTo}`)
 }

@@ -5,7 +5,7 @@ import { addressIn } from 'synod/internal/member'
 import type { Member, StatusResponse } from '../../proto/message-types.ts'
 import { cannotApplyError } from '../../proto/status-errors.ts'
 import { parseAddress } from '../../config/addresses.ts'
-import { wantsUser } from '../client.ts'
+import { isLoginRequired } from '../client.ts'
 import type { Client, ClientOptions } from '../client.ts'
 import { withLocalClient } from '../local-client.ts'
 import type { LocalClient } from '../local-client.ts'
@@ -31,19 +31,20 @@ import { ok, problem, unknown, warning } from './finding.ts'
 import type { Finding } from './finding.ts'
 import { checkPlacement } from './placement.ts'
 
-// In a member's status response, 0 or '' means "none" or "not reported": `leader` is 0 if the member knows no leader,
-// and `engine` is empty if the member is etcd.
+// Each check returns findings, which are built as `ok`, `unknown`, `warning` or `problem` from the check's name, what
+// was found, and any advice.
+//
+// In a member's status response, `leader` is 0 if the member knows no leader. `engine` names the consensus protocol,
+// such as Raft or PBFT, and is empty if the member is etcd.
 
+/** A member that is this many entries behind gets a warning. It is about a few round trips' worth under load. */
+const lagWarningEntries = 1000
+/** At this lag, etcd starts to reject writes. */
+const lagProblemEntries = 5000
 /**
- * Lag thresholds, in entries. The first is about a few round trips' worth under load. At the second, etcd starts to
- * reject writes.
- */
-const lagWarning = 1000
-const lagProblem = 5000
-/**
- * φ is a member's suspicion of a peer, which grows while the peer is silent. At this value the peer is reported: after
- * about 600 ms with the default heartbeat interval. Shorter silences are normal on a busy machine, and still below the
- * election timeout.
+ * A member reports its suspicion of each peer as a number φ, which grows while the peer is silent. With the default
+ * heartbeat interval, φ reaches this value after about 600 ms. Shorter silences are not reported, because they are
+ * normal on a busy machine and too short to cause an election.
  */
 const silentPhi = 100
 
@@ -76,19 +77,20 @@ interface Responder {
  */
 export async function checkCluster(options: ClientOptions): Promise<Finding[]> {
   return withLocalClient(options, async (client) => {
-    const asked = await Promise.all(client.endpoints.map(async ({ url }) => ask(client, url)))
+    const endpointAnswers = await Promise.all(client.endpoints.map(async ({ url }) => askTimedStatus(client, url)))
     const members = await knownMembers(client)
-    if (members === undefined) return asked.flatMap(findingsWithoutMembers)
+    if (members === undefined) return endpointAnswers.flatMap(findingsWithoutMemberList)
 
     // Also ask the members that the endpoints do not cover.
-    const askedUrls = new Set(asked.map(({ url }) => url))
-    const respondedIds = new Set(asked.flatMap(({ response }) => response?.header.memberId ?? []))
+    const askedUrls = new Set(endpointAnswers.map(({ url }) => url))
+    const respondedIds = new Set(endpointAnswers.flatMap(({ response }) => response?.header.memberId ?? []))
     const otherUrls = members.flatMap(({ id, clientUrls: [url] }) => {
       if (url === undefined || respondedIds.has(id) || askedUrls.has(url)) return []
-      return addressIn(url) === undefined ? [] : [url]
+      const hasHostAndPort = addressIn(url) !== undefined
+      return hasHostAndPort ? [url] : []
     })
-    const others = await Promise.all(otherUrls.map(async (url) => ask(client, url)))
-    const answers = [...asked, ...others]
+    const others = await Promise.all(otherUrls.map(async (url) => askTimedStatus(client, url)))
+    const answers = [...endpointAnswers, ...others]
 
     const isHeard = (url: string): boolean =>
       members.some(({ id, clientUrls }) => clientUrls.includes(url) && isHeardByPeers(id, answers))
@@ -99,7 +101,7 @@ export async function checkCluster(options: ClientOptions): Promise<Finding[]> {
   })
 }
 
-async function ask(client: LocalClient, url: string): Promise<Answer> {
+async function askTimedStatus(client: LocalClient, url: string): Promise<Answer> {
   const began = performance.now()
   const status = await askStatus(client, parseAddress(url, 'member list'))
   return { ...status, url, ms: performance.now() - began }
@@ -115,8 +117,11 @@ async function knownMembers(client: Client): Promise<readonly Member[] | undefin
   }
 }
 
-/** A member under repair may report its status, but refuse to list the members. Its problems still count. */
-function findingsWithoutMembers(answer: Answer): Finding[] {
+/**
+ * The checks that are possible if no member has provided the member list. That does not mean that all are down: a
+ * member whose data is being repaired reports its status and its errors, but refuses to list the members.
+ */
+function findingsWithoutMemberList(answer: Answer): Finding[] {
   const { url, response } = answer
   const reported = response === undefined ? [] : checkReportedErrors({ url, response }, [])
   const isHeard = false
@@ -130,7 +135,7 @@ function checkReachability(
   members: readonly Member[],
 ): Finding {
   const check = `endpoint ${url}`
-  if (wantsUser(error))
+  if (isLoginRequired(error))
     return problem(check, 'the member is running, and requires a login', 'give --user NAME:PASSWORD')
   if (isUntrusted(error)) {
     const advice =
@@ -165,7 +170,9 @@ function roleOf({ leader, isLearner, header }: StatusResponse): string {
   return leader === 0n ? 'no leader' : 'follower'
 }
 
-/** In Synod's status, `version` is the version of etcd's API, which many releases share. */
+/**
+ * A Synod member's `version` is only the version of etcd's API that it implements. Its release is in `synodVersion`.
+ */
 function releaseOf({ engine, version, synodVersion }: StatusResponse): string {
   if (engine === '') return `etcd ${version}`
   return synodVersion === '' ? 'an early build of Synod' : `Synod ${synodVersion}`
@@ -186,8 +193,8 @@ export function clusterFindings(answers: readonly Answer[], members: readonly Me
     checkLeader(responders, members),
     checkQuorum(answers, members),
     ...checkLearners(members),
-    ...checkEqual('engine', responders, ({ engine }) => engine),
-    ...checkEqual('version', responders, releaseOf),
+    ...checkAllAgree('engine', responders, ({ engine }) => engine),
+    ...checkAllAgree('version', responders, releaseOf),
     checkLag(responders),
     ...checkPlacement(
       responders.map(({ response }) => response),
@@ -206,21 +213,21 @@ function checkClusterIds(responders: readonly Responder[]): Finding {
   const [first = '', ...others] = new Set(responders.map(idOf))
   if (others.length === 0) return ok('cluster', `all responding members belong to cluster ${first}`)
 
-  const views = responders.map(
+  const descriptions = responders.map(
     (responder) => `${responder.url}: ${idOf(responder)} at revision ${responder.response.header.revision}`,
   )
-  return problem(
-    'cluster',
-    `the endpoints belong to different clusters: ${views.join('; ')}`,
-    // A cluster ID depends on the initial members and token, and also on the data that was restored or imported.
-    others.every((other) => hasSameMembers(first, other))
-      ? 'their --initial-cluster and token agree, but they were not restored or imported from the same data. After a disaster recovery, stop the old members. Otherwise stop all members, move their data directories away, and import the same, newest data on each (docs/operate/migrate-from-etcd.md)'
-      : 'specify the endpoints of one cluster. After a disaster recovery, stop the old members; in a new cluster, use the same --initial-cluster and token everywhere',
-  )
+  // One part of a cluster ID is derived from the initial members and the token, and another from the data that was
+  // restored or imported. So the IDs themselves show which of the two differs.
+  const differOnlyInData = others.every((other) => hasSameMembers(first, other))
+  const advice = differOnlyInData
+    ? 'their --initial-cluster and token agree, but they were not restored or imported from the same data. After a disaster recovery, stop the old members. Otherwise stop all members, move their data directories away, and import the same, newest data on each (docs/operate/migrate-from-etcd.md)'
+    : 'specify the endpoints of one cluster. After a disaster recovery, stop the old members; in a new cluster, use the same --initial-cluster and token everywhere'
+  return problem('cluster', `the endpoints belong to different clusters: ${descriptions.join('; ')}`, advice)
 }
 
 function checkLeader(responders: readonly Responder[], members: readonly Member[]): Finding {
-  // A PBFT member that alone asks for a view change names no leader, but is still served. It does not disagree.
+  // With PBFT, a member that alone wants a new leader (a new "view") names none, although the others still process its
+  // requests. Such a member is left out, so that it does not count as a disagreement.
   const leaders = new Set(responders.flatMap(({ response }) => (isServedAlone(response) ? [] : response.leader)))
   if (leaders.size > 1) {
     const views = responders
@@ -234,6 +241,7 @@ function checkLeader(responders: readonly Responder[], members: readonly Member[
   }
 
   const [leader] = leaders
+  // The set is empty only if every responder was left out above.
   if (leader === undefined)
     return warning(
       'leader',
@@ -259,19 +267,20 @@ function nameOf(id: bigint, members: readonly Member[]): string {
   return id === 0n ? 'nobody' : printable(titleOfMember(id, members))
 }
 
-/** Logs and metrics show the ID, so one finding for each member gives both. */
+/** The name together with the ID, so that the user can find the member in logs and metrics, which show only IDs. */
 function nameWithId(id: bigint, members: readonly Member[]): string {
   const name = nameOf(id, members)
   return name === hexadecimal(id) ? name : `${name} (${hexadecimal(id)})`
 }
 
-/** Reports how many more members can fail before writes stop. */
+/** Reports how many more members can fail before writes stop. The cases go from the worst to the best. */
 function checkQuorum(answers: readonly Answer[], members: readonly Member[]): Finding {
   const { voters, running, repairing, needed, isLost } = quorumOf(answers, members)
   const faultModel = reportedFaultModel(answers.find(({ response }) => response !== undefined)?.response?.engine)
   const { tolerance = Infinity, reasons = [] } = reportedHealth(answers, members) ?? {}
-  // How many more voters may fail. etcd and older Synod releases report no tolerance, so also count it from the voters
-  // that are running and not under repair.
+  // There are two estimates of how many more voters may fail, and the lower one counts. `tolerance` is the members'
+  // own, but etcd and older Synod releases do not report it. The other comes from counting the running voters, without
+  // those that have lost data and cannot vote until their peers have repaired them.
   const spareVoters = Math.min(tolerance, running - repairing - needed)
 
   const why = reasons.length === 0 ? '' : ` (${reasons.join('; ')})`
@@ -301,7 +310,8 @@ function checkQuorum(answers: readonly Answer[], members: readonly Member[]): Fi
     return warning('quorum', `${found}: ${margin}`, `start the missing members${faultModel.isByzantine ? '' : replace}`)
   }
   if (repairing > 0) return warning('quorum', `${found}: ${margin}`, 'stop no member until the repair is complete')
-  if (spareVoters < voters - needed) return warning('quorum', `${found}: ${margin}`, unhealthyAdvice)
+  const spareVotersIfAllHealthy = voters - needed
+  if (spareVoters < spareVotersIfAllHealthy) return warning('quorum', `${found}: ${margin}`, unhealthyAdvice)
   if (voters % 2 === 0 && !faultModel.isByzantine) {
     const odd = `${voters} voters tolerate no more failures than ${voters - 1}`
     return warning('quorum', `${found}: ${margin}; ${odd}`, 'add or remove one voter')
@@ -310,6 +320,7 @@ function checkQuorum(answers: readonly Answer[], members: readonly Member[]): Fi
 }
 
 function checkLearners(members: readonly Member[]): Finding[] {
+  // A member that was added as a voter is also listed as a learner at first, until it has caught up.
   const learners = members.filter(({ isLearner }) => isLearner)
   return learners.map(({ id, name }) => {
     const learner = `${nameOf(id, members)}${name === '' ? ' (not started yet)' : ''}`
@@ -318,7 +329,7 @@ function checkLearners(members: readonly Member[]): Finding[] {
 }
 
 /** Warns if a property that all members should share differs between them. */
-function checkEqual(
+function checkAllAgree(
   check: string,
   responders: readonly Responder[],
   propertyOf: (response: StatusResponse) => string,
@@ -331,7 +342,8 @@ function checkEqual(
 }
 
 function checkLag(responders: readonly Responder[]): Finding {
-  // A restored member has applied its snapshot before it reports any committed entry.
+  // `raftIndex` is the last committed entry, and is normally at least `raftAppliedIndex`. But just after a restore, a
+  // member has applied its snapshot and reports no committed entry yet, so both count.
   const newest = Math.max(...responders.flatMap(({ response }) => [response.raftIndex, response.raftAppliedIndex]))
   const behind = responders.map(({ name, response }) => ({ name, entries: newest - response.raftAppliedIndex }))
   const worst = behind.reduce((a, b) => (b.entries > a.entries ? b : a))
@@ -339,8 +351,8 @@ function checkLag(responders: readonly Responder[]): Finding {
   const found = `${worst.name} has applied all but ${worst.entries} of ${newest} entries`
   const advice =
     "run this again; if the lag grows, the member's disk or network is too slow, or it is fetching a snapshot (see its log)"
-  if (worst.entries > lagProblem) return problem('lag', found, advice)
-  if (worst.entries > lagWarning) return warning('lag', found, advice)
+  if (worst.entries > lagProblemEntries) return problem('lag', found, advice)
+  if (worst.entries > lagWarningEntries) return warning('lag', found, advice)
   return ok('lag', `no member is more than ${worst.entries} ${worst.entries === 1 ? 'entry' : 'entries'} behind`)
 }
 

@@ -23,9 +23,10 @@ export interface Asked {
   readonly cluster: boolean
 }
 
-/** The names of the options that are paths of certificates, and of private keys. */
-const certificateOptions = /^(?:cacert|cert|(?:peer)?(?:cert|trustedCa)File)$/i
-const keyOptions = /^(?:key|keyFile|peerKeyFile)$/
+/** Matches the names of the options that are paths of certificates, such as `cacert` and `peerTrustedCaFile`. */
+const certificateOptionPattern = /^(?:cacert|cert|(?:peer)?(?:cert|trustedCa)File)$/i
+/** The same for private keys. */
+const keyOptionPattern = /^(?:key|keyFile|peerKeyFile)$/
 
 /**
  * `synod doctor`: runs all requested checks without changing anything. Exits with 1 if there is a problem.
@@ -36,7 +37,8 @@ export async function doctor(
   asked: Asked,
   readConfigFile: (command: Command) => Promise<void>,
 ): Promise<number> {
-  // With --etcd, the member's settings come from etcd's deployment. They are undefined if they cannot be resolved.
+  // The member's settings are normally this command's own flags. With --etcd, they are instead read from the file that
+  // starts etcd, and are undefined if that does not work.
   const etcd = options.etcd === undefined ? undefined : { ...readEtcdDeployment(options.etcd), file: options.etcd }
   const findings: Finding[] = []
   let memberOptions: StartOptions | undefined = options
@@ -46,16 +48,10 @@ export async function doctor(
     memberOptions = checked.options
   }
 
-  if (memberOptions !== undefined && (asked.machine || etcd !== undefined))
-    findings.push(...(await checkMachine(memberOptions, etcd)))
+  const wantsMachineChecks = asked.machine || etcd !== undefined
+  if (wantsMachineChecks && memberOptions !== undefined) findings.push(...(await checkMachine(memberOptions, etcd)))
 
-  // Check every certificate and key that the member's or the client's settings name.
-  const { cacert, cert, key } = options
-  const files = { ...memberOptions, cacert, cert, key }
-  const additional = (options.certificates?.split(',') ?? []).map((file) => ['--certificates', file.trim()] as const)
-  for (const [flag, file] of [...filesOf(files, certificateOptions), ...additional])
-    findings.push(...checkCertificates(flag, file, Date.now()))
-  for (const [flag, file] of filesOf(files, keyOptions)) findings.push(checkKey(flag, file))
+  findings.push(...checkTlsFiles(options, memberOptions))
 
   if (asked.cluster) findings.push(...(await checkCluster(options)))
 
@@ -63,7 +59,20 @@ export async function doctor(
   return findings.some(({ status }) => status === 'problem') ? exitCodes.failed : exitCodes.ok
 }
 
-/** The flag and path of each given option whose name matches. */
+/** Checks every certificate and key that the member's settings, the client's flags or `--certificates` name. */
+function checkTlsFiles(options: DoctorOptions, memberOptions: StartOptions | undefined): Finding[] {
+  const { cacert, cert, key } = options
+  const allOptions = { ...memberOptions, cacert, cert, key }
+  const additional = (options.certificates?.split(',') ?? []).map((file) => ['--certificates', file.trim()] as const)
+  const certificateFiles = [...filesOf(allOptions, certificateOptionPattern), ...additional]
+
+  return [
+    ...certificateFiles.flatMap(([flag, file]) => checkCertificates(flag, file, Date.now())),
+    ...filesOf(allOptions, keyOptionPattern).map(([flag, file]) => checkKey(flag, file)),
+  ]
+}
+
+/** Returns a pair of flag and path, such as `['--key-file', 'a.key']`, for each option whose name matches `names`. */
 function filesOf(options: object, names: RegExp): [string, string][] {
   return Object.entries(options).flatMap(([name, value]): [string, string][] => {
     const flag = `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`

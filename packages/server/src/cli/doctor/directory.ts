@@ -1,4 +1,5 @@
-// The checks of `synod doctor` for a member's data directory. They only read, so the member may be running.
+// The checks of `synod doctor` for a member's data directory. They only read, so the member may be running. Each result
+// is a finding, built as `ok`, `unknown`, `warning` or `problem` from the check's name, what was found, and any advice.
 
 import { readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -33,7 +34,7 @@ export function inspectDirectory(directory: string): DataDirectory {
 
   const files = exists ? readdirSync(path, { withFileTypes: true }).filter((entry) => entry.isFile()) : []
   const usedBytes = files.reduce((sum, { name }) => sum + sizeOf(join(path, name)), 0)
-  return { path, nearestExisting, exists, usedBytes, owner: exists ? runningOwner(path) : undefined }
+  return { path, nearestExisting, exists, usedBytes, owner: exists ? findProcessUsing(path) : undefined }
 }
 
 function pathExists(path: string): boolean {
@@ -46,16 +47,17 @@ function sizeOf(path: string): number {
 }
 
 /**
- * The process ID recorded next to the lock, if that process still runs and, as far as can be seen, uses the directory.
+ * Returns the ID of the process that uses the directory. A member records its process ID when it locks the directory,
+ * but the record survives a crash, and the ID may be reused. So the process must also be alive and have a file open
+ * there.
  */
-function runningOwner(path: string): number | undefined {
+function findProcessUsing(path: string): number | undefined {
   const pid = lockOwner(path)
   if (pid === undefined || !isAlive(pid)) return undefined
 
   try {
     const descriptors = `/proc/${pid}/fd`
     const openFiles = readdirSync(descriptors).map((descriptor) => linkTarget(join(descriptors, descriptor)))
-    // After a crash, the process ID may have been reused.
     return openFiles.some((file) => file.startsWith(`${path}/`)) ? pid : undefined
   } catch {
     // The process belongs to another user, or this is not Linux. Assume that the directory is in use, because reading
@@ -83,30 +85,32 @@ function linkTarget(descriptor: string): string {
   }
 }
 
-/** Reports the owner, and which other users can read it. */
+/** Reports which user owns the directory, and whether others have access. */
 export function checkPermissions({ path, exists }: DataDirectory): Finding {
   const check = 'directory'
   if (!exists) return ok(check, `${path} does not exist: the first start creates it with mode 0700`)
   const stats = statSync(path)
   if (!stats.isDirectory()) return problem(check, `${path} is not a directory`, 'specify a directory with --data-dir')
+  // Windows has access control lists instead of file modes.
   if (!hasFileModes()) return unknown(check, `the access control list of ${path} was not checked`)
 
   const mode = (stats.mode & 0o777).toString(8).padStart(4, '0')
   const user = process.getuid?.() ?? stats.uid
   const found = `${path} belongs to user ${stats.uid}, mode ${mode}`
-  if (user !== 0 && stats.uid !== user) {
-    return problem(
-      check,
-      `${found}, but this is user ${user}`,
-      `run the member as its owner, or chown -R ${user} ${path}`,
-    )
+  const isRoot = user === 0
+  if (!isRoot && stats.uid !== user) {
+    const advice = `run the member as its owner, or chown -R ${user} ${path}`
+    return problem(check, `${found}, but this is user ${user}`, advice)
   }
   if ((stats.mode & 0o700) !== 0o700) return problem(check, found, `its owner cannot use it: chmod 0700 ${path}`)
   if (isOpenToOthers(stats)) return warning(check, `${found}: other users have access`, `chmod 0700 ${path}`)
   return ok(check, found)
 }
 
-/** Reports the directory's member, cluster and engine, and whether its files are intact. */
+/**
+ * Reports which member the directory belongs to, according to its file `identity`, and whether its data is intact.
+ * `engine` is the consensus protocol that the settings ask for, which must be the one that wrote the directory.
+ */
 export async function checkContents(directory: DataDirectory, engine: string): Promise<Finding[]> {
   if (!directory.exists) return []
   const unfinished = findUnfinishedRestore(directory.path)
@@ -115,20 +119,17 @@ export async function checkContents(directory: DataDirectory, engine: string): P
   const files = new Directory(new ReadOnlyDisk(directory.path), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
   if (isError(identity)) return [problem('identity', identity.message, 'follow the advice in this message')]
-  if (identity === undefined) return [withoutIdentity(directory.path)]
+  if (identity === undefined) return [checkMissingIdentity(directory.path)]
 
   const { cluster, self, protocol } = identity
   const found = `member ${self} of cluster ${cluster}, engine ${protocol}`
-  const removed = await new Promise<{ readonly reason: string } | Error | undefined>((done) => files.readRemoved(done))
-  if (removed !== undefined) {
-    const why = isError(removed) ? removed.message : removed.reason
-    return [
-      problem(
-        'identity',
-        `${found}; ${why}`,
-        'it is no longer a member: delete the directory, and add the member again',
-      ),
-    ]
+
+  // A member that learns of its removal from the cluster records that in its directory.
+  const removal = await new Promise<{ readonly reason: string } | Error | undefined>((done) => files.readRemoved(done))
+  if (removal !== undefined) {
+    const why = isError(removal) ? removal.message : removal.reason
+    const advice = 'it is no longer a member: delete the directory, and add the member again'
+    return [problem('identity', `${found}; ${why}`, advice)]
   }
 
   const identityFinding =
@@ -141,14 +142,14 @@ export async function checkContents(directory: DataDirectory, engine: string): P
   return [identityFinding, ...etcdWarnings, ...(await checkStoredData(directory, protocol))]
 }
 
-/**
- * Judges a directory without the file `identity`. A member writes the file `openings`, which counts its starts, only
- * after `identity`. So if `openings` exists, `identity` was lost, unless the marker file `new-cluster` shows that the
- * directory is in the middle of a `--force-new-cluster`.
- */
-function withoutIdentity(path: string): Finding {
-  if (!pathExists(join(path, 'openings')) || pathExists(join(path, 'new-cluster')))
-    return ok('identity', 'the directory holds no member data yet')
+/** A directory without the file `identity` is either new, which is fine, or has lost that file. */
+function checkMissingIdentity(path: string): Finding {
+  // A member counts its starts in `openings`. It writes that file only after `identity`.
+  const hadIdentity = pathExists(join(path, 'openings'))
+  // While `--force-new-cluster` replaces the identity, it marks the directory with the file `new-cluster`.
+  const isLost = hadIdentity && !pathExists(join(path, 'new-cluster'))
+  if (!isLost) return ok('identity', 'the directory holds no member data yet')
+
   const advice = 'restore that file from a copy, or remove the member and add it again with an empty directory'
   return problem('identity', 'the directory has data but no "identity" file', advice)
 }

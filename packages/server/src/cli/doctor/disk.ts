@@ -7,14 +7,15 @@ import { size } from '../../base/size.ts'
 import { ok, problem, warning } from './finding.ts'
 import type { Finding } from './finding.ts'
 
-// The measurement ends after this many records, or after this time.
+/** The size of each write in the measurement of syncs. */
 const recordBytes = 256
+// The measurement ends after this many writes or after this time, whichever comes first.
 const recordsMax = 250
 const measureMsMax = 2000
 
-/** From etcd's guidance (its FAQ, and its metrics): a slower disk does not suit a busy cluster. */
-const guidanceMs = 10
-/** Space for two journal segments, plus the part of the journal that is kept after a snapshot. */
+/** etcd's FAQ and metrics guide recommend that 99 % of syncs take less than this. */
+const recommendedP99Ms = 10
+/** Space for the journal (the write-ahead log): two of its files, plus the part that is kept after a snapshot. */
 const journalBytes = 512 * 1024 * 1024
 /** With less free space than this, the disk counts as full. */
 const freeBytesMin = 128 * 1024 * 1024
@@ -35,12 +36,13 @@ export function measureSyncs(directory: string): SyncTimes {
   const descriptor = openSync(path, 'wx', 0o600)
   const times: number[] = []
   try {
+    // Allocate the whole file first, so that the timed writes do not change its size.
     writeSync(descriptor, new Uint8Array(recordBytes * recordsMax))
     fsyncSync(descriptor)
 
     const record = new Uint8Array(recordBytes).fill(1)
-    const until = performance.now() + measureMsMax
-    for (let i = 0; i < recordsMax && performance.now() < until; i++) {
+    const deadline = performance.now() + measureMsMax
+    for (let i = 0; i < recordsMax && performance.now() < deadline; i++) {
       const began = performance.now()
       writeSync(descriptor, record, 0, recordBytes, i * recordBytes)
       fdatasyncSync(descriptor)
@@ -67,16 +69,17 @@ export function checkSyncs(directory: string, heartbeatInterval: number): Findin
 
 export function syncFinding({ p50, p99, count }: SyncTimes, heartbeatInterval: number): Finding {
   const found = `syncing 256 bytes takes ${p50.toFixed(2)} ms (p50), ${p99.toFixed(2)} ms (p99), over ${count} syncs`
-  const faster = 'use a dedicated local SSD with power-loss protection'
+  const diskAdvice = 'use a dedicated local SSD with power-loss protection'
   if (p99 > heartbeatInterval) {
-    const slower = `longer than a heartbeat (${heartbeatInterval} ms), which will cause leader changes`
+    const consequence = `longer than a heartbeat (${heartbeatInterval} ms), which will cause leader changes`
     return problem(
       'disk sync',
-      `${found}; ${slower}`,
-      `${faster}, or raise --heartbeat-interval and --election-timeout`,
+      `${found}; ${consequence}`,
+      `${diskAdvice}, or raise --heartbeat-interval and --election-timeout`,
     )
   }
-  if (p99 > guidanceMs) return warning('disk sync', `${found}; p99 should be below ${guidanceMs} ms`, faster)
+  if (p99 > recommendedP99Ms)
+    return warning('disk sync', `${found}; p99 should be below ${recommendedP99Ms} ms`, diskAdvice)
   return ok('disk sync', found)
 }
 
@@ -86,8 +89,9 @@ export function checkSpace(directory: string, usedBytes: number, quotaBytes: num
 }
 
 /**
- * Judges the free space. A member may need three times its quota, plus the journal: a full snapshot is as large as the
- * quota, and while it is written, the earlier snapshot files may be twice that size.
+ * Judges the free space. The quota is the most data that a member stores, and a snapshot can be that large. While a new
+ * snapshot is written, the earlier snapshot files are still there, and they can be twice that large. So a member may
+ * need three times its quota, plus the journal.
  */
 export function spaceFinding(freeBytes: number, usedBytes: number, quotaBytes: number): Finding {
   const needed = 3 * quotaBytes + journalBytes

@@ -24,17 +24,22 @@ import type { Finding } from './finding.ts'
 import { checkPort } from './ports.ts'
 
 /** The recommended open file limit: enough for the member's clients, peers and files. */
-const descriptorsWanted = 4096
-/** If the two clocks diverge by more than this within a few seconds, the wall clock has jumped rather than drifted. */
+const recommendedOpenFiles = 4096
+/**
+ * The wall clock is compared with the monotonic clock over the few seconds that the checks take. If they diverge by
+ * more than this, the wall clock has jumped rather than drifted.
+ */
 const clockJumpMs = 100
 
-const nothing = (): void => undefined
-const silentLogger: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
+const ignore = (): void => undefined
+const silentLogger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
 
 /**
  * The machine checks of `synod doctor`: whether a member with these settings could run here. It checks the settings,
  * the data directory, the disk, memory, ports and the clock, and stops early at a problem that later checks depend on.
- * If the member is to replace `etcd`, then etcd's data in its directory and etcd on its ports are expected.
+ *
+ * `etcd` is given with `--etcd`, when the member is to replace that etcd deployment. It is then no problem if the
+ * directory has etcd's data, or if etcd holds the ports.
  */
 export async function checkMachine(options: StartOptions, etcd: EtcdDeployment | undefined): Promise<Finding[]> {
   const replacesEtcd = etcd !== undefined
@@ -43,7 +48,7 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
   let config: ServerConfig
   try {
     config = resolveConfig(options)
-    // The same check as at startup. Expiry is checked separately for every named certificate file.
+    // Load the TLS files as a starting member would, only to see whether that fails.
     openCredentials(config, silentLogger).close()
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
@@ -55,20 +60,22 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
   ]
 
   // A member that replaces etcd inherits the memory limit of etcd's unit or container.
-  const here = memoryHere()
-  const memory = { ...here, machineBytes: Math.min(here.machineBytes, etcd?.memoryBytes ?? Infinity) }
+  const localMemory = memoryHere()
+  const memory = { ...localMemory, machineBytes: Math.min(localMemory.machineBytes, etcd?.memoryBytes ?? Infinity) }
   const quotaBytes = quotaOf(options.quotaBackendBytes, memory)
 
-  // "Foreign" data was written by another program. Only etcd's data is acceptable, and only for an import.
+  // The directory may have "foreign" data, which another program wrote. That is acceptable only if it is the data of
+  // the etcd to be replaced, which will be imported.
   const foreign = findForeignData(config.directory)
   const isImport = replacesEtcd && foreign?.kind === 'etcd'
-  if (isImport)
+  if (isImport) {
     findings.push(
       ...estimateImport(foreign.path, options.quotaBackendBytes, memory),
       ...checkV2Keys(foreign.path, options),
       ...checkEtcdData(foreign, config, options),
     )
-  else if (foreign !== undefined) {
+  } else if (foreign !== undefined) {
+    // Reuse the error with which `synod start` would refuse. Its first line is the problem, and the rest is advice.
     const [found = '', ...steps] = foreignDataError(config.directory, foreign, options).message.split('\n')
     return [...findings, problem('directory', found, steps.join('\n'))]
   }
@@ -90,17 +97,20 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
   findings.push(permissions)
   if (permissions.status !== 'problem' && !isImport) findings.push(...(await checkContents(directory, config.engine)))
 
+  // If the directory does not exist yet, its nearest existing ancestor stands in for it in the checks of the disk.
+  const { nearestExisting, usedBytes, owner: memberPid } = directory
   return [
     ...findings,
-    checkSyncs(directory.nearestExisting, config.heartbeatInterval),
-    checkSpace(directory.nearestExisting, directory.usedBytes, quotaBytes),
+    checkSyncs(nearestExisting, config.heartbeatInterval),
+    checkSpace(nearestExisting, usedBytes, quotaBytes),
     ok('memory', capacityText({ ...config, quotaBytes }, memory)),
-    checkDescriptors(directory.owner),
-    ...(await checkPorts(config, directory.owner, replacesEtcd)),
+    checkDescriptors(memberPid),
+    ...(await checkPorts(config, memberPid, replacesEtcd)),
     checkClock(clocksAtStart),
   ]
 }
 
+/** `memberPid` is the process of the member, if it is already running. */
 async function checkPorts(
   config: ServerConfig,
   memberPid: number | undefined,
@@ -129,15 +139,15 @@ function checkDescriptors(memberPid: number | undefined): Finding {
     return unknown(check, 'this system does not report its open file limit')
   }
 
-  const [, , hardLimit] = /^Max open files\s+(\S+)\s+(\S+)/m.exec(limits) ?? []
-  // Node.js raises the soft limit to the hard one.
+  // The line has the soft and the hard limit. Only the hard one matters, because Node.js raises the soft limit to it.
+  const [, hardLimit] = /^Max open files\s+\S+\s+(\S+)/m.exec(limits) ?? []
   const limit = hardLimit === 'unlimited' ? Infinity : Number(hardLimit)
   const found = `the open file limit is ${hardLimit ?? '?'}`
-  if (limit >= descriptorsWanted) return ok(check, found)
+  if (limit >= recommendedOpenFiles) return ok(check, found)
   return warning(
     check,
     found,
-    `raise it to ${descriptorsWanted} or more: LimitNOFILE= in the unit, ulimit -n in a shell`,
+    `raise it to ${recommendedOpenFiles} or more: LimitNOFILE= in the unit, ulimit -n in a shell`,
   )
 }
 
@@ -147,7 +157,9 @@ function checkDescriptors(memberPid: number | undefined): Finding {
  */
 function checkClock(before: { readonly wall: number; readonly monotonic: number }): Finding {
   const check = 'clock'
-  const jumpMs = Date.now() - before.wall - (performance.now() - before.monotonic)
+  const wallElapsedMs = Date.now() - before.wall
+  const monotonicElapsedMs = performance.now() - before.monotonic
+  const jumpMs = wallElapsedMs - monotonicElapsedMs
   const harm = "the members' logs cannot be correlated, and certificates expire early or late"
   if (Math.abs(jumpMs) > clockJumpMs)
     return warning(

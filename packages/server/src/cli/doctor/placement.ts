@@ -4,12 +4,14 @@ import { hexadecimal } from '../../base/identity.ts'
 import type { Member, StatusResponse } from '../../proto/message-types.ts'
 import { ok, unknown, warning, type Finding } from './finding.ts'
 
+/** The parts of a member's status that are used here. `conditions` and `roundTrips` have one entry for each peer. */
 type Status = Pick<StatusResponse, 'leader' | 'engine' | 'conditions' | 'leaderPriority' | 'roundTrips'> & {
   readonly header: { readonly memberId: bigint }
 }
+/** An entry of the cluster's member list. */
 type ListedMember = Pick<Member, 'id' | 'name' | 'isLearner'>
 
-/** A healthy voter, or the leader. */
+/** A voter that could lead: the current leader, or any healthy voter. */
 interface Voter {
   readonly id: bigint
   readonly name: string
@@ -19,8 +21,8 @@ interface Voter {
   readonly quorumMs: number
 }
 
-const check = 'leader placement'
-const manual = '(docs/operate/regions.md)'
+const checkName = 'leader placement'
+const manualLink = '(docs/operate/regions.md)'
 /** A busy machine alone can add this much to a round trip. */
 const noiseMs = 10
 
@@ -29,68 +31,77 @@ const noiseMs = 10
  * because it has a higher `--leader-priority` or is much nearer to a quorum.
  */
 export function checkPlacement(statuses: readonly Status[], members: readonly ListedMember[]): Finding[] {
-  const byId = new Map(statuses.map((status) => [status.header.memberId, status]))
-  // Round-trip times in milliseconds, or Infinity if not known.
-  const measured = (from: ListedMember, to: ListedMember): number =>
-    (byId.get(from.id)?.roundTrips.find(({ id }) => id === to.id)?.microseconds ?? Infinity) / 1000
-  // Load only ever adds to a measurement, so the lower of the two directions is the better one.
-  const roundTripMs = (a: ListedMember, b: ListedMember): number =>
-    a === b ? 0 : Math.min(measured(a, b), measured(b, a))
+  const statusById: StatusById = new Map(statuses.map((status) => [status.header.memberId, status]))
+  const findings = members.flatMap((member) => reportRoundTrips(member, members, statusById))
 
-  const roundTripFindings = members.flatMap((from) => {
-    const peers = members.filter((to) => to !== from && roundTripMs(from, to) < Infinity)
-    const found = peers.map((to) => `${ms(roundTripMs(from, to))} to ${nameOf(to)}`).join(', ')
-    return peers.length === 0 ? [] : ok(`round trips ${nameOf(from)}`, found)
-  })
-
-  // Advice on the leader needs measurements and a leader, and is given only for engines that elect one.
+  // Advice needs measurements and a leader. It is not given for a Byzantine engine (PBFT), which elects no leader.
   const leaderStatus = statuses.find(({ leader, header }) => leader === header.memberId)
-  if (
-    roundTripFindings.length === 0 ||
-    leaderStatus === undefined ||
-    reportedFaultModel(leaderStatus.engine).isByzantine
-  )
-    return roundTripFindings
+  if (findings.length === 0 || leaderStatus === undefined) return findings
+  if (reportedFaultModel(leaderStatus.engine).isByzantine) return findings
 
+  const candidates = leaderCandidates(leaderStatus, members, statusById)
+  const leader = candidates.find(({ id }) => id === leaderStatus.leader)
+  return leader === undefined ? findings : [...findings, judgeLeader(leader, candidates)]
+}
+
+type StatusById = ReadonlyMap<bigint, Status>
+
+/** Lists the known round-trip times from one member to the others. Returns no finding if none is known. */
+function reportRoundTrips(from: ListedMember, members: readonly ListedMember[], statusById: StatusById): Finding[] {
+  const peers = members.filter((to) => to !== from && roundTripMs(from, to, statusById) < Infinity)
+  if (peers.length === 0) return []
+
+  const found = peers.map((to) => `${formatMs(roundTripMs(from, to, statusById))} to ${nameOf(to)}`).join(', ')
+  return [ok(`round trips ${nameOf(from)}`, found)]
+}
+
+/** The round-trip time between two members, or Infinity if neither has reported it. */
+function roundTripMs(a: ListedMember, b: ListedMember, statusById: StatusById): number {
+  if (a === b) return 0
+
+  const measuredMs = (from: ListedMember, to: ListedMember): number => {
+    const measurement = statusById.get(from.id)?.roundTrips.find(({ id }) => id === to.id)
+    return (measurement?.microseconds ?? Infinity) / 1000
+  }
+  // Both members measure the same path. Load can only add to a measurement, so the lower one is more accurate.
+  return Math.min(measuredMs(a, b), measuredMs(b, a))
+}
+
+/** Returns the leader, and the voters that the leader does not know to be unhealthy. */
+function leaderCandidates(leaderStatus: Status, members: readonly ListedMember[], statusById: StatusById): Voter[] {
   const voters = members.filter(({ isLearner }) => !isLearner)
   const isUnhealthy = (voter: ListedMember): boolean =>
     leaderStatus.conditions.some(({ id, condition }) => id === voter.id && !['healthy', 'unknown'].includes(condition))
   const healthy = voters.filter((voter) => voter.id === leaderStatus.leader || !isUnhealthy(voter))
-  // A voter has a quorum once a majority, counting itself, has responded.
-  const quorumMsOf = (voter: ListedMember): number => {
-    const nearestFirst = healthy.map((to) => roundTripMs(voter, to)).toSorted((a, b) => a - b)
-    return nearestFirst[majority(voters.length) - 1] ?? Infinity
-  }
-  const candidates = healthy.map((voter) => ({
-    id: voter.id,
-    name: nameOf(voter),
-    priority: byId.get(voter.id)?.leaderPriority ?? 0,
-    quorumMs: quorumMsOf(voter),
-  }))
 
-  const leader = candidates.find(({ id }) => id === leaderStatus.leader)
-  return leader === undefined ? roundTripFindings : [...roundTripFindings, placementOf(leader, candidates)]
+  return healthy.map((voter) => {
+    // The list includes the voter itself, at 0 ms. With five voters, a majority is three, so the third time counts.
+    const nearestFirst = healthy.map((to) => roundTripMs(voter, to, statusById)).toSorted((a, b) => a - b)
+    const quorumMs = nearestFirst[majority(voters.length) - 1] ?? Infinity
+    return { id: voter.id, name: nameOf(voter), priority: statusById.get(voter.id)?.leaderPriority ?? 0, quorumMs }
+  })
 }
 
 /** Compares the leader with the other voters: first by priority, and then by the distance to a quorum. */
-function placementOf(leader: Voter, voters: readonly Voter[]): Finding {
+function judgeLeader(leader: Voter, voters: readonly Voter[]): Finding {
+  // Both searches start from the leader, so the leader wins a tie.
   const preferred = voters.reduce((a, b) => (b.priority > a.priority ? b : a), leader)
   if (preferred !== leader)
     return warning(
-      check,
+      checkName,
       `${leader.name} leads with priority ${leader.priority}, although ${preferred.name} has priority ${preferred.priority}`,
-      `this is expected for a while after a restart, a failure or move-leader; to move it now, run synod move-leader ${preferred.name} ${manual}`,
+      `this is expected for a while after a restart, a failure or move-leader; to move it now, run synod move-leader ${preferred.name} ${manualLink}`,
     )
 
-  if (leader.quorumMs === Infinity) return unknown(check, 'the round trips to a healthy quorum are not known')
+  if (leader.quorumMs === Infinity) return unknown(checkName, 'the round trips to a healthy quorum are not known')
   const nearest = voters.reduce((a, b) => (b.quorumMs < a.quorumMs ? b : a), leader)
-  const found = `the leader ${leader.name} reaches a quorum in ${ms(leader.quorumMs)}`
+  const found = `the leader ${leader.name} reaches a quorum in ${formatMs(leader.quorumMs)}`
   // Moving the leader is worth a warning only if it would more than halve the time.
-  if (leader.quorumMs <= 2 * nearest.quorumMs + noiseMs) return ok(check, found)
+  if (leader.quorumMs <= 2 * nearest.quorumMs + noiseMs) return ok(checkName, found)
   return warning(
-    check,
-    `${found}, but ${nearest.name} would need only ${ms(nearest.quorumMs)}`,
-    `give ${nearest.name} a higher --leader-priority than ${leader.name} ${manual}`,
+    checkName,
+    `${found}, but ${nearest.name} would need only ${formatMs(nearest.quorumMs)}`,
+    `give ${nearest.name} a higher --leader-priority than ${leader.name} ${manualLink}`,
   )
 }
 
@@ -98,6 +109,6 @@ function nameOf({ id, name }: ListedMember): string {
   return name === '' ? hexadecimal(id) : printable(name)
 }
 
-function ms(time: number): string {
+function formatMs(time: number): string {
   return `${time.toFixed(1)} ms`
 }

@@ -29,15 +29,16 @@ export async function checkPort(
     )
   }
 
-  const owner = ownerOf(port)
-  if (owner !== undefined && owner.pid === memberPid)
-    return ok(check, `${flag} ${url} is in use by this member (process ${owner.pid})`)
-  if (replacesEtcd && owner === undefined)
+  // The port is taken. That is fine if it is held by this member itself, or by the etcd that the member will replace.
+  const listener = findListener(port)
+  if (listener !== undefined && listener.pid === memberPid)
+    return ok(check, `${flag} ${url} is in use by this member (process ${listener.pid})`)
+  if (replacesEtcd && listener === undefined)
     return unknown(check, `${flag} ${url} is in use, probably by etcd (run as root to see)`)
-  if (replacesEtcd && owner?.name.startsWith('etcd') === true)
-    return ok(check, `${flag} ${url} is in use by etcd (process ${owner.pid})`)
+  if (replacesEtcd && listener?.name.startsWith('etcd') === true)
+    return ok(check, `${flag} ${url} is in use by etcd (process ${listener.pid})`)
   const who =
-    owner === undefined ? 'another process (run as root to see which)' : `process ${owner.pid} (${owner.name})`
+    listener === undefined ? 'another process (run as root to see which)' : `process ${listener.pid} (${listener.name})`
   return problem(check, `${flag} ${url} is in use by ${who}`, 'stop that process, or choose another port')
 }
 
@@ -51,10 +52,11 @@ async function tryToListen(host: string, port: number): Promise<string | undefin
 }
 
 /** Finds the process that listens on the port. Works only on Linux, and only if this user may inspect the process. */
-function ownerOf(port: number): { readonly pid: number; readonly name: string } | undefined {
+function findListener(port: number): { readonly pid: number; readonly name: string } | undefined {
   const inodes = new Set(['tcp', 'tcp6'].flatMap((table) => listeningInodes(table, port)))
   if (inodes.size === 0) return undefined
 
+  // Each process's open files are links in /proc/PID/fd. A link to a socket reads "socket:[INODE]".
   for (const pid of entriesOf('/proc').filter((name) => /^\d+$/.test(name))) {
     for (const descriptor of entriesOf(`/proc/${pid}/fd`)) {
       const link = tryToRead(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`)) ?? ''
@@ -66,7 +68,10 @@ function ownerOf(port: number): { readonly pid: number; readonly name: string } 
   return undefined
 }
 
-/** The inodes of the sockets that listen on this port. In proc(5), they have state 0A and a hexadecimal port. */
+/**
+ * Returns the inode numbers of the sockets that listen on this port. `table` is a file in /proc/net with one socket per
+ * line. There, an address ends in its port as four hexadecimal digits, and the state 0A means "listening".
+ */
 function listeningInodes(table: string, port: number): string[] {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`
   const text = tryToRead(() => readFileSync(`/proc/net/${table}`, 'utf8')) ?? ''

@@ -17,14 +17,14 @@ const shownInHelp: ReadonlySet<string> = new Set([
   '--heartbeat-interval',
 ])
 
-const certificates: Setting = {
+const certificatesSetting: Setting = {
   flag: '--certificates',
   argument: 'files',
   description: 'additional certificate files to check, separated by commas',
   environment: false,
 }
 
-const etcd: Setting = {
+const etcdSetting: Setting = {
   flag: '--etcd',
   argument: 'file',
   description:
@@ -60,11 +60,14 @@ export function addDoctor(
   readConfigFile: (command: Command) => Promise<void>,
   run: (options: DoctorOptions, asked: Asked) => Promise<void>,
 ): void {
+  // Some flags exist for both members and clients, and must be declared only once.
   const memberFlags = new Set(startSettings.map(({ flag }) => flag))
   const clientOnly = clientSettings.filter(({ flag }) => !memberFlags.has(flag))
-  addSettings(command, [...clientOnly, certificates, etcd, ...startSettings])
+  addSettings(command, [...clientOnly, certificatesSetting, etcdSetting, ...startSettings])
+
   for (const option of command.options) {
-    if (memberFlags.has(option.long ?? '') && !shownInHelp.has(option.long ?? '')) option.hideHelp()
+    const flag = option.long ?? ''
+    if (memberFlags.has(flag) && !shownInHelp.has(flag)) option.hideHelp()
   }
 
   addEtcdFlags(command)
@@ -75,18 +78,20 @@ export function addDoctor(
 
 /** Decides from the given options whether to check this machine, the cluster or both. */
 function requestedChecks(command: Command): Asked {
-  // Where a flag's value comes from, in commander's words: `cli` for the command line, `default` if it is not given.
+  // commander records where each value comes from: `cli` for the command line, `default` if it is not given, and other
+  // words for the environment and the configuration file.
   const sourceOf = (flag: string): string => {
     const option = command.options.find(({ long }) => long === flag)
-    return (option === undefined ? undefined : command.getOptionValueSource(option.attributeName())) ?? 'default'
+    if (option === undefined) return 'default'
+    return command.getOptionValueSource(option.attributeName()) ?? 'default'
   }
   const isGiven = (flag: string): boolean => sourceOf(flag) !== 'default'
 
   const cluster = isGiven('--endpoints')
   const machine = !cluster || isGiven('--data-dir') || isGiven('--config-file')
 
-  const memberFlagGiven = startSettings.find(({ flag }) => sourceOf(flag) === 'cli')
-  if (isGiven('--etcd') && memberFlagGiven !== undefined)
-    throw new UsageError(`--etcd takes all settings from its file: set ${memberFlagGiven.flag} there`)
+  const memberSettingOnCommandLine = startSettings.find(({ flag }) => sourceOf(flag) === 'cli')
+  if (isGiven('--etcd') && memberSettingOnCommandLine !== undefined)
+    throw new UsageError(`--etcd takes all settings from its file: set ${memberSettingOnCommandLine.flag} there`)
   return { machine, cluster }
 }

@@ -10,15 +10,19 @@ import { messageOf } from '../../base/exit.ts'
 import { size } from '../../base/size.ts'
 import { ok, problem, unknown, warning, type Finding } from './finding.ts'
 
+// A member stores its log in the files of a "journal", and older entries in a snapshot. The advice depends on the
+// damage: peers can repair missing records, but a member whose files cannot be read at all must be replaced.
+
+/** The last resort, if the cluster has no quorum without this member. */
 const rescueAdvice =
   'restore a backup, or save what is left with `synod snapshot save FILE --data-dir DIR --skip-damaged`'
 const rejoinAdvice = `if the other members have a quorum, remove this member, delete the directory, and add the member again. Otherwise ${rescueAdvice}`
-const replaceAdvice = 'add a member with a new key, then remove this one (docs/operate/pbft.md)'
+const replacePbftMemberAdvice = 'add a member with a new key, then remove this one (docs/operate/pbft.md)'
 const repairAdvice = `check the disk, and start the member: its peers repair it, and until then it neither votes nor serves. Without peers, ${rescueAdvice}`
 
 /**
  * For `synod doctor`: verifies the journal, the snapshot and the metadata that the member's next start will read.
- * `owner` is the process that uses them, if any.
+ * `owner` is the ID of the process that uses the directory, if any. `engineName` is the protocol that wrote it.
  */
 export async function checkStoredData(
   { path, owner }: { readonly path: string; readonly owner: number | undefined },
@@ -50,37 +54,39 @@ export async function checkStoredData(
       ...checkSnapshot(snapshotIndex, snapshotDamage),
     ]
   } catch (error) {
-    return [
-      problem(
-        'journal',
-        `${summary}; ${messageOf(error)}`,
-        engine.faultModel.isByzantine ? replaceAdvice : rejoinAdvice,
-      ),
-    ]
+    const advice = engine.faultModel.isByzantine ? replacePbftMemberAdvice : rejoinAdvice
+    return [problem('journal', `${summary}; ${messageOf(error)}`, advice)]
   }
 }
 
 /**
- * Reads the log and its snapshot as a salvage would, and so verifies their checksums. The snapshot's contents are
- * discarded. In the result, a `snapshotIndex` of 0 means that there is no snapshot.
+ * Verifies the checksums of the log and its snapshot. It borrows `salvageMember`, the code that rescues data from a
+ * stopped member, because that reads everything and lists what is damaged. In the result, a `snapshotIndex` of 0 means
+ * that there is no snapshot.
  */
 async function verifyLog(
   disk: ReadOnlyDisk,
   { codec, create }: Engine,
   names: readonly string[],
 ): Promise<Pick<Salvaged, 'damage' | 'snapshotIndex'>> {
+  // The snapshot is read only for its checksums, so its contents are discarded.
   const sink = { write: (): void => undefined, finish: (): void => undefined }
-  // A member that uses `sqlite()` has a database in place of a snapshot. It is not opened here, and the index Infinity
-  // says that it covers every entry, so that the missing snapshot does not count as damage.
-  const stored = names.includes('state.sqlite') ? { index: Infinity } : undefined
+  // An application that keeps its state in SQLite has a database instead of a snapshot. It is not opened here. Claiming
+  // that it covers every entry keeps the absence of a snapshot from counting as damage.
+  const externalState = names.includes('state.sqlite') ? { index: Infinity } : undefined
+  // The protocol is created only to interpret the journal's records. It never runs, so it gets placeholder parts.
   const parts = neverStarted({ digest: nativeDigest })
+
   const outcome = await new Promise<Salvaged | Error>((done) =>
-    salvageMember({ disk, checksum, codec, stored, install: () => sink, engine: (env) => create(env, parts) }, done),
+    salvageMember(
+      { disk, checksum, codec, stored: externalState, install: () => sink, engine: (env) => create(env, parts) },
+      done,
+    ),
   )
 
   if (outcome instanceof NothingToSalvage) return { damage: outcome.damage, snapshotIndex: 0 }
   if (isError(outcome)) throw outcome
-  return { damage: outcome.damage, snapshotIndex: stored === undefined ? outcome.snapshotIndex : 0 }
+  return { damage: outcome.damage, snapshotIndex: externalState === undefined ? outcome.snapshotIndex : 0 }
 }
 
 /** Reports damage to the small files that hold the peers' addresses and count the member's starts ("openings"). */
@@ -93,9 +99,11 @@ async function checkMetadata(disk: ReadOnlyDisk): Promise<Finding[]> {
 }
 
 /**
- * `summary` gives the number and size of the files. `loss` is set if the log needs something that the journal lacks.
+ * Judges the journal. `summary` gives the number and size of its files. `loss` describes missing records that the
+ * member still needs, if there are any. Damage with such a loss is a problem, and damage without one only a warning.
  */
 function checkJournal(scan: Scan<unknown>, summary: string, loss: string | undefined): Finding {
+  // First, the ranges of bytes for which the disk itself returned an error.
   const unreadable = scan.unreadable.map(({ file, from, to }) => `${file} from ${from} to ${to}`).join(', ')
   if (unreadable !== '') {
     const finding = loss === undefined ? warning : problem
@@ -106,10 +114,11 @@ function checkJournal(scan: Scan<unknown>, summary: string, loss: string | undef
     )
   }
 
-  // A hole is a range that was synced, but whose records are now damaged.
+  // Second, the "holes": ranges that were once synced to disk, but whose records are now damaged.
   const holes = scan.items.filter(({ type }) => type === 'hole').length
   const ranges = `${holes} synced ${holes === 1 ? 'range' : 'ranges'} cannot be read`
   if (loss !== undefined) {
+    // If the journal's end is intact, the holes are the cause, and counting them says more than `loss` does.
     const isLossInMiddle = holes > 0 && scan.lostEnd === undefined
     return problem('journal', `${summary}; ${isLossInMiddle ? ranges : loss}`, repairAdvice)
   }
@@ -119,6 +128,8 @@ function checkJournal(scan: Scan<unknown>, summary: string, loss: string | undef
       `${summary}; ${ranges}`,
       'the log is complete without that data. This is expected after a repair; otherwise check the disk',
     )
+
+  // An incomplete last write is normal after a crash. It was never acknowledged, so nothing is lost.
   const torn = scan.torn > 0 ? `; the last ${scan.torn} bytes are an unacknowledged write torn by a crash` : ''
   return ok('journal', `${summary}, intact${torn}`)
 }

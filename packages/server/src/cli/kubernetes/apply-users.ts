@@ -10,18 +10,23 @@ import { printJson, printLine } from '../../terminal/output.ts'
 import { parseUsers, rolePrefix } from './chart-users.ts'
 
 /**
- * `synod kubernetes users`: makes the cluster's users match the Helm chart's description, and enables authentication.
- * Each user gets a role of its own, named with `rolePrefix`. It is safe to repeat, also after a failure.
+ * `synod kubernetes users`: makes the cluster's users match the Helm chart's description in `json`, and enables
+ * authentication. It is safe to repeat, also after a failure.
+ *
+ * Permissions belong to roles, not to users. So each user gets a role of its own, whose name is `rolePrefix` followed
+ * by the user's name. The prefix marks the roles that the chart manages.
  */
 export async function applyUsers(json: string, options: ClientOptions): Promise<number> {
   const users = parseUsers(json, '<json>')
-  // Without root's certificate, enabling authentication would lock everybody out.
+  // The users have no passwords, and log in by certificate. If nobody had root's, enabling authentication would lock
+  // everybody out.
   if (options.cert === undefined) throw new UsageError(`--cert is required: use the client certificate of ${rootName}`)
 
   await withClient(options, async (client) => {
-    await addUser(client, rootName, rootName)
+    // Authentication can be enabled only if the user root exists and has the role root.
+    await ensureUserWithRole(client, rootName, rootName)
     for (const [name, permissions] of users) {
-      await addUser(client, name, rolePrefix + name)
+      await ensureUserWithRole(client, name, rolePrefix + name)
       await setPermissions(client, rolePrefix + name, permissions)
     }
 
@@ -42,7 +47,7 @@ export async function applyUsers(json: string, options: ClientOptions): Promise<
 }
 
 /** Creates the user and the role if they are missing, and grants the role. The user logs in only by certificate. */
-async function addUser(client: Client, name: string, role: string): Promise<void> {
+async function ensureUserWithRole(client: Client, name: string, role: string): Promise<void> {
   await createUnlessExists(
     client,
     rpc('/etcdserverpb.Auth/UserAdd', { name, options: { noPassword: true } }),
@@ -64,12 +69,16 @@ async function createUnlessExists(
   }
 }
 
-/** Grants before it revokes, so that a client never lacks a permission that it has both before and after. */
+/**
+ * Gives the role exactly the `wanted` permissions. It grants first and revokes afterwards, so that a permission that
+ * the role keeps is never missing in between.
+ */
 async function setPermissions(client: Client, role: string, wanted: readonly Permission[]): Promise<void> {
   for (const perm of wanted) await client.change(...rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: role, perm }))
 
   const { perm: granted } = await client.ask(...rpc('/etcdserverpb.Auth/RoleGet', { role }))
   for (const { key, rangeEnd } of granted) {
+    // Comparing the ranges is enough, because a grant replaces any earlier permission for the same range.
     const isWanted = wanted.some(
       (permission) => Buffer.compare(permission.key, key) === 0 && Buffer.compare(permission.rangeEnd, rangeEnd) === 0,
     )

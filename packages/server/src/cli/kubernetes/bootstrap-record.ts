@@ -4,22 +4,31 @@ import type { ConfigMapData } from './api-server.ts'
 import { firstOrdinals } from './pod.ts'
 import type { Pod } from './pod.ts'
 
-// The "bootstrap record" is a ConfigMap that the pods of a StatefulSet share. A pod with an empty volume that reaches
-// no cluster cannot tell a first start from a data loss, but the record can, because it outlives the volumes. Its
-// entries:
+// A pod that has an empty volume and finds no running cluster faces a question: is this the first start, so that it
+// should create a cluster, or has a cluster lost its data? The "bootstrap record" answers that. It is a ConfigMap that
+// the pods of a StatefulSet share, so it outlives their volumes. A pod's "ordinal" is the number at the end of its
+// name.
 //
-// - `volume-N`: the ID of the only volume with which pod N may be an initial member. It is written before the member
-//   starts, so the volumes can never be lost without a trace.
-// - `members` and `token`: the ordinals of the initial members and the cluster's token. They are set once, by the pod
-//   that finds a majority of the replicas registered. The other pods join later, so a pending pod blocks nothing.
-// - `size`: used by Synod releases from before `members`. They made the first `size` pods initial members, and stored
-//   each volume's ID under its pod's name. It is now always 0, so that a pod of such a release creates no cluster.
-// - `cluster`: the ID of the cluster once it has had a quorum. No pod may be an initial member from then on.
+// A cluster is created in three steps, which leave these entries:
+//
+// 1. Each pod N registers the random ID of its volume as `volume-N`, before its member starts. If the pod comes back
+//    with another volume, it can thus tell that it has lost data.
+// 2. The pod that finds a majority of the replicas registered chooses those as the initial members. It writes their
+//    ordinals as `members`, and a random cluster token as `token`. Later pods join, so a pending pod blocks nothing.
+// 3. Once the cluster has had a quorum, its ID is written as `cluster`. From then on, no pod may create a cluster.
+//
+// Disaster recovery adds these:
+//
 // - `replaced`: the IDs of clusters that a restore or `--force-new-cluster` has replaced. Their members must not run.
-// - `restore`, `restore-revision` and `restore-bump`: the last `Restore`.
+// - `restore`, `restore-revision` and `restore-bump`: the fields of the last `Restore`.
+//
+// Older Synod releases used another format, which must still work. They wrote `token` with `size` instead of `members`,
+// meaning that the first `size` pods are the initial members, and they registered each volume under its pod's name. The
+// current format sets `size` to 0, so that a pod of an older release never considers itself an initial member.
 
 /** A restore that `synod kubernetes restore` has committed. */
 export interface Restore {
+  /** The ID of the new cluster. */
   readonly cluster: string
   /** The new cluster's first revision, which is the snapshot's plus `bump`. */
   readonly revision: number
@@ -52,33 +61,21 @@ export async function claimInitialMember(
   replicas: number,
   volumeId: string,
 ): Promise<{ readonly ordinals: readonly number[]; readonly token: string } | undefined> {
-  const { name } = pod.options
-  const key = `volume-${pod.ordinal}`
-  const majority = Math.floor(replicas / 2) + 1
-  const record = await pod.api.extendConfigMap(recordName(pod), (entries) => {
-    // Return the entries to add. An empty object leaves the record as it is.
-    if ('cluster' in entries) return {}
-    if ('token' in entries) {
-      // The initial members are already chosen. If they were chosen by `size`, they still register by pod name.
-      const mustRegister = pod.ordinal < Number(entries['size']) && !(name in entries)
-      return mustRegister ? { [name]: volumeId } : {}
-    }
-
-    const isRegistered = (ordinal: number): boolean => ordinal === pod.ordinal || `volume-${ordinal}` in entries
-    const registered = firstOrdinals(replicas).filter(isRegistered)
-    if (registered.length < majority) return { size: '0', [key]: volumeId }
-    return { size: '0', [key]: volumeId, members: registered.join(','), token: randomUUID() }
-  })
+  const record = await pod.api.extendConfigMap(recordName(pod), (entries) =>
+    registrationEntries(entries, pod, replicas, volumeId),
+  )
 
   const { cluster, token, members, size } = record
   if (cluster !== undefined) return undefined
   if (token === undefined) {
+    const majority = majorityOf(replicas)
     throw new CommandError(
       `a new cluster needs ${majority} of its ${replicas} pods. If the others are pending for lack of nodes, ` +
         'run helm upgrade with replicas=1 or antiAffinity=preferred',
     )
   }
 
+  // Without `members`, the record is in the older format.
   const ordinals = members === undefined ? firstOrdinals(Number(size)) : splitList(members).map(Number)
   if (!ordinals.includes(pod.ordinal)) {
     const names = ordinals.map((ordinal) => pod.nameOf(ordinal)).join(', ')
@@ -87,8 +84,36 @@ export async function claimInitialMember(
     )
   }
 
-  const registeredVolume = record[key] ?? record[name]
+  // With any other volume than the registered one, the pod may have voted already and lost its data.
+  const registeredVolume = record[volumeKey(pod.ordinal)] ?? record[pod.options.name]
   return registeredVolume === volumeId ? { ordinals, token } : undefined
+}
+
+/** Returns the entries that this pod must add to the record in steps 1 and 2. An empty object adds nothing. */
+function registrationEntries(entries: ConfigMapData, pod: Pod, replicas: number, volumeId: string): ConfigMapData {
+  if ('cluster' in entries) return {}
+
+  const areMembersChosen = 'token' in entries
+  if (areMembersChosen) {
+    // Only in the older format do initial members register after they are chosen. In the current one, `size` is 0.
+    const { name } = pod.options
+    const mustRegister = pod.ordinal < Number(entries['size']) && !(name in entries)
+    return mustRegister ? { [name]: volumeId } : {}
+  }
+
+  const registration = { size: '0', [volumeKey(pod.ordinal)]: volumeId }
+  const isRegistered = (ordinal: number): boolean => ordinal === pod.ordinal || volumeKey(ordinal) in entries
+  const registered = firstOrdinals(replicas).filter(isRegistered)
+  if (registered.length < majorityOf(replicas)) return registration
+  return { ...registration, members: registered.join(','), token: randomUUID() }
+}
+
+function volumeKey(ordinal: number): string {
+  return `volume-${ordinal}`
+}
+
+function majorityOf(replicas: number): number {
+  return Math.floor(replicas / 2) + 1
 }
 
 /**
@@ -97,6 +122,7 @@ export async function claimInitialMember(
  */
 export async function recordCluster(pod: Pod, cluster: string, forcedFrom: readonly string[]): Promise<void> {
   await pod.api.extendConfigMap(recordName(pod), (entries) => {
+    // A replaced cluster may still have a quorum for a moment. It must not overwrite the ID of its successor.
     if (splitList(entries['replaced']).includes(cluster)) return {}
     // Never record a cluster as replacing itself, as could happen if an operator has moved its old files back.
     const older = forcedFrom.filter((other) => other !== cluster)
@@ -104,7 +130,7 @@ export async function recordCluster(pod: Pod, cluster: string, forcedFrom: reado
   })
 }
 
-/** Commits a restore, which replaces the recorded cluster and `others`. */
+/** Commits a restore. It replaces the recorded cluster, the cluster of any earlier restore, and those in `others`. */
 export async function recordRestore(
   pod: Pod,
   { cluster, revision, bump }: Restore,

@@ -5,10 +5,10 @@ import type { Permission, Users, UsersChange } from 'synod/internal/store'
 import * as v from 'valibot'
 import { CommandError, messageOf, UsageError } from '../../base/exit.ts'
 
-/** The permissions of each user in the chart's values. */
+/** The users that the Helm chart's values describe, by name, with the permissions of each. */
 export type ChartUsers = ReadonlyMap<string, readonly Permission[]>
 
-/** The chart owns the roles whose names begin with this. */
+/** Each user of the chart gets a role named with this prefix. The chart may change or delete any role that has it. */
 export const rolePrefix = 'chart-'
 
 const permissionTypeByName = {
@@ -17,14 +17,19 @@ const permissionTypeByName = {
   readwrite: permissionTypes.readWrite,
 }
 
-// Turns a JSON object into a Map, because `v.record` would drop keys such as "prototype".
+// The schemas below use valibot. They convert JSON objects to Maps, because valibot's `v.record` would silently drop a
+// user or a prefix with a name such as "prototype".
 const objectAsMap = v.pipe(
   v.custom<object>(isPlainObject, 'a value is not an object'),
   v.transform((value): unknown => new Map(Object.entries(value))),
 )
-const userName = v.pipe(v.string(), v.nonEmpty('a user name is empty'), v.notValue(rootName, 'root cannot be limited'))
-const accessByPrefix = v.pipe(objectAsMap, v.map(v.string(), v.picklist(['read', 'write', 'readwrite'])))
-const usersSchema = v.pipe(objectAsMap, v.map(userName, accessByPrefix))
+const userNameSchema = v.pipe(
+  v.string(),
+  v.nonEmpty('a user name is empty'),
+  v.notValue(rootName, 'root cannot be limited'),
+)
+const accessByPrefixSchema = v.pipe(objectAsMap, v.map(v.string(), v.picklist(['read', 'write', 'readwrite'])))
+const usersSchema = v.pipe(objectAsMap, v.map(userNameSchema, accessByPrefixSchema))
 
 /** Parses the Helm chart's users, such as `{"app": {"app/": "readwrite"}}`. `source` names the text in an error. */
 export function parseUsers(json: string, source: string): ChartUsers {
@@ -36,6 +41,7 @@ export function parseUsers(json: string, source: string): ChartUsers {
   }
 }
 
+/** Converts access to a prefix into a permission for a key range. The empty prefix covers all keys. */
 function permissionOf([prefix, type]: readonly [string, keyof typeof permissionTypeByName]): Permission {
   // In etcd's API, a zero byte for both ends means all keys.
   if (prefix === '') return { type: permissionTypeByName[type], key: Buffer.of(0), rangeEnd: Buffer.of(0) }
@@ -43,8 +49,8 @@ function permissionOf([prefix, type]: readonly [string, keyof typeof permissionT
 }
 
 /**
- * Adds the chart's users to those stored in a snapshot, and enables authentication. The result is the same as that of
- * `synod kubernetes users` on a running cluster.
+ * Adds the chart's users to the users of a snapshot that is being restored, and enables authentication. `stored` is
+ * changed in place. The result is the same as that of `synod kubernetes users` on a running cluster.
  */
 export function imposeUsers(stored: Users, wanted: ChartUsers): void {
   const applyChange = (change: UsersChange): void => {
@@ -52,6 +58,7 @@ export function imposeUsers(stored: Users, wanted: ChartUsers): void {
     if (refused !== undefined) throw new CommandError(`cannot add the chart's users: ${refused.message}`)
   }
   const addUser = (name: string, role: string): void => {
+    // The user has no password, and logs in by certificate.
     if (!stored.users.has(name)) applyChange({ type: 'userAdd', name, password: new Uint8Array(), noPassword: true })
     if (!stored.roles.has(role)) applyChange({ type: 'roleAdd', name: role })
     applyChange({ type: 'userRoleAdd', name, role })

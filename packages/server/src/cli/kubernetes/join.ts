@@ -8,22 +8,28 @@ import type { Pod, PodMembership } from './pod.ts'
 import { finishRestore } from './staged-restore.ts'
 import type { Volume } from './volume.ts'
 
+// Terms used in this file:
+//
+// - A pod's "ordinal" is the number at the end of its name.
+// - The "record" is a ConfigMap in which the pods note that their cluster was created, restored or replaced.
+// - `attempt(promise)` returns a `CommandError` as a value, instead of throwing it.
+// - `pod.membership(ordinals)` asks those pods for their cluster and its members. It fails unless they have a quorum.
+// - `pod.startOptions(ordinals)` returns the settings for a member whose peers are those pods. A member with data knows
+//   its peers already, so the list may then be empty.
+
 /** How many times the other pods are asked for a quorum before a new cluster is forced. */
-const quorumChecks = 10
+const quorumCheckRounds = 10
 
 /**
  * Decides how `synod kubernetes start` runs a pod's member: with the data on its volume, by joining the running
  * cluster, or as an initial member of a new one. Waits until one of these is possible, and returns the member's
  * settings. Every step is safe to repeat.
- *
- * `attempt` returns a `CommandError` instead of throwing it. The "record" is the ConfigMap in which the pods note that
- * their cluster was created, restored or replaced (bootstrap-record.ts). A pod's "ordinal" is the number in its name.
  */
 export async function prepareMember(pod: Pod, volume: Volume, log: Logger): Promise<StartOptions> {
-  // The volume is read again each time, because the operator may restore a backup into it while the pod waits.
   let lastReported = ''
   for (;;) {
-    const outcome = await attempt(prepareOnce(pod, volume, log))
+    // Each try reads the volume anew, because the operator may restore a backup into it while the pod waits.
+    const outcome = await attempt(tryToPrepare(pod, volume, log))
     if (!(outcome instanceof CommandError)) return outcome
 
     if (outcome.message !== lastReported) log.warn(`this pod is waiting to join: ${outcome.message}`)
@@ -33,18 +39,18 @@ export async function prepareMember(pod: Pod, volume: Volume, log: Logger): Prom
 }
 
 /** Rejects with a `CommandError` if the pod must wait. */
-async function prepareOnce(pod: Pod, volume: Volume, log: Logger): Promise<StartOptions> {
-  // A member with data needs neither Kubernetes nor a quorum to start: the quorum may be waiting for it.
+async function tryToPrepare(pod: Pod, volume: Volume, log: Logger): Promise<StartOptions> {
+  // A member with data must be able to start while Kubernetes is unreachable, because the quorum may be waiting for it.
+  // So a record that cannot be read counts as empty.
   const record = await attempt(readRecord(pod))
   const { replaced = [], restore } = record instanceof CommandError ? {} : record
   if (restore !== undefined) await finishRestore(pod, volume, restore, log)
 
-  // A member with data knows its peers, so `startOptions([])` below needs to name no other pods.
-  const owner = await volume.owner()
-  if (owner === undefined) return joinOrBootstrap(pod, volume, log)
+  const storedMember = await volume.owner()
+  if (storedMember === undefined) return joinOrBootstrap(pod, volume, log)
   // An interrupted `--force-new-cluster`, which the member finishes when it starts.
-  if (owner === 'forced') return pod.startOptions([])
-  if (replaced.includes(owner.cluster)) {
+  if (storedMember === 'forced') return pod.startOptions([])
+  if (replaced.includes(storedMember.cluster)) {
     await volume.setAside(log)
     return joinOrBootstrap(pod, volume, log)
   }
@@ -58,24 +64,38 @@ async function prepareOnce(pod: Pod, volume: Volume, log: Logger): Promise<Start
     log.warn(`the request to force a new cluster is ignored, because cluster ${liveCluster} has a quorum`)
   }
 
-  // Compare the volume's member with the membership that the other pods confirm. If they cannot, start with the data.
+  return resumeOrRejoin(pod, volume, storedMember, log)
+}
+
+/** For a pod with data: starts the stored member, unless the other pods' membership shows that it was removed. */
+async function resumeOrRejoin(
+  pod: Pod,
+  volume: Volume,
+  { cluster, self: memberId }: { readonly cluster: string; readonly self: string },
+  log: Logger,
+): Promise<StartOptions> {
   const confirmed = await attempt(pod.replicas().then(async (replicas) => pod.membership(pod.others(replicas))))
+  // The others have no quorum, perhaps because they are waiting for this member.
   if (confirmed instanceof CommandError) return pod.startOptions([])
 
-  if (confirmed.cluster !== owner.cluster) {
+  if (confirmed.cluster !== cluster) {
+    // A member that was removed from its own cluster has nothing to go back to, so it joins the running one.
     if (volume.isRemoved()) {
       await volume.setAside(log)
       return joinOrBootstrap(pod, volume, log)
     }
+    // Otherwise either cluster may be the right one, and only the operator can decide.
     log.warn(
-      `this pod has the data of cluster ${owner.cluster}, but other pods serve cluster ${confirmed.cluster}. ` +
+      `this pod has the data of cluster ${cluster}, but other pods serve cluster ${confirmed.cluster}. ` +
         "If theirs is the right one, delete this pod's data claim and the pod",
     )
     return pod.startOptions(ordinalsIn(confirmed))
   }
-  if (confirmed.members.some(({ id }) => id === owner.self)) return pod.startOptions(ordinalsIn(confirmed))
 
-  log.info(`member ${owner.self} was removed from the cluster, so this pod deletes its data and joins again`)
+  const isStillMember = confirmed.members.some(({ id }) => id === memberId)
+  if (isStillMember) return pod.startOptions(ordinalsIn(confirmed))
+
+  log.info(`member ${memberId} was removed from the cluster, so this pod deletes its data and joins again`)
   await volume.discardMember()
   return joinOrBootstrap(pod, volume, log)
 }
@@ -88,8 +108,9 @@ async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<S
   const others = pod.others(replicas)
   const confirmed = await attempt(pod.membership(others))
   if (confirmed instanceof CommandError) {
+    // No cluster is running. The record decides whether this pod may help to create one.
     const claim = await claimInitialMember(pod, replicas, await volume.id())
-    if (claim === undefined) throw new CommandError(noQuorum(pod, confirmed))
+    if (claim === undefined) throw new CommandError(noQuorumMessage(pod, confirmed))
     const names = claim.ordinals.map((ordinal) => pod.nameOf(ordinal)).join(', ')
     log.info(
       `ConfigMap ${recordName(pod)} names ${names} as the initial members of a new cluster, which needs all of them to start`,
@@ -101,13 +122,15 @@ async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<S
   if (replaced.includes(confirmed.cluster))
     throw new CommandError(`other pods still serve cluster ${confirmed.cluster}, which was replaced`)
 
-  // Remove the earlier member at this pod's address, even if it has never started: a peer may remember a disk for it.
+  // The cluster may still list an earlier member at this pod's address, whose ID this pod must not reuse without its
+  // data. That holds even if the member seems never to have started, because a peer may remember it with another disk.
   const earlierMember = confirmed.members.find(({ ordinal }) => ordinal === pod.ordinal)
   if (earlierMember !== undefined) {
     await pod.remove(others, earlierMember.id)
     log.info(`removed member ${earlierMember.id} from the cluster, because this pod does not have its data`)
   }
 
+  // The volume may have the files of a member that never took part in a cluster.
   await volume.discardMember()
   await pod.addSelf(others)
   return pod.startOptions(ordinalsIn(confirmed))
@@ -116,7 +139,7 @@ async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<S
 /** Returns the ID of the cluster if the other pods have a quorum. Asks repeatedly, since they may be in an election. */
 async function findLiveCluster(pod: Pod): Promise<string | undefined> {
   const others = pod.others(await pod.replicas())
-  for (let round = 0; round < quorumChecks; round++) {
+  for (let round = 0; round < quorumCheckRounds; round++) {
     const confirmed = await attempt(pod.membership(others))
     if (!(confirmed instanceof CommandError)) return confirmed.cluster
     await sleep(pod.options.electionTimeout)
@@ -128,7 +151,7 @@ function ordinalsIn({ members }: PodMembership): number[] {
   return members.flatMap(({ ordinal }) => ordinal ?? [])
 }
 
-function noQuorum(pod: Pod, { message }: CommandError): string {
+function noQuorumMessage(pod: Pod, { message }: CommandError): string {
   return (
     `no other pod has confirmed a quorum, and ConfigMap ${recordName(pod)} shows that the cluster was already ` +
     `created. If most volumes are lost, see docs/operate/kubernetes.md. To start over without any data, delete that ` +

@@ -9,6 +9,7 @@ import type { ClientOptions } from '../client.ts'
 import type { PodOptions } from './pod.ts'
 import type { RestoreOptions } from './restore.ts'
 
+/** How a pod finds the other pods and Kubernetes. A pod's ordinal is the number in its name: 2 for `synod-2`. */
 const podSettings: readonly Setting[] = [
   {
     flag: '--pod-peer-url',
@@ -45,11 +46,13 @@ const restoreSettings: readonly Setting[] = [
 ]
 
 /**
- * The flags of `synod start` that are not offered here, because the command decides them for each pod. For example,
- * all pods share their flags, so with `--force-new-cluster` every pod would form a cluster of its own.
+ * Matches the flags of `synod start` that these commands do not accept. All pods of a StatefulSet have the same flags,
+ * but these must differ between pods, so the commands work them out. With `--force-new-cluster`, for example, every pod
+ * would form a cluster of its own.
  */
-const derivedFlags = /^--(initial-|advertise-client-urls|config-file|force-new-cluster|bump-revision)/
-const tlsFlags = /^--(cacert|cert|key)$/
+const perPodFlagPattern = /^--(initial-|advertise-client-urls|config-file|force-new-cluster|bump-revision)/
+/** Matches the client flags with which a pod authenticates to the other pods. */
+const clientTlsFlagPattern = /^--(cacert|cert|key)$/
 
 const startHelp = `
 It also takes the flags of synod start, except --config-file, --initial-*,
@@ -95,18 +98,21 @@ whose names begin with chart-, and changes nothing else.
 Example:
   synod kubernetes users '{"app": {"app/": "readwrite", "shared/": "read"}}'`
 
-function hidden(setting: Setting): Setting {
+function hiddenFromHelp(setting: Setting): Setting {
   return { ...setting, hidden: true }
 }
 
-/** Adds the commands that the Helm chart runs. */
+/**
+ * Adds the commands that the Helm chart runs. Each loads its code only when it runs, and passes its exit code to
+ * `done`.
+ */
 export function addKubernetes(program: Command, done: Done): void {
   const kubernetes = program.command('kubernetes').description('Commands that the Helm chart runs.').exitOverride()
-  const podAndTls = [...podSettings, ...clientSettings.filter(({ flag }) => tlsFlags.test(flag))]
-  const memberSettings = startSettings.filter(({ flag }) => !derivedFlags.test(flag))
+  const podAndTlsSettings = [...podSettings, ...clientSettings.filter(({ flag }) => clientTlsFlagPattern.test(flag))]
+  const memberSettings = startSettings.filter(({ flag }) => !perPodFlagPattern.test(flag))
 
-  const start = addCommand(kubernetes, 'start', 'Run the member of a StatefulSet pod.', podAndTls)
-  addSettings(start, memberSettings.map(hidden))
+  const start = addCommand(kubernetes, 'start', 'Run the member of a StatefulSet pod.', podAndTlsSettings)
+  addSettings(start, memberSettings.map(hiddenFromHelp))
     .addHelpText('after', startHelp)
     .action(async (options: PodOptions) => done(await (await import('./start-pod.ts')).startPod(options)))
 
@@ -116,7 +122,8 @@ export function addKubernetes(program: Command, done: Done): void {
     "Replace the data of the chart's cluster with a snapshot.",
     restoreSettings,
   )
-  addSettings(restore, [...podAndTls, ...memberSettings].map(hidden))
+  // Inside a pod, these settings come from the environment, so the help does not list them.
+  addSettings(restore, [...podAndTlsSettings, ...memberSettings].map(hiddenFromHelp))
     .argument('<file>')
     .addHelpText('after', restoreHelp)
     .action(async (file: string, options: RestoreOptions) =>

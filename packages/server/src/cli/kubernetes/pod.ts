@@ -15,8 +15,9 @@ export interface PodOptions
   extends
     Omit<StartOptions, 'initialClusterToken' | 'initialClusterState'>,
     Pick<ClientOptions, 'cacert' | 'cert' | 'key'> {
-  /** The URLs of any pod, with `{n}` in place of its ordinal. */
+  /** The peer URL of any pod, with `{n}` in place of its ordinal (the number at the end of the pod's name). */
   readonly podPeerUrl: string
+  /** The same for the client URL. */
   readonly podClientUrl: string
   readonly apiServer: string
   readonly serviceAccountDir: string
@@ -47,9 +48,9 @@ function checkUrlTemplate(flag: string, url: string): void {
   if (url.split(placeholder).length !== 2)
     throw new UsageError(`${flag} ${url}: expected a URL with ${placeholder} in place of the pod's ordinal`)
 
-  // Members are recognized by comparing their URLs as text, so the URL must be in its normal form.
-  const first = url.replace(placeholder, '0')
-  if (parseAddress(first, flag).url !== first)
+  // A member is matched to its pod by comparing URLs as text, so the template must be in the form that members report.
+  const example = url.replace(placeholder, '0')
+  if (parseAddress(example, flag).url !== example)
     throw new UsageError(`${flag} ${url}: expected http://host:port or https://host:port`)
 }
 
@@ -80,6 +81,7 @@ export class Pod {
     this.api = new ApiServer(options.apiServer, options.serviceAccountDir)
   }
 
+  /** The number of pods that the StatefulSet should have. */
   async replicas(): Promise<number> {
     return this.api.replicas(this.statefulSet)
   }
@@ -94,8 +96,11 @@ export class Pod {
   }
 
   /**
-   * The settings for this pod's member. `ordinals` names its peers, and may be empty if the member has data. With a
-   * `token`, it is an initial member of a new cluster of these pods. Without one, it belongs to an existing cluster.
+   * The settings with which to start this pod's member. `ordinals` names its peers, and may be empty if the member has
+   * data, because the data names them too.
+   *
+   * Pass a `token` to create a new cluster of these pods: the token makes its ID differ from that of any earlier
+   * cluster. Without one, the member belongs to an existing cluster.
    */
   startOptions(ordinals: readonly number[], token?: string): StartOptions {
     const all = [...new Set([...ordinals, this.ordinal])]
@@ -109,11 +114,12 @@ export class Pod {
   }
 
   /** Asks these pods for the membership. Rejects with a `CommandError` unless one of them has a quorum. */
-  async membership(asked: readonly number[]): Promise<PodMembership> {
-    const list = rpc('/etcdserverpb.Cluster/MemberList', { linearizable: true })
+  async membership(ordinalsToAsk: readonly number[]): Promise<PodMembership> {
+    const call = rpc('/etcdserverpb.Cluster/MemberList', { linearizable: true })
     const defaultTimeout = undefined
-    const { header, members: listed } = await withLocalClient(this.clientOptions(asked), async (client) =>
-      client.firstResponse(async (endpoint) => client.askOne(endpoint, ...list, defaultTimeout, requireLeader)),
+    // A "local" client needs no quorum to log in. `requireLeader` makes a member without a leader fail at once.
+    const { header, members: listed } = await withLocalClient(this.clientOptions(ordinalsToAsk), async (client) =>
+      client.firstResponse(async (endpoint) => client.askOne(endpoint, ...call, defaultTimeout, requireLeader)),
     )
 
     const cluster = hexadecimal(header.clusterId)
@@ -124,8 +130,10 @@ export class Pod {
     return { cluster, members }
   }
 
+  /** Asks this pod's own member how it sees the voters. This works without a quorum. */
   async health(): Promise<PodHealth> {
     return withLocalClient(this.clientOptions([this.ordinal]), async (client) => {
+      // `conditions` has one word for each member, such as `healthy` or `unreachable`.
       const { conditions, isLearner } = await client.ask(...rpc('/etcdserverpb.Maintenance/Status'))
       // A learner does not list the members.
       if (isLearner) return { reachesMajority: false, voters: [] }
@@ -138,40 +146,45 @@ export class Pod {
           return {
             ordinal: this.ordinalAt(peerUrls),
             condition,
-            // A member of a release that reports no condition is assumed to be healthy.
+            // `unknown` is the condition of a member whose older release reports none. It is assumed to be healthy.
             isHealthy: condition === 'healthy' || condition === 'unknown',
           }
         })
 
-      const reached = voters.filter(({ condition }) => condition !== 'unreachable')
-      return { reachesMajority: 2 * reached.length > voters.length, voters }
+      const reachable = voters.filter(({ condition }) => condition !== 'unreachable')
+      return { reachesMajority: 2 * reachable.length > voters.length, voters }
     })
   }
 
   /** Adds a member with a new ID at this pod's address. It votes once it has caught up. */
-  async addSelf(asked: readonly number[]): Promise<void> {
-    await this.change(asked, rpc('/etcdserverpb.Cluster/MemberAdd', { peerUrls: [this.peerUrl(this.ordinal)] }))
+  async addSelf(ordinalsToAsk: readonly number[]): Promise<void> {
+    await this.changeMembership(
+      ordinalsToAsk,
+      rpc('/etcdserverpb.Cluster/MemberAdd', { peerUrls: [this.peerUrl(this.ordinal)] }),
+    )
   }
 
   /** Removes a member. The leader refuses if the running members would then not be a quorum. */
-  async remove(asked: readonly number[], id: string): Promise<void> {
-    await this.change(asked, rpc('/etcdserverpb.Cluster/MemberRemove', { id: BigInt(`0x${id}`) }))
+  async remove(ordinalsToAsk: readonly number[], id: string): Promise<void> {
+    await this.changeMembership(ordinalsToAsk, rpc('/etcdserverpb.Cluster/MemberRemove', { id: BigInt(`0x${id}`) }))
   }
 
-  private async change(asked: readonly number[], call: Rpc<unknown>): Promise<void> {
-    // Get the response as soon as the change commits, because an added member is started only afterwards.
+  private async changeMembership(ordinalsToAsk: readonly number[], call: Rpc<unknown>): Promise<void> {
+    // The header asks for the response as soon as the change commits, without waiting until an added member votes: that
+    // member is started only after the response. `unknown` ends the error message if no response arrives.
     const options = { metadata: { 'synod-answer': 'decided' }, unknown: 'the membership may have changed.' }
-    await withClient(this.clientOptions(asked), async (client) => client.change(...call, options))
+    await withClient(this.clientOptions(ordinalsToAsk), async (client) => client.change(...call, options))
   }
 
-  private clientOptions(asked: readonly number[]): ClientOptions {
-    if (asked.length === 0) throw new CommandError('there is no other pod')
-    const endpoints = asked.map((ordinal) => this.clientUrl(ordinal)).join(',')
+  private clientOptions(ordinalsToAsk: readonly number[]): ClientOptions {
+    if (ordinalsToAsk.length === 0) throw new CommandError('there is no other pod')
+    const endpoints = ordinalsToAsk.map((ordinal) => this.clientUrl(ordinal)).join(',')
     return { ...this.options, endpoints, commandTimeout: '5s' }
   }
 
   /** The ordinal of the pod that has the first of these peer URLs, if it belongs to this StatefulSet. */
   private ordinalAt([url = '']: readonly string[]): number | undefined {
+    // The URL must be the template, with digits in place of the placeholder.
     const [before = '', after = ''] = this.options.podPeerUrl.split(placeholder)
     const digits = url.slice(before.length, url.length - after.length)
     return /^\d+$/.test(digits) && url === before + digits + after ? Number(digits) : undefined

@@ -11,6 +11,7 @@ import { writeSnapshot } from '../../snapshots/write-snapshot.ts'
 import { printLine } from '../../terminal/output.ts'
 import { attempt } from './attempt.ts'
 import { readRecord, recordName, recordRestore } from './bootstrap-record.ts'
+import type { Restore } from './bootstrap-record.ts'
 import { imposeUsers, parseUsers } from './chart-users.ts'
 import { firstOrdinals, Pod } from './pod.ts'
 import type { PodOptions } from './pod.ts'
@@ -23,16 +24,20 @@ export interface RestoreOptions extends PodOptions {
 }
 
 /**
- * `synod kubernetes restore`: verifies a snapshot and "stages" it, that is, puts a copy beside this pod's data
- * directory. It then commits the restore in the bootstrap record, a ConfigMap that tells all pods to replace their
- * cluster. staged-restore.ts does the rest when this pod restarts.
+ * `synod kubernetes restore`: replaces the data of the pods' cluster with a snapshot. It runs inside one of the pods.
+ *
+ * 1. It verifies the snapshot and "stages" it: it puts a copy in a folder beside this pod's data directory.
+ * 2. It commits the restore in the bootstrap record, a ConfigMap that all pods watch. Until then, nothing has changed.
+ * 3. The pods see that their cluster is replaced, and restart. This pod then creates the new cluster from the staged
+ *    copy (staged-restore.ts), and the others join it.
  */
 export async function restore(file: string, options: RestoreOptions): Promise<number> {
   if (options.dataDir === undefined) throw new UsageError('--data-dir is required: run this in a pod of the chart')
 
   const pod = new Pod(options)
   const volume = new Volume(options.dataDir)
-  const lock = await volume.explaining(async () => {
+  // The lock keeps two restores from running at once.
+  const lock = await volume.withCommandErrors(async () => {
     createDirectory(stagingFolder(volume))
     return lockDirectory(stagingFolder(volume))
   })
@@ -49,27 +54,26 @@ async function replaceCluster(file: string, pod: Pod, volume: Volume, options: R
   // The ID of the new cluster.
   const cluster = randomBytes(8).toString('hex')
 
-  // The snapshot of an earlier, committed restore stays, because the pod may not have used it yet.
-  const discardUncommitted = (): void => {
-    for (const name of readdirSync(stagingFolder(volume)))
-      if (name.endsWith('.db') && name !== `${earlierRestore?.cluster}.db`) rmSync(join(stagingFolder(volume), name))
-  }
-  const prepare = async (): Promise<Staged & { readonly replaced: readonly string[] }> => {
-    discardUncommitted()
-    const staged = await stage(file, pod, volume, cluster)
-    return { ...staged, replaced: await clustersToReplace(pod, volume, staged, isYes(options.replace)) }
-  }
-  const staged = await prepare().catch((error: unknown) => {
-    discardUncommitted()
+  let staged: StagedSnapshot
+  let replaced: readonly string[]
+  try {
+    discardUncommittedSnapshots(volume, earlierRestore)
+    staged = await stageSnapshot(file, pod, volume, cluster)
+    replaced = await clustersToReplace(pod, volume, staged, isYes(options.replace))
+  } catch (error) {
+    discardUncommittedSnapshots(volume, earlierRestore)
     throw new CommandError(`nothing was changed: ${messageOf(error)}`)
-  })
+  }
 
-  // A second restore of the same snapshot must not repeat the revisions of the first.
+  // The revision is raised ("bumped") so that clients never see a revision number that the old cluster has already
+  // used. If the same snapshot was restored before, that restore has used the bumped numbers too, so start from there.
+  // A bump of 0 means that the user wants the snapshot's own revisions.
   const base = options.bumpRevision === 0 ? staged.revision : Math.max(staged.revision, earlierRestore?.revision ?? 0)
   const revision = base + options.bumpRevision
-  const failure = await attempt(
-    recordRestore(pod, { cluster, revision, bump: revision - staged.revision }, staged.replaced),
-  )
+
+  // Commit. `attempt` returns a failure instead of throwing it. A failure leaves the outcome unknown, because
+  // Kubernetes may have stored the record, and only its response may have been lost.
+  const failure = await attempt(recordRestore(pod, { cluster, revision, bump: revision - staged.revision }, replaced))
   if (failure instanceof CommandError) {
     throw new CommandError(
       `${failure.message}. The restore has begun only if ConfigMap ${recordName(pod)} names cluster ${cluster}`,
@@ -80,17 +84,29 @@ async function replaceCluster(file: string, pod: Pod, volume: Volume, options: R
   printLine(`Verified ${staged.contents}. The pods now restart as cluster ${cluster}, at revision ${revision}.`)
 }
 
-interface Staged {
+/** Deletes the staged snapshots, except that of the `committed` restore, which the pod may not have used yet. */
+function discardUncommittedSnapshots(volume: Volume, committed: Restore | undefined): void {
+  const folder = stagingFolder(volume)
+  for (const name of readdirSync(folder)) {
+    if (name.endsWith('.db') && name !== `${committed?.cluster}.db`) rmSync(join(folder, name))
+  }
+}
+
+interface StagedSnapshot {
   readonly revision: number
   /** A description for the user, such as "3 keys at revision 7". */
   readonly contents: string
 }
 
-/** Writes a verified copy with the chart's users, so that the new cluster never runs without authentication. */
-async function stage(file: string, pod: Pod, volume: Volume, cluster: string): Promise<Staged> {
+/**
+ * Reads and verifies the snapshot in `file`, and stages a copy for the new `cluster`. The Helm chart's users are added
+ * to the copy, so that the new cluster never runs without authentication.
+ */
+async function stageSnapshot(file: string, pod: Pod, volume: Volume, cluster: string): Promise<StagedSnapshot> {
   const configMap = `${pod.statefulSet}-users`
   const users = parseUsers((await pod.api.configMap(configMap))['users'] ?? '', `ConfigMap ${configMap}`)
 
+  // A snapshot is read from a file, so standard input (`-`) is first saved in one.
   const standardInputCopy = join(stagingFolder(volume), 'standard-input.db')
   if (file === '-') {
     await pipeline(process.stdin, createWriteStream(standardInputCopy, { mode: 0o600 }))
@@ -99,6 +115,7 @@ async function stage(file: string, pod: Pod, volume: Volume, cluster: string): P
   } else if (!existsSync(file))
     throw new Error(`${file} does not exist in this pod. For a file elsewhere, pass - and use standard input`)
 
+  // The revision is bumped later, when the pod creates the cluster.
   const asSaved = { skipHashCheck: false, bumpRevision: 0, markCompacted: false }
   const { store } = (await readSnapshot(file === '-' ? standardInputCopy : file, asSaved)).machine
   rmSync(standardInputCopy, { force: true })
@@ -113,21 +130,24 @@ async function stage(file: string, pod: Pod, volume: Volume, cluster: string): P
 }
 
 /**
- * Returns the IDs of this pod's cluster and of the running one. The record may lack them, because pods update it only
- * every few seconds, and only with a quorum. Throws if a cluster has a quorum, unless `mayReplaceLive` is set.
+ * Returns the IDs of the clusters that the restore replaces: the one on this pod's volume, and the one that is running.
+ * The bootstrap record normally names them too, but pods update it only every few seconds, and only with a quorum.
+ * Throws if a cluster is running with a quorum, unless `mayReplaceLive` is set.
  */
 async function clustersToReplace(
   pod: Pod,
   volume: Volume,
-  { contents }: Staged,
+  { contents }: StagedSnapshot,
   mayReplaceLive: boolean,
 ): Promise<string[]> {
   const replicas = await pod.replicas()
   if (pod.ordinal >= replicas) throw new Error(`the StatefulSet has only ${replicas} replicas: use another pod`)
 
-  const stored = await attempt(volume.cluster())
+  const storedCluster = await attempt(volume.cluster())
   // A volume without data, or one that cannot be read, contributes no ID.
-  const clusters = typeof stored === 'string' ? [stored] : []
+  const clusters = typeof storedCluster === 'string' ? [storedCluster] : []
+
+  // Asking for the membership fails if no cluster has a quorum.
   const live = await attempt(pod.membership(firstOrdinals(replicas)))
   if (live instanceof CommandError) return clusters
   if (mayReplaceLive) return [...clusters, live.cluster]

@@ -9,9 +9,12 @@ import { isSurplus, removeSurplus } from './scale-down.ts'
 
 // Delays the stop of a pod's member while the quorum depends on it.
 //
-// The StatefulSet controller ignores disruption budgets. It restarts a pod while one with a lower ordinal is down, and
-// it stops all surplus pods (those beyond its replicas) at once. So each member decides for itself when it can stop,
-// within the grace period.
+// Kubernetes may stop more pods at once than the cluster can spare, because the StatefulSet controller ignores
+// disruption budgets. In an update, it restarts a pod even while one with a lower ordinal (the number in its name) is
+// down. In a scale-down, it stops all "surplus" pods, those beyond the new number of replicas, at once. So after
+// SIGTERM, each member uses its grace period to wait until it can stop safely.
+//
+// `attempt(promise)` returns a `CommandError` as a value, instead of throwing it.
 
 /** For how many election timeouts a pod tries to reach the API server and a majority, before it gives up on them. */
 const timeoutsToWait = 30
@@ -26,61 +29,77 @@ export interface StopRequest extends Pick<PodHealth, 'voters'> {
 
 /** Whether the member must keep running for the cluster to keep its quorum. */
 export function isNeeded({ self, replicas, voters, deleted }: StopRequest): boolean {
+  // Only a voter can be needed.
   if (!voters.some(({ ordinal }) => ordinal === self)) return false
   // A surplus voter stays until it is removed, because the remaining pods may not be a quorum of the old membership.
   if (isSurplus(self, replicas)) return true
 
+  // The two exceptions below do not apply during a scale-down, whose removals need the quorum.
   const isScalingDown = voters.some(({ ordinal }) => isSurplus(ordinal, replicas))
   if (!isScalingDown) {
-    // Waiting cannot help in so small a cluster, or if all pods are meant to stop.
+    // With fewer than three members, any stop breaks the quorum, so waiting cannot help.
     if (Math.max(replicas, voters.length) < 3) return false
+    // Nor can it help if all other pods are being deleted too.
     if (firstOrdinals(replicas).every((ordinal) => ordinal === self || deleted.includes(ordinal))) return false
   }
 
-  // Of two terminating pods, the one with the higher ordinal goes first.
+  // Two terminating pods must not each count on the other to stay, nor wait for each other forever. So the one with the
+  // higher ordinal goes first: this pod counts higher ones as gone, and lower ones as staying.
   const leaving = new Set<number | undefined>([self, ...deleted.filter((ordinal) => ordinal > self)])
   const staying = voters.filter(({ ordinal, isHealthy }) => isHealthy && !leaving.has(ordinal))
+  // The member is needed if the healthy voters that stay are no majority.
   return 2 * staying.length <= voters.length
 }
 
 /**
- * Called when the pod is told to stop. Checks once per election timeout, and resolves when the member is not needed, or
- * when waiting cannot help. After a scale-down, it also removes the surplus members.
+ * Called when the pod is told to stop. Checks once per election timeout, and resolves in one of these cases:
+ *
+ * - The quorum does not need the member. This is the normal case.
+ * - The whole cluster is being stopped or uninstalled.
+ * - No majority has been seen before the deadline, so there is no quorum to protect.
+ * - `signal` aborts, because the member has stopped for another reason.
  */
 export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSignal): Promise<void> {
   const { electionTimeout } = pod.options
   const deadline = performance.now() + timeoutsToWait * electionTimeout
   // The last number of replicas that the API server has reported.
   let replicas: number | undefined
-  // Whether this pod has seen that a running majority depends on it. If so, the deadline no longer applies.
-  let hadMajority = false
+  // Whether this pod has ever seen a running majority that depends on it. From then on, the deadline does not apply.
+  let wasNeeded = false
   let lastReported = ''
 
   for (; !signal.aborted; await sleep(electionTimeout)) {
+    // Step 1: ask Kubernetes how many pods there should be.
     const replicasOrError = await attempt(pod.replicas())
-    // With 0 replicas, the whole cluster is meant to stop.
-    if (replicasOrError === 0 || (!hadMajority && isUninstalled(replicasOrError))) return
+    // With 0 replicas, the whole cluster is meant to stop. So it is if the Helm chart has been uninstalled, but a
+    // member that was needed first goes through the checks below.
+    if (replicasOrError === 0 || (!wasNeeded && isUninstalled(replicasOrError))) return
     if (typeof replicasOrError === 'number') replicas = replicasOrError
     // Without the number of replicas, this stop cannot be told from a scale-down, so wait for the API server.
     if (replicas === undefined && performance.now() < deadline) continue
 
-    // A surplus pod first tries to have its member removed from the cluster.
-    const leaveFailure = isSurplus(pod.ordinal, replicas ?? 0) ? await attempt(leave(pod, log)) : undefined
+    // Step 2: after a scale-down, a surplus pod tries to have its member removed from the cluster.
+    const isSurplusPod = replicas !== undefined && isSurplus(pod.ordinal, replicas)
+    const leaveFailure = isSurplusPod ? await attempt(leaveCluster(pod, log)) : undefined
+
+    // Step 3: stop if the quorum can do without this member.
     const health = await attempt(pod.health())
     if (signal.aborted) return
-    if (!(health instanceof CommandError) && !isNeeded(await requestOf(pod, health, replicas))) return
+    if (!(health instanceof CommandError) && !isNeeded(await stopRequestOf(pod, health, replicas))) return
 
+    // Step 4: decide whether to wait although no majority is running.
     if (health instanceof CommandError || !health.reachesMajority) {
-      // Without a majority, wait for one until the deadline. But a pod on which the quorum has depended keeps waiting
-      // when yet another member fails, because the pod that replaces it might not start.
-      const keepsWaiting = hadMajority ? !isUninstalled(replicasOrError) : performance.now() < deadline
+      // If this pod has never seen one, it waits only until the deadline. But if it was needed before, yet another
+      // member has just failed. It then stays until the chart is uninstalled, because its replacement might not start.
+      const keepsWaiting = wasNeeded ? !isUninstalled(replicasOrError) : performance.now() < deadline
       if (keepsWaiting) continue
       const why = health instanceof CommandError ? health.message : 'the quorum is already lost'
       log.warn(`this pod stops without waiting for the others: ${why}`)
       return
     }
 
-    hadMajority = true
+    // Step 5: a running majority depends on this member. Tell the operator, and check again.
+    wasNeeded = true
     const reason =
       leaveFailure === undefined ? dependenceText(pod, health) : `it cannot leave the cluster: ${leaveFailure.message}`
     const override = `kubectl delete pod ${pod.options.name} --grace-period=1`
@@ -90,13 +109,15 @@ export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSi
   }
 }
 
-/** The StatefulSet, or the pod's service account or role, has been deleted. */
+/**
+ * Whether the API server's error shows that the StatefulSet, or the pod's service account or role, has been deleted.
+ */
 function isUninstalled(outcome: unknown): boolean {
   return outcome instanceof ApiError && [401, 403, 404].includes(outcome.status)
 }
 
 /** Removes the surplus members, which include this pod's. Returns the first failure, or undefined if there is none. */
-async function leave(pod: Pod, log: Logger): Promise<CommandError | undefined> {
+async function leaveCluster(pod: Pod, log: Logger): Promise<CommandError | undefined> {
   const replicas = await pod.replicas()
   const membership = await pod.membership(firstOrdinals(replicas))
   const [failure] = await removeSurplus(pod, membership, log)
@@ -104,7 +125,8 @@ async function leave(pod: Pod, log: Logger): Promise<CommandError | undefined> {
 }
 
 /** Collects what `isNeeded` must know. Without the API server, it assumes that all other pods stay. */
-async function requestOf(pod: Pod, { voters }: PodHealth, replicas: number | undefined): Promise<StopRequest> {
+async function stopRequestOf(pod: Pod, { voters }: PodHealth, replicas: number | undefined): Promise<StopRequest> {
+  // During a scale-down, voters may have ordinals beyond the number of replicas.
   const podCount = Math.max(replicas ?? 0, ...voters.map(({ ordinal = 0 }) => ordinal + 1))
   const ordinalIfDeleted = async (ordinal: number): Promise<number[]> => {
     const isDeleted = await attempt(pod.api.isDeleted(pod.nameOf(ordinal)))
@@ -114,6 +136,7 @@ async function requestOf(pod: Pod, { voters }: PodHealth, replicas: number | und
   return { self: pod.ordinal, replicas: replicas ?? podCount, voters, deleted: deleted.flat() }
 }
 
+/** Says why the quorum depends on this pod, for the log. */
 function dependenceText(pod: Pod, { voters }: PodHealth): string {
   const names = voters.flatMap(({ ordinal, isHealthy }) =>
     isHealthy || ordinal === undefined ? [] : pod.nameOf(ordinal),

@@ -12,9 +12,12 @@ import type { Restore } from './bootstrap-record.ts'
 import type { Pod } from './pod.ts'
 import type { Volume } from './volume.ts'
 
-// `synod kubernetes restore` "stages" a snapshot: it puts a copy beside one pod's data directory. It then commits the
-// restore by naming the new cluster in the pods' shared ConfigMap. The pod's own process does the rest, in this file,
-// because only it has all of the member's settings.
+// The second half of restoring a snapshot in Kubernetes.
+//
+// In the first half, `synod kubernetes restore` has "staged" the snapshot, by putting a copy beside one pod's data
+// directory, and has named the new cluster in the pods' shared ConfigMap. When that pod restarts, it turns the copy
+// into its data directory. The command cannot do so itself, because only the pod's main process has all the member's
+// settings.
 
 export function stagingFolder({ directory }: Volume): string {
   return `${directory}.restore`
@@ -25,42 +28,51 @@ export function stagedSnapshot(volume: Volume, cluster: string): string {
 }
 
 /** If the restore is staged on this volume, makes this pod the only member of its cluster. It is safe to repeat. */
-export async function finishRestore(pod: Pod, volume: Volume, { cluster, bump }: Restore, log: Logger): Promise<void> {
-  const file = stagedSnapshot(volume, cluster)
+export async function finishRestore(pod: Pod, volume: Volume, restore: Restore, log: Logger): Promise<void> {
+  const file = stagedSnapshot(volume, restore.cluster)
   if (!existsSync(file)) return
 
-  // An earlier attempt may have installed the snapshot already. An unreadable directory is replaced like any other.
+  // An earlier start may have installed the snapshot, and crashed before it removed the staged copy. If the directory
+  // cannot be read, `attempt` returns the error instead of throwing it, and the directory is replaced like any other.
   const installedCluster = await attempt(volume.cluster())
-  if (installedCluster !== cluster) {
-    // Two clusters must not accept writes behind one Service.
-    const others = pod.others(await pod.replicas())
-    const live = await attempt(pod.membership(others))
-    if (!(live instanceof CommandError))
-      throw new CommandError(`the snapshot is restored once the other pods have stopped cluster ${live.cluster}`)
-
+  if (installedCluster !== restore.cluster) {
+    await checkOldClusterHasStopped(pod)
     await volume.setAside(log)
-    await volume.explaining(async () => {
-      // Build the directory beside the real one and rename it, so that a crash leaves no partial directory.
-      const directory = join(stagingFolder(volume), 'data')
-      rmSync(directory, { recursive: true, force: true })
-      const { machine } = await readSnapshot(file, {
-        skipHashCheck: false,
-        bumpRevision: bump,
-        markCompacted: bump > 0,
-      })
-      // Describe a new cluster with no other members. Its ID also serves as the cluster token.
-      const config = resolveConfig(pod.startOptions([], cluster))
-      const { self, membership } = initialMemberIdentity(config)
-      await restoreDirectory({ directory, engine: config.engine, cluster, self, membership, state: machine })
-
-      renameSync(directory, volume.directory)
-      syncDirectory(dirname(volume.directory))
-      log.info(`restored ${machine.store.tree.count} keys at revision ${machine.store.revision} as cluster ${cluster}`)
-    })
+    await volume.withCommandErrors(async () => installSnapshot(file, pod, volume, restore, log))
   }
 
-  await volume.explaining(async () => {
+  await volume.withCommandErrors(async () => {
     rmSync(stagingFolder(volume), { recursive: true })
     syncDirectory(dirname(volume.directory))
   })
+}
+
+/**
+ * Throws if the other pods still have a quorum, and the caller then tries again later. Clients reach all pods through
+ * one Service, so the old and the new cluster must never accept writes at the same time.
+ */
+async function checkOldClusterHasStopped(pod: Pod): Promise<void> {
+  const others = pod.others(await pod.replicas())
+  const membership = await attempt(pod.membership(others))
+  const hasQuorum = !(membership instanceof CommandError)
+  if (hasQuorum)
+    throw new CommandError(`the snapshot is restored once the other pods have stopped cluster ${membership.cluster}`)
+}
+
+/** Builds the data directory in the staging folder and then renames it, so that a crash leaves no partial directory. */
+async function installSnapshot(file: string, pod: Pod, volume: Volume, restore: Restore, log: Logger): Promise<void> {
+  const { cluster, bump } = restore
+  const directory = join(stagingFolder(volume), 'data')
+  rmSync(directory, { recursive: true, force: true })
+
+  // `bump` is added to the snapshot's revision. The revisions before the new one then count as compacted.
+  const { machine } = await readSnapshot(file, { skipHashCheck: false, bumpRevision: bump, markCompacted: bump > 0 })
+  // These are the settings for a new cluster without other pods. The cluster's ID also serves as its token.
+  const config = resolveConfig(pod.startOptions([], cluster))
+  const { self, membership } = initialMemberIdentity(config)
+  await restoreDirectory({ directory, engine: config.engine, cluster, self, membership, state: machine })
+
+  renameSync(directory, volume.directory)
+  syncDirectory(dirname(volume.directory))
+  log.info(`restored ${machine.store.tree.count} keys at revision ${machine.store.revision} as cluster ${cluster}`)
 }

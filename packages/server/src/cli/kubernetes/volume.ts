@@ -24,19 +24,23 @@ export class Volume {
   }
 
   /**
-   * Returns the IDs of the cluster and the member whose data this is. Returns undefined if there is no data, or if the
-   * member has never taken part in a cluster. `forced` means that `--force-new-cluster` was interrupted, and the member
-   * finishes it when it starts.
+   * Says whose data the directory holds:
+   *
+   * - The IDs of the cluster and of the member (`self`), if that member has taken part in the cluster.
+   * - `forced`, if `--force-new-cluster` was interrupted. The member finishes that when it starts.
+   * - Undefined, if there is no data, or only that of a member that has never taken part.
    */
   async owner(): Promise<{ readonly cluster: string; readonly self: string } | 'forced' | undefined> {
-    return this.explaining(async () => {
+    return this.withCommandErrors(async () => {
       if (!existsSync(this.directory)) return undefined
       const names = readdirSync(this.directory)
+      // `--force-new-cluster` keeps this marker file in the directory while it works.
       if (names.includes('new-cluster')) return 'forced'
 
-      const stored = await storedIdentity({ disk: new ReadOnlyDisk(this.directory), checksum: nativeChecksum })
-      if (stored !== undefined) return stored.isUsed ? stored : undefined
+      const identity = await storedIdentity({ disk: new ReadOnlyDisk(this.directory), checksum: nativeChecksum })
+      if (identity !== undefined) return identity.isUsed ? identity : undefined
 
+      // There is no identity file. That is fine unless the directory has a log or a snapshot.
       if (!names.some((name) => /^(journal|snapshot)-/.test(name))) return undefined
       throw new Error("it has data but no identity file. If the other pods have a quorum, delete this pod's volume")
     })
@@ -44,29 +48,33 @@ export class Volume {
 
   /** The cluster that the directory belongs to, even if its member has never taken part. */
   async cluster(): Promise<string | undefined> {
-    return this.explaining(async () => {
+    return this.withCommandErrors(async () => {
       if (!existsSync(this.directory)) return undefined
-      const stored = await storedIdentity({ disk: new ReadOnlyDisk(this.directory), checksum: nativeChecksum })
-      return stored?.cluster
+      const identity = await storedIdentity({ disk: new ReadOnlyDisk(this.directory), checksum: nativeChecksum })
+      return identity?.cluster
     })
   }
 
-  /** Whether the member has learned that it was removed from its cluster. */
+  /** Whether the member has learned that it was removed from its cluster, which it records in a marker file. */
   isRemoved(): boolean {
     return existsSync(join(this.directory, 'removed'))
   }
 
-  /** The IDs of the earlier clusters whose data `--force-new-cluster` has turned into this member's cluster. */
+  /**
+   * The IDs of the clusters that this one has replaced through `--force-new-cluster`. Each such start leaves an entry
+   * named `old-cluster-ID` in the directory.
+   */
   async forcedFrom(): Promise<string[]> {
-    return this.explaining(async () =>
+    return this.withCommandErrors(async () =>
       readdirSync(this.directory).flatMap((name) => /^old-cluster-(\w+)$/.exec(name)?.[1] ?? []),
     )
   }
 
-  /** Renames the directory, whose data may be all that is left of a replaced cluster. */
+  /** Makes room for a new member. The directory is renamed, not deleted: it may be all that is left of its cluster. */
   async setAside(log: Logger): Promise<void> {
-    return this.explaining(async () => {
+    return this.withCommandErrors(async () => {
       if (!existsSync(this.directory)) return
+      // Hidden files, such as the volume's ID, are not worth keeping.
       const hasOnlyHiddenFiles = readdirSync(this.directory).every((name) => name.startsWith('.'))
       if (hasOnlyHiddenFiles) {
         rmSync(this.directory, { recursive: true })
@@ -87,7 +95,7 @@ export class Volume {
   /** Reads the operator's request file, which is empty, or holds the amount to add to the revision. */
   async forceSettings(): Promise<Pick<StartOptions, 'forceNewCluster' | 'bumpRevision'>> {
     const file = join(this.directory, forceRequestFile)
-    const text = await this.explaining(async () => readFileSync(file, 'utf8').trim())
+    const text = await this.withCommandErrors(async () => readFileSync(file, 'utf8').trim())
     try {
       if (text === '') return { forceNewCluster: true }
       return { forceNewCluster: true, bumpRevision: parseRevisionBump(text) }
@@ -97,21 +105,24 @@ export class Volume {
   }
 
   async clearForceRequest(): Promise<void> {
-    return this.explaining(async () => {
-      // A member remembers a forced start, so that a flag left in its configuration does not force another cluster. A
-      // request file is deleted after each use and cannot be left over, so that protection must not block it.
+    return this.withCommandErrors(async () => {
+      // A member remembers a forced start and refuses a second one, in case the flag was left in its configuration by
+      // mistake. A request file is deleted here on every use, so it is always deliberate, and must not be refused.
       forgetForcedStart(this.directory)
       rmSync(join(this.directory, forceRequestFile))
       syncDirectory(this.directory)
     })
   }
 
-  /** A random ID that is lost together with the directory. It is created on first use. */
+  /**
+   * A random ID that is stored in the directory, so a different ID shows that the data was lost. Created on first use.
+   */
   async id(): Promise<string> {
-    return this.explaining(async () => {
+    return this.withCommandErrors(async () => {
       const file = join(this.directory, '.volume-id')
       if (!existsSync(file)) {
         createDirectory(this.directory)
+        // Write under another name and rename, so that a crash cannot leave a partial ID.
         writeFileSync(`${file}-aside`, randomUUID(), { mode: 0o600, flush: true })
         renameSync(`${file}-aside`, file)
         syncDirectory(this.directory)
@@ -120,10 +131,14 @@ export class Volume {
     })
   }
 
-  /** Deletes the directory if a member has formatted it. The rename keeps a crash from leaving half of its files. */
+  /**
+   * Deletes the directory if it belongs to a member, which the file `identity` shows. It is renamed first, so that a
+   * crash during the deletion cannot leave a data directory with half of its files.
+   */
   async discardMember(): Promise<void> {
-    return this.explaining(async () => {
+    return this.withCommandErrors(async () => {
       const aside = `${this.directory}.discarded`
+      // An earlier deletion may have been interrupted.
       rmSync(aside, { recursive: true, force: true })
 
       if (!existsSync(join(this.directory, 'identity'))) return
@@ -132,18 +147,19 @@ export class Volume {
     })
   }
 
-  private async moveTo(aside: string): Promise<void> {
+  /** Renames the directory. Taking its lock ensures that no member is running in it. */
+  private async moveTo(newPath: string): Promise<void> {
     const lock = await lockDirectory(this.directory)
     try {
-      renameSync(this.directory, aside)
+      renameSync(this.directory, newPath)
     } finally {
       lock.release()
     }
-    syncDirectory(dirname(aside))
+    syncDirectory(dirname(newPath))
   }
 
   /** Runs an operation on the volume's files, and turns its failure into a `CommandError`. */
-  async explaining<Result>(use: () => Promise<Result>): Promise<Result> {
+  async withCommandErrors<Result>(use: () => Promise<Result>): Promise<Result> {
     return use().catch((error: unknown) => {
       throw new CommandError(`--data-dir ${this.directory}: ${messageOf(error)}`)
     })

@@ -11,101 +11,115 @@ import { storeShapes } from './store-shapes.ts'
 import { store } from './store.ts'
 import { present } from '../../core/index.ts'
 
-/** A built-in model's factory, and the shapes (required forms of JSON values) that validate its histories. */
+// A "model" is the sequential specification against which the linearizability checker tests a history. A history file
+// names its model, and this catalogue finds the model by that name. Because the file is arbitrary JSON, each entry also
+// has "shapes": run-time descriptions of the JSON values that the model can handle.
+
 export interface CatalogueEntry {
   readonly operation: Shape
-  /** The result of each type of operation. */
+  /** The shape of the result, by the `type` of the operation. */
   readonly results: Readonly<Record<string, Shape>>
+  /** The shape of the initial state. */
   readonly initial: Shape
   create(initial: unknown): Model<unknown, unknown, unknown>
 }
 
-const anyValue = oneOf(text, number, boolean, literal(null))
-const nonNullValue = oneOf(text, number, boolean)
-const nothing = literal(null)
+const scalar = oneOf(text, number, boolean)
+const scalarOrNull = oneOf(text, number, boolean, literal(null))
+/** For an operation without a result, and for a model without an initial state. */
+const onlyNull = literal(null)
 
 const registerEntry = (name: string): CatalogueEntry =>
-  entry({
+  eraseTypes({
     operation: oneOf(
       record({ type: literal('read') }),
-      record({ type: literal('write'), value: anyValue }),
-      record({ type: literal('cas'), from: anyValue, to: anyValue }),
+      record({ type: literal('write'), value: scalarOrNull }),
+      record({ type: literal('cas'), from: scalarOrNull, to: scalarOrNull }),
     ),
-    results: { read: anyValue, write: nothing, cas: boolean },
-    initial: anyValue,
+    results: { read: scalarOrNull, write: onlyNull, cas: boolean },
+    initial: scalarOrNull,
     create: (initial?: RegisterResult) => register(initial, name),
   })
 
 /** The built-in models, under the names by which a history file refers to them. */
 export const catalogue: Readonly<Record<string, CatalogueEntry>> = {
+  // These two are the same model. Only the name in reports differs.
   register: registerEntry('register'),
   'cas-register': registerEntry('cas-register'),
-  'key-value': entry({
+  'key-value': eraseTypes({
     operation: oneOf(
       record({ type: literal('get'), key: text }),
       record({ type: literals('put', 'append'), key: text, value: text }),
     ),
-    results: { get: text, put: nothing, append: nothing },
-    initial: nothing,
+    results: { get: text, put: onlyNull, append: onlyNull },
+    initial: onlyNull,
     create: keyValue,
   }),
-  set: entry({
-    operation: oneOf(record({ type: literals('add', 'remove'), value: anyValue }), record({ type: literal('read') })),
-    results: { add: nothing, remove: nothing, read: list(anyValue) },
-    initial: list(anyValue),
+  set: eraseTypes({
+    operation: oneOf(
+      record({ type: literals('add', 'remove'), value: scalarOrNull }),
+      record({ type: literal('read') }),
+    ),
+    results: { add: onlyNull, remove: onlyNull, read: list(scalarOrNull) },
+    initial: list(scalarOrNull),
     create: set,
   }),
-  queue: entry({
-    operation: oneOf(record({ type: literal('enqueue'), value: nonNullValue }), record({ type: literal('dequeue') })),
-    results: { enqueue: nothing, dequeue: anyValue },
-    initial: list(nonNullValue),
+  queue: eraseTypes({
+    operation: oneOf(record({ type: literal('enqueue'), value: scalar }), record({ type: literal('dequeue') })),
+    results: { enqueue: onlyNull, dequeue: scalarOrNull },
+    initial: list(scalar),
     create: queue,
   }),
-  lock: entry({
+  lock: eraseTypes({
     operation: record({ type: literals('acquire', 'release'), holder: text }),
     results: { acquire: boolean, release: boolean },
-    initial: oneOf(text, nothing),
+    initial: oneOf(text, onlyNull),
     create: lock,
   }),
-  'nondeterministic-register': entry({
+  'nondeterministic-register': eraseTypes({
     operation: oneOf(
       record({ type: literal('put-any'), value: list(number) }),
       record({ type: literals('get-any', 'get-all') }),
     ),
-    results: { 'put-any': nothing, 'get-any': list(number), 'get-all': list(number) },
+    results: { 'put-any': onlyNull, 'get-any': list(number), 'get-all': list(number) },
     initial: list(number),
     create: nondeterministicRegister,
   }),
-  store: entry({ ...storeShapes, create: store }),
+  store: eraseTypes({ ...storeShapes, create: store }),
 }
 
 /** The names of all models of the catalogue. */
 export const modelNames: readonly string[] = Object.keys(catalogue)
 
 /**
- * The model that a history names, or the given one, in the history's initial state. Throws `MalformedHistory` for a
- * name that is not in the catalogue, and for an initial state, an operation or a result that does not fit the model.
+ * Creates the model called `name` in the history's initial state. By default, that is the model that the history names.
+ * Throws `MalformedHistory` for a name that is not in the catalogue, and for an initial state, an operation or a result
+ * that does not fit the model.
  */
 export function modelOf({ model, initial, events }: History, name: string = model): Model<unknown, unknown, unknown> {
-  const catalogueEntry = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined
-  if (catalogueEntry === undefined)
+  const entry = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined
+  if (entry === undefined)
     throw new MalformedHistory(`the model '${name}' is unknown: expected ${modelNames.join(', ')}`)
-  if (initial !== undefined && !catalogueEntry.initial.accepts(initial))
+  if (initial !== undefined && !entry.initial.accepts(initial))
     throw new MalformedHistory(
-      `the initial state of '${name}': ${mismatch(catalogueEntry.initial, initial, JSON.stringify(initial))}`,
+      `the initial state of '${name}': ${mismatch(entry.initial, initial, JSON.stringify(initial))}`,
     )
 
-  const created = catalogueEntry.create(initial)
-  // For each client, the shape of the result that its last call must have.
-  const results = new Map<string, Shape>()
+  const created = entry.create(initial)
+
+  // A call is two events: `invoke` has the operation, and the same client's next `ok` has the result. So the shape that
+  // the result must have is remembered from one to the other.
+  const resultShapeByClient = new Map<string, Shape>()
   for (const [i, event] of events.entries()) {
     if (event.type === 'invoke') {
-      expectFit(i, `an operation of '${name}'`, catalogueEntry.operation, event.operation)
-      results.set(event.client, resultOf(catalogueEntry, event.operation))
+      expectFit(i, `an operation of '${name}'`, entry.operation, event.operation)
+      resultShapeByClient.set(event.client, resultOf(entry, event.operation))
     } else if (event.type === 'ok') {
-      const shape = results.get(event.client) ?? anything
+      // A result without a call has no shape to fit. Pairing calls with results is not this function's job.
+      const shape = resultShapeByClient.get(event.client) ?? anything
       expectFit(i, `the result of the call by client ${event.client}`, shape, event.result)
     } else if (event.type === 'observed' && created.observe === undefined) {
+      // An observation, such as a watch event, belongs to no call. Only some models can use one.
       throw new MalformedHistory(`event ${i + 1}: the model '${name}' cannot check events of the type "observed"`)
     }
   }
@@ -117,13 +131,14 @@ export function resultOf({ results }: CatalogueEntry, operation: unknown): Shape
   return present(results[(operation as { readonly type: string }).type], 'each type of operation has a result')
 }
 
-/** Throws `MalformedHistory` unless a value of event number `i` has this shape. `role` names the value. */
+/** Throws `MalformedHistory` unless `found`, from the event at index `i`, has this shape. `role` says what it is. */
 function expectFit(i: number, role: string, shape: Shape, found: unknown): void {
   if (shape.accepts(found)) return
   const described = { ...shape, expected: `${role}, ${shape.expected}` }
   throw new MalformedHistory(`event ${i + 1}: ${mismatch(described, found, JSON.stringify(found) ?? 'nothing')}`)
 }
 
+/** A `CatalogueEntry` whose factory still has the model's own types. */
 interface TypedEntry<Operation, Result, State, Initial> {
   readonly operation: Shape
   readonly results: Readonly<Record<string, Shape>>
@@ -132,7 +147,7 @@ interface TypedEntry<Operation, Result, State, Initial> {
 }
 
 /** Erases the types. This is safe because the shapes validate the initial state, operations and results. */
-function entry<Operation, Result, State, Initial>(
+function eraseTypes<Operation, Result, State, Initial>(
   typed: TypedEntry<Operation, Result, State, Initial>,
 ): CatalogueEntry {
   return {

@@ -1,6 +1,11 @@
-// Sequential models of a set, a queue and a lock, for the linearizability checker. A model's `step` returns the next
-// state, or undefined if the operation cannot have this result. A `result` of undefined is an unknown outcome, which
-// any state allows.
+// Models of a set, a queue and a lock, against which the linearizability checker tests histories. Each has these parts:
+//
+// - `step` returns the next state, or undefined if the operation cannot have this result in this state. If `result`
+//   itself is undefined, the client never learned the outcome, so every state allows it.
+// - `encode` turns a state into a string, by which the checker recognizes states that it has already searched.
+// - `isPure` says whether an operation with this result leaves the state unchanged.
+// - `answer` returns the result that the operation has in a state, for models in which only one is possible.
+// - `describe` and `describeState` format things for reports.
 
 import type { Model } from '../model.ts'
 import type { Value } from './register.ts'
@@ -15,6 +20,7 @@ export type SetResult = readonly Value[] | null
 export function set(initial: readonly Value[] = []): Model<SetOperation, SetResult, readonly Value[]> {
   return {
     name: 'set',
+    // The state is kept sorted, so that equal sets have equal encodings.
     initial: sorted(initial),
     step(state, operation, result) {
       switch (operation.type) {
@@ -22,15 +28,17 @@ export function set(initial: readonly Value[] = []): Model<SetOperation, SetResu
           return state.includes(operation.value) ? state : sorted([...state, operation.value])
         case 'remove':
           return state.includes(operation.value) ? state.filter((element) => element !== operation.value) : state
-        case 'read':
+        case 'read': {
           if (result === undefined) return state
-          return text(sorted(result ?? [])) === text(state) ? state : undefined
+          const hasSameElements = toJson(sorted(result ?? [])) === toJson(state)
+          return hasSameElements ? state : undefined
+        }
       }
     },
-    encode: text,
+    encode: toJson,
     isPure: ({ type }) => type === 'read',
     describe: (operation, result) =>
-      operation.type === 'read' ? `read${resultText(result)}` : `${operation.type} ${text(operation.value)}`,
+      operation.type === 'read' ? `read${resultText(result)}` : `${operation.type} ${toJson(operation.value)}`,
   }
 }
 
@@ -54,11 +62,11 @@ export function queue(initial: readonly Value[] = []): Model<QueueOperation, Que
       if (result !== undefined && result !== first) return undefined
       return state.length === 0 ? state : rest
     },
-    encode: text,
+    encode: toJson,
     isPure: ({ type }, result) => type === 'dequeue' && result === null,
     answer: (state, { type }) => (type === 'dequeue' ? (state[0] ?? null) : null),
     describe: (operation, result) =>
-      operation.type === 'enqueue' ? `enqueue ${text(operation.value)}` : `dequeue${resultText(result)}`,
+      operation.type === 'enqueue' ? `enqueue ${toJson(operation.value)}` : `dequeue${resultText(result)}`,
   }
 }
 
@@ -76,34 +84,39 @@ export function lock(initial: string | null = null): Model<LockOperation, boolea
     name: 'lock',
     initial,
     step(state, { type, holder }, result) {
-      const succeeds = state === (type === 'acquire' ? null : holder)
+      const succeeds = lockOperationSucceeds(state, type, holder)
       if (result !== undefined && result !== succeeds) return undefined
       if (!succeeds) return state
       return type === 'acquire' ? holder : null
     },
-    encode: text,
+    encode: toJson,
     isPure: (_, result) => result === false,
-    answer: (state, { type, holder }) => state === (type === 'acquire' ? null : holder),
+    answer: (state, { type, holder }) => lockOperationSucceeds(state, type, holder),
     describe: ({ type, holder }, result) =>
-      `${text(holder)}: ${type}${result === undefined ? '' : ` → ${String(result)}`}`,
-    describeState: (state) => (state === null ? 'free' : `held by ${text(state)}`),
+      `${toJson(holder)}: ${type}${result === undefined ? '' : ` → ${String(result)}`}`,
+    describeState: (state) => (state === null ? 'free' : `held by ${toJson(state)}`),
   }
+}
+
+/** `currentHolder` is the lock's state, which is null while the lock is free. */
+function lockOperationSucceeds(currentHolder: string | null, type: LockOperation['type'], caller: string): boolean {
+  return type === 'acquire' ? currentHolder === null : currentHolder === caller
 }
 
 /** Sorts values by their JSON encoding. */
 function sorted(values: readonly Value[]): readonly Value[] {
   return values.toSorted((a, b) => {
-    const textA = text(a)
-    const textB = text(b)
+    const textA = toJson(a)
+    const textB = toJson(b)
     if (textA === textB) return 0
     return textA < textB ? -1 : 1
   })
 }
 
 function resultText(result: unknown): string {
-  return result === undefined ? '' : ` → ${text(result)}`
+  return result === undefined ? '' : ` → ${toJson(result)}`
 }
 
-function text(value: unknown): string {
+function toJson(value: unknown): string {
   return JSON.stringify(value)
 }

@@ -16,12 +16,13 @@ export function keyValue(): Model<KeyValueOperation, KeyValueResult, string> {
   return {
     name: 'key-value',
     initial: '',
+    // Returns the next state, or undefined if the operation cannot have this result.
     step(state, operation, result) {
       switch (operation.type) {
-        case 'get':
-          // A read fits if its outcome is unknown, or if it returned the current value. Undefined means that it does
-          // not.
-          return result === undefined || result === state ? state : undefined
+        case 'get': {
+          const isOutcomeUnknown = result === undefined
+          return isOutcomeUnknown || result === state ? state : undefined
+        }
         case 'put':
           return operation.value
         case 'append':
@@ -30,7 +31,9 @@ export function keyValue(): Model<KeyValueOperation, KeyValueResult, string> {
     },
     encode: (state) => state,
     partition: ({ key }) => key,
+    // A pure operation is one that never changes the state.
     isPure: ({ type }) => type === 'get',
+    // The result that the operation must have in this state.
     answer: (state, { type }) => (type === 'get' ? state : null),
     describe(operation, result) {
       const key = JSON.stringify(operation.key)

@@ -19,7 +19,8 @@ export function register(initial: Value = null, name = 'register'): Model<Regist
   return {
     name,
     initial,
-    // Returns the next state, or undefined if the operation cannot have this result. An unknown result is undefined.
+    // Returns the next state, or undefined if the operation cannot have this result. If `result` itself is undefined,
+    // the client never learned the outcome, so every state allows it.
     step(state, operation, result) {
       switch (operation.type) {
         case 'read':
@@ -34,21 +35,23 @@ export function register(initial: Value = null, name = 'register'): Model<Regist
       }
     },
     encode: (state) => JSON.stringify(state),
+    // A pure operation is one that leaves the state unchanged.
     isPure: ({ type }, result) => type === 'read' || (type === 'cas' && result === false),
+    // The result that the operation must have in this state.
     answer(state, operation) {
       if (operation.type === 'read') return state
       if (operation.type === 'write') return null
       return operation.from === state
     },
     describe(operation, result) {
-      const answer = result === undefined ? '' : ` → ${JSON.stringify(result)}`
+      const resultText = result === undefined ? '' : ` → ${JSON.stringify(result)}`
       switch (operation.type) {
         case 'read':
-          return `read${answer}`
+          return `read${resultText}`
         case 'write':
           return `write ${JSON.stringify(operation.value)}`
         case 'cas':
-          return `cas ${JSON.stringify(operation.from)} to ${JSON.stringify(operation.to)}${answer}`
+          return `cas ${JSON.stringify(operation.from)} to ${JSON.stringify(operation.to)}${resultText}`
       }
     },
   }
@@ -66,7 +69,7 @@ export function nondeterministicRegister(
 ): Model<SubsetOperation, readonly number[] | null, Possible<readonly number[]>> {
   const model: NondeterministicModel<SubsetOperation, readonly number[] | null, readonly number[]> = {
     name: 'nondeterministic-register',
-    initial: ascending(initial),
+    initial: sortedDistinct(initial),
     // Returns all possible next states, which are none if the operation cannot have this result.
     steps(state, operation, result) {
       switch (operation.type) {
@@ -77,7 +80,7 @@ export function nondeterministicRegister(
           return result?.every((value) => state.includes(value)) === true ? [state] : []
         case 'get-all':
           if (result === undefined) return [state]
-          return ascending(result ?? []).join() === state.join() ? [state] : []
+          return sortedDistinct(result ?? []).join() === state.join() ? [state] : []
       }
     },
     encode: (state) => JSON.stringify(state),
@@ -86,18 +89,20 @@ export function nondeterministicRegister(
       return result === undefined ? operation.type : `${operation.type} → ${JSON.stringify(result)}`
     },
   }
+  // The checker needs a single next state, so `determinize` makes the set of all possible states into one state.
   return determinize(model)
 }
 
-function ascending(values: readonly number[]): number[] {
+function sortedDistinct(values: readonly number[]): number[] {
   return [...new Set(values)].toSorted((a, b) => a - b)
 }
 
 function subsetsOf(values: readonly number[]): number[][] {
-  const distinct = ascending(values)
-  // More than 16 values have more than 65,536 subsets, each of which would be a state.
+  const distinct = sortedDistinct(values)
+  // Each subset becomes a state of the search. Beyond 16 values (65,536 subsets), give up instead of exhausting memory.
   if (distinct.length > 16) throw new LimitReached('memory')
 
+  // Each value doubles the list: every subset so far, without the value and with it.
   const subsets: number[][] = [[]]
   for (const value of distinct) subsets.push(...subsets.map((subset) => [...subset, value]))
   return subsets

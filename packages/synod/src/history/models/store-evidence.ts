@@ -3,63 +3,75 @@ import type { Change } from '../history.ts'
 import type { Revision, StoreOperation, StoreRequest, StoreResponse, StoreResult } from './store-operations.ts'
 import { contains } from './store-run.ts'
 
+// Simplifies a history of the etcd-like `store` model before the linearizability search.
+//
+// A call has an unknown outcome if its client got no response. Such calls make the search slow, because each may have
+// taken effect at any later time, or never. But the store numbers its writes with consecutive revisions, and the other
+// responses reveal those numbers. That is often enough to tell what an unknown call did.
+
+/** One call of a history. `invoked` and `returned` are the times at which it began and ended. */
 type StoreCall = Call<StoreOperation, StoreResult>
 
 /**
- * The `store` model's `prepare` step, which runs before the search and spares it most choices.
+ * Drops the unknown calls that cannot have mattered, and restricts each unknown write to the revisions that it may have
+ * created. `firstRevision` is the store's revision before the history.
  *
- * It narrows down the writes with an unknown outcome, using responses and observations (such as watch events). Each
- * revision was created by one write. So a revision that no completed write created is a _gap_, which an unknown write
- * must have filled. A write fits a gap unless that revision was observed with changes that the write cannot make.
+ * Suppose that completed writes created revisions 2, 3 and 5. Then revision 4 is a "gap", which some unknown write must
+ * have filled. If a watch has observed that revision 4 set the key `a`, an unknown `put b` does not fit that gap.
  *
- * An unknown write that fits no gap had no visible effect, and is dropped. Each other one becomes a `within` operation,
- * which lists the gaps that it may have filled.
+ * - A write that fits no gap had no visible effect, and is dropped.
+ * - Any other is wrapped in a `within` operation, which lists the gaps that it fits.
  *
- * etcd patches its histories for the same purpose. Unlike etcd, this never invents a return time for a write: it stays
- * open, whenever it was observed (etcd#19303, #19579).
+ * etcd's tests patch their histories for the same purpose, but they also invent a return time for an observed write
+ * (etcd#19303, #19579). Here the write stays open, whenever it was observed.
  */
-export function patch(all: readonly StoreCall[], firstRevision: number): readonly StoreCall[] {
-  const calls = withoutIdleCompactions(all)
+export function narrowUnknownCalls(all: readonly StoreCall[], firstRevision: number): readonly StoreCall[] {
+  const calls = withoutIrrelevantCompactions(all)
 
   // Collect the revisions that completed writes created, and the changes that were observed.
   const created = new Set<number>()
   const observedChanges = new Map<number, readonly Change[]>()
-  let newest = firstRevision
+  let newestSeen = firstRevision
   for (const { operation, result, outcome } of calls) {
     if (outcome !== 'ok') continue
     if (operation.type === 'observe') {
       for (const { revision, changes } of operation.seen) observedChanges.set(revision, changes)
     }
     if (result === undefined || result.type === 'error') continue
-    newest = Math.max(newest, result.revision)
+    newestSeen = Math.max(newestSeen, result.revision)
     if (hasWritten(result)) created.add(result.revision)
   }
 
-  // A call creates at most one revision, however high the revisions in the responses are.
-  const length = Math.min(lastRelevantRevision(calls, newest) - firstRevision, calls.length)
+  // List the gaps. Each call creates at most one revision, so there cannot be more revisions than calls. That bound
+  // keeps the list short even if a response claims an absurdly high revision.
+  const length = Math.min(lastRelevantRevision(calls, newestSeen) - firstRevision, calls.length)
   const gaps = Array.from({ length }, (_, i) => firstRevision + 1 + i).filter((revision) => !created.has(revision))
 
   return mergeObservations(calls).flatMap((call) => {
     const { operation, result, outcome } = call
-    // Only calls without any result are narrowed down. An unknown read has no effect, and is dropped.
+    // Keep completed calls as they are, and also the compactions that have survived the filter above.
     if (outcome !== 'unknown' || result !== undefined || operation.type === 'compact') return [call]
-    if (!isWriter(operation)) return []
+    // An unknown read has no effect.
+    if (!isWritingRequest(operation)) return []
 
     const revisions = gaps.filter((revision) => {
       const changes = observedChanges.get(revision)
-      return changes === undefined || canMake(operation, changes)
+      return changes === undefined || canCreateRevision(operation, changes)
     })
     return revisions.length === 0 ? [] : [{ ...call, operation: { type: 'within', request: operation, revisions } }]
   })
 }
 
 /**
- * Drops compactions with an unknown outcome that explain no error. Such a compaction shows only in a later error for a
- * revision that it would have compacted, and that no completed compaction accounts for. Any other one can only conflict
- * with later responses, so we may assume that it did not happen.
+ * Drops the unknown compactions that are not needed to explain the history.
+ *
+ * A compaction is visible only through the `compacted` errors that it causes later. So an unknown compaction is kept
+ * only if it may have caused an error for which no completed compaction accounts. Any other could only conflict with
+ * later responses, so it is safe to assume that it did not happen.
  */
-function withoutIdleCompactions(calls: readonly StoreCall[]): readonly StoreCall[] {
+function withoutIrrelevantCompactions(calls: readonly StoreCall[]): readonly StoreCall[] {
   const completed = calls.filter(({ result }) => result?.type === 'compact')
+  // A completed compaction accounts for an error only if it had ended before the failed call began.
   const unexplainedErrors = calls.filter((call) => {
     if (call.result?.type !== 'error' || call.result.error !== 'compacted') return false
     return !completed.some((compaction) => compaction.returned < call.invoked && mayExplain(compaction, call))
@@ -67,13 +79,17 @@ function withoutIdleCompactions(calls: readonly StoreCall[]): readonly StoreCall
 
   return calls.filter((call) => {
     if (call.outcome !== 'unknown' || call.operation.type !== 'compact') return true
-    return unexplainedErrors.some((refusal) => refusal.returned >= call.invoked && mayExplain(call, refusal))
+    // An unknown compaction can be the cause only if it began before the failed call ended.
+    return unexplainedErrors.some((failedCall) => failedCall.returned >= call.invoked && mayExplain(call, failedCall))
   })
 }
 
 /**
- * Whether the compaction may have caused the `compacted` error of the other call. A failed transaction does not show
- * which revision it read, so any unknown compaction may explain it, and no completed one does for certain.
+ * Whether `compaction` accounts for the `compacted` error of the call in the second argument.
+ *
+ * A failed compaction or read names its revision, which can be compared. A failed transaction does not show which
+ * revision it tried to read. For a transaction, the answer is therefore the one that keeps the most calls: yes for an
+ * unknown compaction, so that it stays, and no for a completed one, so that the error counts as unexplained.
  */
 function mayExplain(compaction: StoreCall, { operation }: StoreCall): boolean {
   const compactedRevision = compaction.operation.type === 'compact' ? compaction.operation.revision : 0
@@ -83,36 +99,39 @@ function mayExplain(compaction: StoreCall, { operation }: StoreCall): boolean {
 }
 
 /**
- * Returns the last revision for which it can matter which write created it. Usually that is `newest`, the highest
- * revision in any response: a later one comes after all responses that have a revision, or does not affect them.
+ * Returns the last revision up to which gaps must be listed.
  *
- * Errors have no revision, so they can depend on later ones:
+ * Usually that is `newestSeen`, the highest revision in any response, because no response can depend on a later write.
+ * But an error response has no revision, so it may have come after writes that no client saw. That matters in two
+ * cases:
  *
- * - Any write may have made a transaction take the branch that failed.
- * - A `compacted` error may come from an unknown compaction at a revision that no client saw.
+ * - A transaction failed. Any unseen write may have made it take the branch that failed.
+ * - Another call failed with `compacted`. The cause may be an unknown compaction at an unseen revision.
  *
  * A `future-revision` error needs no such case, because no write can turn an existing revision into a future one.
  */
-function lastRelevantRevision(calls: readonly StoreCall[], newest: number): number {
-  const unknownWrites = calls.filter(({ operation, outcome }) => outcome === 'unknown' && isWriter(operation))
-  const highestPossible = newest + unknownWrites.length
+function lastRelevantRevision(calls: readonly StoreCall[], newestSeen: number): number {
+  const unknownWrites = calls.filter(({ operation, outcome }) => outcome === 'unknown' && isWritingRequest(operation))
+  const highestPossible = newestSeen + unknownWrites.length
 
-  const refused = calls.filter(({ outcome, result }) => outcome === 'ok' && result?.type === 'error')
-  if (refused.some(({ operation }) => operation.type === 'txn')) return highestPossible
-  if (!refused.some(({ result }) => result?.type === 'error' && result.error === 'compacted')) return newest
+  // The outcome `ok` means that a response arrived, which may be an error.
+  const failedCalls = calls.filter(({ outcome, result }) => outcome === 'ok' && result?.type === 'error')
+  if (failedCalls.some(({ operation }) => operation.type === 'txn')) return highestPossible
+  if (!failedCalls.some(({ result }) => result?.type === 'error' && result.error === 'compacted')) return newestSeen
 
+  // The second case: go up to the highest unknown compaction whose revision can have existed.
   return calls.reduce((last, { operation, outcome }) => {
     const isCompaction = outcome === 'unknown' && operation.type === 'compact' && operation.revision <= highestPossible
     return isCompaction ? Math.max(last, operation.revision) : last
-  }, newest)
+  }, newestSeen)
 }
 
 /** Whether the result shows that its operation created a revision. */
 export function hasWritten(result: StoreResult): boolean {
-  return result.type !== 'error' && result.type !== 'compact' && result.type !== 'observe' && isWrite(result)
+  return result.type !== 'error' && result.type !== 'compact' && result.type !== 'observe' && responseShowsWrite(result)
 }
 
-function isWrite(response: StoreResponse): boolean {
+function responseShowsWrite(response: StoreResponse): boolean {
   switch (response.type) {
     case 'get':
       return false
@@ -121,29 +140,33 @@ function isWrite(response: StoreResponse): boolean {
     case 'delete':
       return response.deleted > 0
     case 'txn':
-      return response.responses.some(isWrite)
+      return response.responses.some(responseShowsWrite)
   }
 }
 
-/** Whether this is a client's request that may make a revision. */
-function isWriter(operation: StoreOperation): operation is StoreRequest {
+/** Whether this is a client's put, delete, or transaction with one of them in a branch. */
+function isWritingRequest(operation: StoreOperation): operation is StoreRequest {
   return (
-    operation.type !== 'compact' && operation.type !== 'observe' && operation.type !== 'within' && canWrite(operation)
+    operation.type !== 'compact' &&
+    operation.type !== 'observe' &&
+    operation.type !== 'within' &&
+    containsWrite(operation)
   )
 }
 
-function canWrite(request: StoreRequest): boolean {
-  if (request.type === 'txn') return [...request.success, ...request.failure].some(canWrite)
+function containsWrite(request: StoreRequest): boolean {
+  if (request.type === 'txn') return [...request.success, ...request.failure].some(containsWrite)
   return request.type !== 'get'
 }
 
 /** Whether the request could have created a revision with these changes. */
-function canMake(request: StoreRequest, changes: readonly Change[]): boolean {
+function canCreateRevision(request: StoreRequest, changes: readonly Change[]): boolean {
+  // A put changes exactly one key.
   if (request.type === 'put' && changes.length !== 1) return false
-  return changes.every((change) => canChange(request, change))
+  return changes.every((change) => canCauseChange(request, change))
 }
 
-function canChange(request: StoreRequest, change: Change): boolean {
+function canCauseChange(request: StoreRequest, change: Change): boolean {
   switch (request.type) {
     case 'get':
       return false
@@ -152,30 +175,36 @@ function canChange(request: StoreRequest, change: Change): boolean {
     case 'delete':
       return change.type === 'delete' && contains(request.key, request.end, change.key)
     case 'txn':
-      return [...request.success, ...request.failure].some((nested) => canChange(nested, change))
+      return [...request.success, ...request.failure].some((nested) => canCauseChange(nested, change))
   }
 }
 
-/** Observations at one instant, as from a log that is read at the end, are checked in one pass over the revisions. */
+/**
+ * Merges all observations that were made at the same instant, as when a whole log is read at the end of a test. The
+ * model can then check them in one pass over the revisions.
+ */
 function mergeObservations(calls: readonly StoreCall[]): readonly StoreCall[] {
-  const seenAt = new Map<number, Revision[]>()
+  const revisionsByInstant = new Map<number, Revision[]>()
   for (const { operation, invoked } of calls) {
     if (operation.type !== 'observe') continue
-    const seen = seenAt.get(invoked) ?? []
+    const seen = revisionsByInstant.get(invoked) ?? []
     seen.push(...operation.seen)
-    seenAt.set(invoked, seen)
+    revisionsByInstant.set(invoked, seen)
   }
 
   return calls.flatMap((call) => {
     const { operation, invoked } = call
     if (operation.type !== 'observe') return [call]
-    // The first observation of an instant takes all its revisions, and the later ones are dropped.
-    const seen = seenAt.get(invoked)
-    seenAt.delete(invoked)
-    if (seen === undefined) return []
-    if (seen.length === operation.seen.length) return [call]
 
-    const revision = seen.reduce((most, one) => Math.max(most, one.revision), 0)
+    // The first observation of an instant takes all revisions out of the map. Later ones find none, and are dropped.
+    const seen = revisionsByInstant.get(invoked)
+    revisionsByInstant.delete(invoked)
+    if (seen === undefined) return []
+
+    const hasNothingToMerge = seen.length === operation.seen.length
+    if (hasNothingToMerge) return [call]
+
+    const revision = seen.reduce((highest, observed) => Math.max(highest, observed.revision), 0)
     return [{ ...call, operation: { type: 'observe', seen }, result: { type: 'observe', revision } }]
   })
 }

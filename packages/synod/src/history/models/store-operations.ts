@@ -1,11 +1,15 @@
 import type { Change } from '../history.ts'
 
+// The operations and results of the `store` model, which specifies an etcd-like key-value store for the linearizability
+// checker. The store has a revision number, which grows by one with each request that changes a key.
+
 /**
  * An operation of the `store` model. Keys and values are strings. As in etcd, `end` selects the range from `key` up to
  * but not including `end`, and `'\0'` means no upper bound.
  */
 export type StoreOperation =
   | StoreRequest
+  /** Discards the history before this revision, so that older revisions can no longer be read. */
   | { readonly type: 'compact'; readonly revision: number }
   /** Created by the checker from `observed` events: these revisions existed at this instant, with these changes. */
   | { readonly type: 'observe'; readonly seen: readonly Revision[] }
@@ -41,8 +45,9 @@ export type StoreRequest =
     }
 
 /**
- * A comparison in a transaction. For a missing key, `version`, `create` and `mod` are 0, and a `value` comparison
- * fails.
+ * A comparison in a transaction: it holds if the key's `target` is in the relation `is` to `operand`. The targets
+ * `create` and `mod` are the key's `createRevision` and `modRevision`. For a missing key, `version`, `create` and `mod`
+ * are 0, and a `value` comparison fails.
  */
 export type StoreCompare = { readonly key: string; readonly is: '=' | '!=' | '<' | '>' } & (
   | { readonly target: 'version' | 'create' | 'mod'; readonly operand: number }
@@ -81,7 +86,10 @@ export type StoreResponse =
 export interface StoreKeyValue {
   readonly key: string
   readonly value: string
+  /** The revision that created the key. */
   readonly createRevision: number
+  /** The revision that last changed the key. */
   readonly modRevision: number
+  /** The number of times that the key was written since it was created. */
   readonly version: number
 }

@@ -1,4 +1,7 @@
-// Executes requests on the `store` model's state: a small, immutable version of etcd's key-value store.
+// Executes requests for the `store` model, which specifies etcd's key-value store for the linearizability checker.
+//
+// States are immutable, because the checker tries many orders of requests from the same state. Each state links to the
+// state of the previous revision, and reads of old revisions follow those links.
 
 import type { Change } from '../history.ts'
 import type { StoreCompare, StoreKeyValue, StoreRefusal, StoreRequest, StoreResponse } from './store-operations.ts'
@@ -6,7 +9,7 @@ import type { StoreCompare, StoreKeyValue, StoreRefusal, StoreRequest, StoreResp
 /** The state of the `store` model at one revision. */
 export interface StoreState {
   readonly revision: number
-  /** Earlier revisions can no longer be read. */
+  /** The revision of the last compaction, or 0. Revisions before it can no longer be read. */
   readonly compacted: number
   /** All keys, sorted by their UTF-8 bytes. */
   readonly kvs: readonly StoreKeyValue[]
@@ -24,12 +27,13 @@ export interface Execution {
 
 /** Executes one get, put, delete or txn as in etcd's v3 API. A request creates one revision if it changes anything. */
 export function run(state: StoreState, request: StoreRequest): Execution {
-  const path = chooseBranches(state, request)
-  const refused = findRefusal(state, path)
-  if (refused !== undefined) return { after: state, response: refused }
+  // As in etcd, all comparisons and all checks of revisions come first, so a refused request changes nothing.
+  const resolved = chooseBranches(state, request)
+  const refusal = findRefusal(state, resolved)
+  if (refusal !== undefined) return { after: state, response: refusal }
 
   const draft: Draft = { state, kvs: state.kvs, changes: [] }
-  const response = perform(draft, path)
+  const response = perform(draft, resolved)
   if (draft.changes.length === 0) return { after: state, response }
 
   const { kvs, changes } = draft
@@ -44,31 +48,31 @@ export function at(state: StoreState, revision: number): StoreState | undefined 
   return found?.revision === revision ? found : undefined
 }
 
-/** A request with the chosen branch of each transaction: all comparisons are made before any operation runs. */
-type Path =
+/** A request in which each transaction, however deeply nested, has only the requests of the branch that it takes. */
+type ResolvedRequest =
   | Exclude<StoreRequest, { readonly type: 'txn' }>
-  | { readonly type: 'txn'; readonly succeeded: boolean; readonly taken: readonly Path[] }
+  | { readonly type: 'txn'; readonly succeeded: boolean; readonly taken: readonly ResolvedRequest[] }
 
-function chooseBranches(state: StoreState, request: StoreRequest): Path {
+function chooseBranches(state: StoreState, request: StoreRequest): ResolvedRequest {
   if (request.type !== 'txn') return request
-  const succeeded = request.compare.every((compare) => holds(state, compare))
+  const succeeded = request.compare.every((compare) => comparisonHolds(state, compare))
   const taken = (succeeded ? request.success : request.failure).map((nested) => chooseBranches(state, nested))
   return { type: 'txn', succeeded, taken }
 }
 
 /** Returns the error of the first read whose revision is not available, if there is one. */
-function findRefusal(state: StoreState, path: Path): StoreRefusal | undefined {
-  if (path.type === 'txn') {
-    for (const nested of path.taken) {
-      const refused = findRefusal(state, nested)
-      if (refused !== undefined) return refused
+function findRefusal(state: StoreState, request: ResolvedRequest): StoreRefusal | undefined {
+  if (request.type === 'txn') {
+    for (const nested of request.taken) {
+      const refusal = findRefusal(state, nested)
+      if (refusal !== undefined) return refusal
     }
   }
 
-  // As in etcd, revision 0 means the current one.
-  if (path.type !== 'get' || path.revision === undefined || path.revision === 0) return undefined
-  if (path.revision > state.revision) return { type: 'error', error: 'future-revision' }
-  return path.revision < state.compacted ? { type: 'error', error: 'compacted' } : undefined
+  // Only a read of a specific revision can be refused. As in etcd, revision 0 means the current one.
+  if (request.type !== 'get' || request.revision === undefined || request.revision === 0) return undefined
+  if (request.revision > state.revision) return { type: 'error', error: 'future-revision' }
+  return request.revision < state.compacted ? { type: 'error', error: 'compacted' } : undefined
 }
 
 /** The keys and changes of the revision that a request is building on top of `state`. */
@@ -78,60 +82,64 @@ interface Draft {
   readonly changes: Change[]
 }
 
-/**
- * Applies a request to the draft, and returns its response. As in etcd, 0 means no `limit`, or the current `revision`.
- */
-function perform(draft: Draft, path: Path): StoreResponse {
-  switch (path.type) {
+/** Applies a request to the draft, and returns its response. */
+function perform(draft: Draft, request: ResolvedRequest): StoreResponse {
+  switch (request.type) {
     case 'get': {
-      const { key, end, limit = 0, revision = 0 } = path
+      // As in etcd, a `limit` of 0 means no limit, and a `revision` of 0 means the current one.
+      const { key, end, limit = 0, revision = 0 } = request
       const kvs = revision === 0 ? draft.kvs : (at(draft.state, revision)?.kvs ?? [])
-      const [from, to] = interval(kvs, key, end)
+      const [from, to] = indexRange(kvs, key, end)
       const count = to - from
       return { type: 'get', kvs: kvs.slice(from, limit > 0 ? Math.min(to, from + limit) : to), count }
     }
     case 'put':
-      put(draft, path.key, path.value)
+      put(draft, request.key, request.value)
       return { type: 'put' }
     case 'delete': {
-      const [from, to] = interval(draft.kvs, path.key, path.end)
+      const [from, to] = indexRange(draft.kvs, request.key, request.end)
       const deleted = draft.kvs.slice(from, to)
       for (const { key } of deleted) draft.changes.push({ type: 'delete', key })
       if (deleted.length > 0) draft.kvs = draft.kvs.toSpliced(from, to - from)
       return { type: 'delete', deleted: deleted.length }
     }
     case 'txn':
-      return { type: 'txn', succeeded: path.succeeded, responses: path.taken.map((nested) => perform(draft, nested)) }
+      return {
+        type: 'txn',
+        succeeded: request.succeeded,
+        responses: request.taken.map((nested) => perform(draft, nested)),
+      }
   }
 }
 
 function put(draft: Draft, key: string, value: string): void {
   const modRevision = draft.state.revision + 1
-  const place = firstNotBelow(draft.kvs, key)
-  const old = draft.kvs[place]
+  const index = firstNotBelow(draft.kvs, key)
+  const old = draft.kvs[index]
   if (old?.key === key) {
-    draft.kvs = draft.kvs.with(place, { ...old, value, modRevision, version: old.version + 1 })
+    draft.kvs = draft.kvs.with(index, { ...old, value, modRevision, version: old.version + 1 })
   } else {
-    draft.kvs = draft.kvs.toSpliced(place, 0, { key, value, createRevision: modRevision, modRevision, version: 1 })
+    draft.kvs = draft.kvs.toSpliced(index, 0, { key, value, createRevision: modRevision, modRevision, version: 1 })
   }
   draft.changes.push({ type: 'put', key, value })
 }
 
 /** Whether a transaction's comparison holds in this state. */
-function holds({ kvs }: StoreState, compare: StoreCompare): boolean {
-  const place = firstNotBelow(kvs, compare.key)
-  const found = kvs[place]?.key === compare.key ? kvs[place] : undefined
+function comparisonHolds({ kvs }: StoreState, compare: StoreCompare): boolean {
+  const index = firstNotBelow(kvs, compare.key)
+  const found = kvs[index]?.key === compare.key ? kvs[index] : undefined
   if (compare.target === 'value') {
     // Every value comparison fails for a missing key, even `!=`.
-    return found !== undefined && isOrdered(compareText(found.value, compare.operand), compare.is)
+    return found !== undefined && satisfiesOperator(compareText(found.value, compare.operand), compare.is)
   }
 
   const field = ({ version: 'version', create: 'createRevision', mod: 'modRevision' } as const)[compare.target]
-  return isOrdered((found?.[field] ?? 0) - compare.operand, compare.is)
+  return satisfiesOperator((found?.[field] ?? 0) - compare.operand, compare.is)
 }
 
-function isOrdered(difference: number, is: StoreCompare['is']): boolean {
-  switch (is) {
+/** `difference` is negative if the left operand is the smaller one, zero if both are equal, and otherwise positive. */
+function satisfiesOperator(difference: number, operator: StoreCompare['is']): boolean {
+  switch (operator) {
     case '=':
       return difference === 0
     case '!=':
@@ -143,14 +151,17 @@ function isOrdered(difference: number, is: StoreCompare['is']): boolean {
   }
 }
 
-/** Whether a range contains `candidate`. Without an `end`, the range is just `key`, and `'\0'` means no upper bound. */
+/**
+ * Whether `candidate` is in the range from `key` up to but not including `end`. Without an `end`, the range is just
+ * `key`. An `end` of `'\0'` means no upper bound.
+ */
 export function contains(key: string, end: string | undefined, candidate: string): boolean {
   if (end === undefined || end === '') return candidate === key
   return compareText(candidate, key) >= 0 && (end === '\0' || compareText(candidate, end) < 0)
 }
 
-/** Returns the half-open interval of `kvs` that a range covers. */
-function interval(kvs: readonly StoreKeyValue[], key: string, end: string | undefined): [number, number] {
+/** For a range as in `contains`, returns the index of its first key in `kvs`, and the index after its last key. */
+function indexRange(kvs: readonly StoreKeyValue[], key: string, end: string | undefined): [number, number] {
   const from = firstNotBelow(kvs, key)
   if (end === undefined || end === '') return [from, kvs[from]?.key === key ? from + 1 : from]
   return [from, end === '\0' ? kvs.length : Math.max(from, firstNotBelow(kvs, end))]
@@ -169,7 +180,10 @@ function firstNotBelow(kvs: readonly StoreKeyValue[], key: string): number {
   return low
 }
 
-/** Compares strings by their UTF-8 bytes. This equals code point order, but differs from UTF-16 order. */
+/**
+ * Compares strings by their UTF-8 bytes, as etcd does. JavaScript's `<` compares UTF-16 code units instead. The two
+ * orders differ only for characters above U+FFFF, which UTF-16 writes with "surrogate" units from 0xD800 to 0xDFFF.
+ */
 export function compareText(a: string, b: string): number {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) {
@@ -177,7 +191,8 @@ export function compareText(a: string, b: string): number {
     const y = b.charCodeAt(i)
     if (x === y) continue
     if (isSurrogate(x) === isSurrogate(y)) return x - y
-    // Surrogates represent code points above all others.
+    // A surrogate belongs to a character above U+FFFF, so it sorts after every other unit, even a numerically higher
+    // one.
     return isSurrogate(x) ? 1 : -1
   }
   return a.length - b.length

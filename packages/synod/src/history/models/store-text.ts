@@ -3,10 +3,15 @@ import type { StoreCompare, StoreKeyValue, StoreOperation, StoreRequest } from '
 import type { StoreResponse, StoreResult } from './store-operations.ts'
 import type { StoreState } from './store-run.ts'
 
+// Formats the operations and states of the `store` model for the checker's reports.
+
 /** A state's description shows at most this many keys. */
 const keysShown = 8
 
-/** Formats an operation and its result, such as `put "a" "1" → @2`. Revisions follow `@` or are in parentheses. */
+/**
+ * Formats an operation with its result, which is undefined if the outcome is unknown. For example, in
+ * `get "a" → "a"="1"(2) @5`, the key was last changed at revision 2, and the store was at revision 5.
+ */
 export function describe(operation: StoreOperation, result: StoreResult | undefined): string {
   const request = describeOperation(operation)
   if (result === undefined || result.type === 'observe') return request
@@ -39,8 +44,10 @@ function describeOperation(operation: StoreOperation): string {
     }
     case 'compact':
       return `compact ${operation.revision}`
+    // The checker creates the next two itself. This is a write of unknown outcome, with the revisions it may have made.
     case 'within':
       return `${describeOperation(operation.request)} (revision ${operation.revisions.join(' or ')}, if it happened)`
+    // These are revisions that were observed, for example by a watch.
     case 'observe': {
       const seen = operation.seen.map(
         ({ revision, changes }) => `@${revision} ${changes.map(describeChange).join(', ')}`,
@@ -55,6 +62,7 @@ function describeResponse(response: StoreResponse): string {
     case 'get':
       return response.kvs.map(describeKeyValue).join(' ') || 'nothing'
     case 'put':
+      // A put returns nothing but the revision, which `describe` adds.
       return ''
     case 'delete':
       return `${response.deleted} deleted`
@@ -63,7 +71,7 @@ function describeResponse(response: StoreResponse): string {
   }
 }
 
-/** The newest revision and the first keys. */
+/** Formats a state as its revision, its last compaction and its first few keys. */
 export function describeState({ revision, compacted, kvs }: StoreState): string {
   const parts = [`@${revision}`]
   if (compacted > 0) parts.push(`compacted at ${compacted}`)
@@ -84,6 +92,7 @@ function describeChange(change: Change): string {
   return change.type === 'put' ? `${quoted(change.key)}=${quoted(change.value)}` : `${quoted(change.key)} deleted`
 }
 
+/** Formats a single key, or a half-open range. As in etcd, an `end` of `'\0'` means no upper bound. */
 function rangeText(key: string, end: string | undefined): string {
   return end === undefined ? quoted(key) : `[${quoted(key)}, ${end === '\0' ? 'end' : quoted(end)})`
 }

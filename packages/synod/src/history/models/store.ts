@@ -1,6 +1,6 @@
 import type { Change } from '../history.ts'
 import type { Model } from '../model.ts'
-import { hasWritten, patch } from './store-evidence.ts'
+import { hasWritten, narrowUnknownCalls } from './store-evidence.ts'
 import type {
   Revision,
   StoreKeyValue,
@@ -32,25 +32,31 @@ export function store(
     name: 'store',
     initial: { revision, compacted: 0, kvs: sorted, changes: [], before: undefined },
     step,
-    // Different orders of writes give the keys different revisions, so they never lead to the same state. `lineage`
-    // therefore identifies a state by how it was reached, without encoding it.
+    // The checker must recognize states that it has already searched. `lineage` tells it to do so by the sequence of
+    // writes that led to a state, which is cheaper than encoding all keys. Nothing is lost: another order of writes
+    // gives the keys other revisions, so it never leads to the same state.
     encode: 'lineage',
+    // Whether the operation leaves the state unchanged. A write does so if its result shows that it changed no key.
     isPure({ type }, result) {
       if (type === 'observe' || type === 'get') return true
       return result !== undefined && type !== 'compact' && !hasWritten(result)
     },
-    // Revisions only grow, so no later state can give a result whose revision has passed. Placing a write later would
-    // give it a higher revision, and placing an observation later gains nothing.
+    // Whether it is useless for the search to postpone an operation with this result beyond `state`.
     isPast(state, result) {
+      // An error has no revision to judge by.
       if (result.type === 'error') return false
+      // Revisions only grow, so later states are even further from the result.
       if (result.revision < state.revision) return true
+      // If the store is at the result's revision, a later write would create a higher one, and an observation can be
+      // checked right now.
       return result.revision === state.revision && (result.type === 'observe' || hasWritten(result))
     },
     // An estimate in bytes: the state's own fields, and a reference to each key, whose contents are shared.
     sizeOf: (state) => 200 + 8 * state.kvs.length,
     describe,
     describeState,
-    prepare: (calls) => patch(calls, revision),
+    prepare: (calls) => narrowUnknownCalls(calls, revision),
+    // Turns an observation, such as a watch event, into an operation that `step` can check.
     observe: ({ revision: seen, changes }) => ({
       operation: { type: 'observe', seen: [{ revision: seen, changes }] },
       result: { type: 'observe', revision: seen },
@@ -65,14 +71,15 @@ export function store(
 function step(state: StoreState, operation: StoreOperation, result: StoreResult | undefined): StoreState | undefined {
   switch (operation.type) {
     case 'observe':
+      // The observed revisions must exist by now, with the observed changes.
       return hasRevisions(state, operation.seen) ? state : undefined
     case 'within': {
-      // A write of unknown outcome, which must either change nothing or create one of the listed revisions.
+      // `prepare` wraps each write of unknown outcome like this. It must change nothing, or create a listed revision.
       const { after } = run(state, operation.request)
       return after === state || operation.revisions.includes(after.revision) ? after : undefined
     }
     case 'compact':
-      return compact(state, operation.revision, result)
+      return applyCompaction(state, operation.revision, result)
     case 'get':
     case 'put':
     case 'delete':
@@ -87,25 +94,28 @@ function applyRequest(
   request: StoreRequest,
   result: StoreResult | undefined,
 ): StoreState | undefined {
-  const isStale = request.type === 'get' && request.serializable === true && result?.type === 'get'
-  // A lagging member responds from an older state.
-  const source = isStale ? at(state, result.revision) : state
+  // A serializable read may be served by a member that lags behind, so it is checked against the state at the revision
+  // that its result names.
+  const mayBeStale = request.type === 'get' && request.serializable === true && result?.type === 'get'
+  const source = mayBeStale ? at(state, result.revision) : state
   if (source === undefined) return undefined
 
-  const { after, response } = run(source, request)
+  const { after, response: expected } = run(source, request)
   if (result === undefined) return after
-  if (response.type === 'error' || result.type === 'error') {
-    const isSameError = response.type === 'error' && result.type === 'error' && response.error === result.error
+  if (expected.type === 'error' || result.type === 'error') {
+    const isSameError = expected.type === 'error' && result.type === 'error' && expected.error === result.error
     return isSameError ? state : undefined
   }
 
+  // These are the results of other kinds of operations.
   if (result.type === 'compact' || result.type === 'observe') return undefined
-  if (result.revision !== after.revision || !isSame(response, result)) return undefined
-  return isStale ? state : after
+  if (result.revision !== after.revision || !responseMatches(expected, result)) return undefined
+  // After a stale read, `after` is the old state, to which the store must not go back.
+  return mayBeStale ? state : after
 }
 
 /** Like `applyRequest`, for a compaction. It creates no revision. */
-function compact(state: StoreState, revision: number, result: StoreResult | undefined): StoreState | undefined {
+function applyCompaction(state: StoreState, revision: number, result: StoreResult | undefined): StoreState | undefined {
   const error = compactionError(state, revision)
   if (error !== undefined) {
     const fits = result === undefined || (result.type === 'error' && result.error === error)
@@ -124,40 +134,44 @@ function compactionError(state: StoreState, revision: number): 'future-revision'
 
 /** Whether the store's history has each of these revisions, with these changes. */
 function hasRevisions(state: StoreState, seen: readonly Revision[]): boolean {
+  // Go from the newest revision to the oldest, so that the chain of earlier states is walked only once.
   let earlier: StoreState | undefined = state
   for (const { revision, changes } of seen.toSorted((a, b) => b.revision - a.revision)) {
     earlier = earlier === undefined ? undefined : at(earlier, revision)
-    if (earlier === undefined || textOf(earlier.changes) !== textOf(changes)) return false
+    if (earlier === undefined || canonicalText(earlier.changes) !== canonicalText(changes)) return false
   }
   return true
 }
 
 /** Returns a text for comparing changes. It ignores their order, because a revision changes each key at most once. */
-function textOf(changes: readonly Change[]): string {
+function canonicalText(changes: readonly Change[]): string {
   const texts = changes.map((change) => JSON.stringify([change.key, change.type === 'put' ? change.value : null]))
   return texts.length < 2 ? texts.join() : texts.toSorted().join()
 }
 
-/** Whether a response matches the specification. `count` is compared only if the response has it. */
-function isSame(expected: StoreResponse, found: StoreResponse): boolean {
+/** Whether a recorded response equals the model's. `count` is optional, and is compared only if it was recorded. */
+function responseMatches(expected: StoreResponse, actual: StoreResponse): boolean {
   switch (expected.type) {
     case 'get':
       return (
-        found.type === 'get' &&
-        (found.count ?? expected.count) === expected.count &&
-        found.kvs.length === expected.kvs.length &&
-        expected.kvs.every((kv, i) => isSameKeyValue(kv, found.kvs[i]))
+        actual.type === 'get' &&
+        (actual.count ?? expected.count) === expected.count &&
+        actual.kvs.length === expected.kvs.length &&
+        expected.kvs.every((kv, i) => isSameKeyValue(kv, actual.kvs[i]))
       )
     case 'put':
-      return found.type === 'put'
+      return actual.type === 'put'
     case 'delete':
-      return found.type === 'delete' && found.deleted === expected.deleted
+      return actual.type === 'delete' && actual.deleted === expected.deleted
     case 'txn':
       return (
-        found.type === 'txn' &&
-        found.succeeded === expected.succeeded &&
-        found.responses.length === expected.responses.length &&
-        expected.responses.every((response, i) => isSame(response, found.responses[i] ?? expected))
+        actual.type === 'txn' &&
+        actual.succeeded === expected.succeeded &&
+        actual.responses.length === expected.responses.length &&
+        expected.responses.every((nested, i) => {
+          const actualNested = actual.responses[i]
+          return actualNested !== undefined && responseMatches(nested, actualNested)
+        })
       )
   }
 }

@@ -10,15 +10,15 @@ import { ok, unknown, warning } from '../finding.ts'
 import type { Finding } from '../finding.ts'
 
 /**
- * For `synod doctor --etcd`: reports how to import etcd's data. etcd reads `--initial-cluster` only at its first start,
- * so that list may be outdated, but the import must name the current members.
+ * For `synod doctor --etcd`: checks the list of members with which etcd's data would be imported into Synod, and says
+ * how to import it. `data` is etcd's data directory. `options` are the member's settings, and `config` their resolved
+ * form.
+ *
+ * The import must name the current members. But etcd reads `--initial-cluster` only at its first start, so that flag
+ * may be outdated. It is therefore compared with the members that are stored in etcd's data.
  */
 export function checkEtcdData(data: ForeignData, config: ServerConfig, options: StartOptions): Finding[] {
-  const importSteps = (settings: StartOptions): Finding => {
-    // The error with which `synod start` refuses this directory lists the steps, after its first line.
-    const [, ...lines] = foreignDataError(config.directory, data, settings).message.split('\n')
-    return { ...ok('data', `${data.path} has etcd's data`), advice: lines.join('\n') }
-  }
+  const importSteps = (settings: StartOptions): Finding => importFinding(data, config.directory, settings)
 
   let members: readonly EtcdMember[]
   try {
@@ -45,11 +45,20 @@ export function checkEtcdData(data: ForeignData, config: ServerConfig, options: 
   ]
 }
 
-/** Warns if etcd has keys in its old v2 store. */
+/**
+ * Says how to import the data with these settings. `synod start` gives the same instructions when it refuses a
+ * directory with etcd's data, so they are taken from that error, after its first line.
+ */
+function importFinding(data: ForeignData, directory: string, settings: StartOptions): Finding {
+  const [_refusal, ...steps] = foreignDataError(directory, data, settings).message.split('\n')
+  return { ...ok('data', `${data.path} has etcd's data`), advice: steps.join('\n') }
+}
+
+/** Warns if etcd has keys in its old v2 store. `walDir` is etcd's `--wal-dir`, if its log is in another directory. */
 export function checkV2Keys(directory: string, { walDir }: StartOptions): Finding[] {
   try {
     const files = findEtcdFiles(directory, typeof walDir === 'string' ? walDir : undefined)
-    const found = files && v2KeysWarning(files)
+    const found = files === undefined ? undefined : v2KeysWarning(files)
     return found === undefined ? [] : [warning('v2 keys', found, 'see docs/operate/migrate-from-etcd.md')]
   } catch (error) {
     if (!(error instanceof SnapshotUnusable)) throw error

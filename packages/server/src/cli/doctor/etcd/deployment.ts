@@ -8,11 +8,11 @@ export interface EtcdDeployment {
   readonly args: readonly string[]
   /** The environment variables that are settings of etcd or Synod. */
   readonly variables: Readonly<Record<string, string>>
-  /** The settings whose values the files do not contain. */
+  /** The names of settings whose values come from somewhere that cannot be read here, such as a Kubernetes Secret. */
   readonly unresolved: readonly string[]
-  /** What was noticed in the files, apart from etcd's own settings. */
+  /** Results for the doctor's report from reading the files, such as a warning about a malformed line. */
   readonly findings: readonly Finding[]
-  /** Translates a path as etcd sees it to one that this process can open. */
+  /** Translates a path in etcd's settings, which may be relative or inside a container, to one on this machine. */
   readonly locate: (path: string) => string
   /** The memory limit of the unit or the container. Infinity if there is none. */
   readonly memoryBytes: number
@@ -35,7 +35,7 @@ export function isSettingVariable(name: string): boolean {
   return /^(ETCD|SYNOD)_/.test(name)
 }
 
-/** Returns the text with Unix line ends. Throws a `UsageError`. */
+/** Reads a text file of at most 2 MB, and converts its line ends to `\n`. Throws a `UsageError` if it cannot. */
 export function readDeploymentFile(file: string): string {
   return decodeText(readBytes(file, file, { bytes: 2_000_000 }), file).replaceAll(/\r\n?/g, '\n')
 }

@@ -7,15 +7,23 @@ import { splitWords } from './unit-file.ts'
 
 /** Text in single or double quotes, and the spaces after it. The closing quote may be missing. */
 const quotedPart = /'([^']*)'?[ \t]*|"((?:[^"\\]|\\.)*)"?[ \t]*/gs
-/** A comment, or a name and a value. Quotes count only at the start of a value, and may span lines. */
+/**
+ * One statement of the file, which is one of these:
+ *
+ * - A comment, beginning with `#` or `;`. No group matches.
+ * - A line without an equals sign. Only `name` matches.
+ * - An assignment. `quoted` has the quoted parts at the start of the value, which may span lines. `bare` has the rest
+ *   of the line, in which quotes are ordinary characters.
+ */
 const statement = new RegExp(
   String.raw`[#;][^\n]*|(?<name>\S[^=\n]*)(?:=[ \t]*(?<quoted>(?:${quotedPart.source})*)(?<bare>(?:[^\n\\]|\\.)*))?`,
   'gs',
 )
 
 /**
- * Reads assignments as `EnvironmentFile=` does (systemd.exec(5)), and reports every line that sets nothing. With
- * `isScript`, it also accepts a shell's `export` and trailing comments. No finding contains a value.
+ * Reads the file's variables as systemd's `EnvironmentFile=` does (systemd.exec(5)), and warns of lines that are
+ * probably mistakes. The warnings never quote a value, which might be a secret. With `isScript`, the file is taken to
+ * be a shell script, which may also have `export` and trailing comments.
  */
 export function readAssignments(
   text: string,
@@ -24,45 +32,69 @@ export function readAssignments(
 ): { readonly values: Map<string, string>; readonly findings: Finding[] } {
   const values = new Map<string, string>()
   const findings: Finding[] = []
-  let line = 1
-  // The offset in `text` up to which `line` has counted the newlines.
-  let countedUpTo = 0
-  const report = (what: string, advice: string): void => {
-    findings.push(warning('file', `${file}, line ${line} ${what}`, advice))
-  }
 
-  for (const { index, groups } of text.matchAll(statement)) {
-    for (; countedUpTo < index; countedUpTo++) if (text[countedUpTo] === '\n') line++
+  for (const { lineNumber, writtenName, quoted, bare } of statementsIn(text)) {
+    const warn = (what: string, advice: string): void => {
+      findings.push(warning('file', `${file}, line ${lineNumber} ${what}`, advice))
+    }
 
-    const { name: writtenName, quoted = '', bare } = groups ?? {}
-    const isComment = writtenName === undefined
-    if (isComment) continue
     const name = (isScript ? writtenName.replace(/^export\s/, '') : writtenName).trim()
-    // `bare` is undefined only if the statement has no equals sign.
     if (bare === undefined || !/^[a-z_]\w*$/i.test(name)) {
-      report('is not NAME=value, so systemd and this check ignore it', 'correct or remove the line')
+      warn('is not NAME=value, so systemd and this check ignore it', 'correct or remove the line')
       continue
     }
 
-    // A shell drops a trailing comment, but systemd keeps it as part of the value.
+    // A trailing comment begins with a `#` after a space or a closing quote. A shell drops it, but systemd keeps it as
+    // part of the value.
     const commentAt = bare.search(quoted === '' ? /\s#/ : /(^|\s)#/)
-    if (commentAt >= 0 && !isScript) report(`has a comment, which systemd adds to ${name}`, 'move it to its own line')
-    const rest = commentAt >= 0 && isScript ? bare.slice(0, commentAt) : bare
+    const hasComment = commentAt >= 0
+    if (hasComment && !isScript) warn(`has a comment, which systemd adds to ${name}`, 'move it to its own line')
+    const rest = hasComment && isScript ? bare.slice(0, commentAt) : bare
 
-    // A backslash joins two lines, or escapes the next character.
-    const value = unquoted(quoted) + rest.trimEnd().replaceAll(/\\(?:\n|$|(.))/g, '$1')
+    // Outside quotes, a backslash joins two lines, or escapes the next character.
+    const value = removeQuotes(quoted) + rest.trimEnd().replaceAll(/\\(?:\n|$|(.))/g, '$1')
     const includesLaterAssignment = /\n[A-Z_]+=/.test(value)
-    if (includesLaterAssignment) report('opens a quote that includes later assignments', 'close the quote')
+    if (includesLaterAssignment) warn('opens a quote that includes later assignments', 'close the quote')
     values.set(name, value)
   }
   return { values, findings }
 }
 
-/** Removes the quotes. Escape sequences count only within double quotes. */
-function unquoted(text: string): string {
+interface Statement {
+  readonly lineNumber: number
+  /** Everything before the equals sign. */
+  readonly writtenName: string
+  readonly quoted: string
+  /** Undefined if the statement has no equals sign. */
+  readonly bare: string | undefined
+}
+
+/** Splits the file into its statements, without the comments. */
+function statementsIn(text: string): Statement[] {
+  const statements: Statement[] = []
+  let lineNumber = 1
+  let previousStart = 0
+
+  for (const { index: start, groups } of text.matchAll(statement)) {
+    for (const character of text.slice(previousStart, start)) if (character === '\n') lineNumber++
+    previousStart = start
+
+    const { name: writtenName, quoted = '', bare } = groups ?? {}
+    const isComment = writtenName === undefined
+    if (!isComment) statements.push({ lineNumber, writtenName, quoted, bare })
+  }
+  return statements
+}
+
+/** Within double quotes, a backslash joins two lines, or escapes one of the characters that are special there. */
+const escapeInDoubleQuotes = /\\(?:\n|(["\\`$]))/g
+
+/** Joins the contents of quoted parts. Within single quotes, a backslash is an ordinary character. */
+function removeQuotes(text: string): string {
   return text.replaceAll(
     quotedPart,
-    (_, single: string | undefined, double: string) => single ?? double.replaceAll(/\\(?:\n|(["\\`$]))/g, '$1'),
+    (_, singleQuoted: string | undefined, doubleQuoted: string) =>
+      singleQuoted ?? doubleQuoted.replaceAll(escapeInDoubleQuotes, '$1'),
   )
 }
 

@@ -2,10 +2,10 @@ import { existsSync, statSync, type Stats } from 'node:fs'
 import type { StartOptions } from '../../../config/start-settings.ts'
 import { warning, type Finding } from '../finding.ts'
 
-/** The user and group of the default image in packaging/Containerfile. */
+/** The numeric ID of both the user and the group that Synod's default image runs as (packaging/Containerfile). */
 const imageUser = 65_532
 
-/** Permission bits for one class of users. */
+// Unix permission bits: r-- and rwx.
 const readable = 0o4
 const fullAccess = 0o7
 
@@ -14,12 +14,12 @@ const fullAccess = 0o7
  * default user. Warns if that user could not open etcd's keys and data.
  */
 export function checkImageUser({ dataDir, keyFile, peerKeyFile }: StartOptions): Finding[] {
-  const needs = [
+  const requiredAccess = [
     [dataDir, fullAccess],
     [keyFile, readable],
     [peerKeyFile, readable],
   ] as const
-  const denied = needs.flatMap(([path, bits]) => (path !== undefined && isDenied(path, bits) ? path : []))
+  const denied = requiredAccess.flatMap(([path, bits]) => (path !== undefined && isDenied(path, bits) ? [path] : []))
   if (denied.length === 0) return []
 
   const found = `Synod's default image runs as user ${imageUser}, and would fail to open ${denied.join(', ')}`
@@ -32,7 +32,10 @@ function isDenied(path: string, bits: number): boolean {
   return (grantedBits(statSync(path)) & bits) !== bits
 }
 
-/** The mode, shifted so that its lowest three bits apply to the image's user: as owner, as group, or as other. */
+/**
+ * The permissions that the image's user has on a file. A mode has three bits each for the owner, the group and all
+ * others, in that order. The three that apply are shifted to the lowest position.
+ */
 function grantedBits({ mode, uid, gid }: Stats): number {
   if (uid === imageUser) return mode >> 6
   if (gid === imageUser) return mode >> 3

@@ -2,6 +2,9 @@ import { basename, posix } from 'node:path'
 import { UsageError } from '../../../base/exit.ts'
 import { groupFlags, isSettingVariable, type EtcdDeployment } from './deployment.ts'
 
+/** An object in the parsed YAML. */
+type Fields = Readonly<Record<string, unknown>>
+
 /**
  * Derives the command line and the environment that the kubelet gives etcd's container, for `synod doctor --etcd`.
  * `pod` is unvalidated YAML in which every scalar is a string, so it is read through `textAt`, `listIn` and
@@ -13,7 +16,8 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
   const container = containers.find(({ name }) => name === 'etcd') ?? containers[0] ?? {}
 
   const words = [...listIn(container, 'command'), ...listIn(container, 'args')].map((word) => textAt(word) ?? '')
-  // Without a command, the image's entry point gets the flags.
+  // If the words begin with a flag, or there are none, the program is the image's entry point, which is assumed to be
+  // etcd. Otherwise the first word is the program, and is taken off.
   const hasProgram = words[0]?.startsWith('-') === false
   const program = hasProgram ? words.shift() : 'etcd'
   if (containers.length === 0 || basename(program ?? '') !== 'etcd')
@@ -21,6 +25,7 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
 
   const values = environmentOf(container, pod)
   const variables: Record<string, string> = {}
+  // `unresolved` names what the manifest alone does not determine. `envFrom` imports variables from other resources.
   const unresolved = listIn(container, 'envFrom').length > 0 ? ['envFrom'] : []
   for (const [name, value] of values) {
     if (!isSettingVariable(name)) continue
@@ -29,22 +34,26 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
   }
 
   // A flag that refers to an unknown variable is left out, and reported by its name.
-  const args = groupFlags(words).flatMap((flag) => {
-    const expanded = flag.map((word) => expand(word, values))
-    if (expanded.every((word) => word !== undefined)) return expanded
-    const flagName = flag.join('=').replace(/=.*/s, '')
-    unresolved.push(flagName)
-    return []
-  })
+  const args: string[] = []
+  for (const flagWithValue of groupFlags(words)) {
+    const expanded = flagWithValue.map((word) => expandVariables(word, values))
+    if (expanded.every((word) => word !== undefined)) {
+      for (const word of expanded) args.push(word)
+    } else {
+      // The value is either a word of its own, or follows an equals sign.
+      const [firstWord = ''] = flagWithValue
+      unresolved.push(firstWord.replace(/=.*/s, ''))
+    }
+  }
 
-  const onHost = hostPaths(objectsIn(container, 'volumeMounts'), objectsIn(spec, 'volumes'))
+  const toHostPath = hostPathTranslator(objectsIn(container, 'volumeMounts'), objectsIn(spec, 'volumes'))
   return {
     args,
     variables,
     unresolved,
     findings: [],
-    locate: (path) => onHost(posix.resolve(textAt(container, 'workingDir') ?? '/', path)),
-    memoryBytes: bytesOf(textAt(container, 'resources', 'limits', 'memory') ?? ''),
+    locate: (path) => toHostPath(posix.resolve(textAt(container, 'workingDir') ?? '/', path)),
+    memoryBytes: parseMemoryLimit(textAt(container, 'resources', 'limits', 'memory') ?? ''),
     runsAsImageUser: [container, spec].every((scope) => textAt(scope, 'securityContext', 'runAsUser') === undefined),
   }
 }
@@ -56,54 +65,57 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
 function environmentOf(container: Fields, pod: Fields): Map<string, string | undefined> {
   const values = new Map<string, string | undefined>()
   for (const { name, value, valueFrom } of objectsIn(container, 'env')) {
-    const field = (textAt(valueFrom, 'fieldRef', 'fieldPath') ?? '').split('.')
-    const resolved = isObject(valueFrom) ? textAt(pod, ...field) : expand(textAt(value) ?? '', values)
+    // Kubernetes takes the value from `valueFrom` if there is one. `value` may refer to earlier variables.
+    const fieldPath = (textAt(valueFrom, 'fieldRef', 'fieldPath') ?? '').split('.')
+    const resolved = isObject(valueFrom) ? textAt(pod, ...fieldPath) : expandVariables(textAt(value) ?? '', values)
     values.set(textAt(name) ?? '', resolved)
   }
   return values
 }
 
-/** Replaces `$(NAME)`, and `$$` with `$`. Returns undefined if a variable is unknown. */
-function expand(text: string, values: ReadonlyMap<string, string | undefined>): string | undefined {
-  // Splitting at a capture group puts each `$` or `(NAME)` at an odd index, between the literal parts.
-  const parts = text
-    .split(/\$(\$|\([\w.-]+\))/)
-    .map((part, i) => (i % 2 === 0 || part === '$' ? part : values.get(part.slice(1, -1))))
+/** Replaces `$(NAME)` with the variable's value, and `$$` with `$`. Returns undefined if a variable is unknown. */
+function expandVariables(text: string, values: ReadonlyMap<string, string | undefined>): string | undefined {
+  // `split` keeps what the pattern captures, so literal text and references alternate: `a$(B)c$$d` becomes
+  // `['a', '(B)', 'c', '$', 'd']`.
+  const parts = text.split(/\$(\$|\([\w.-]+\))/).map((part, i) => {
+    const isLiteral = i % 2 === 0 || part === '$'
+    return isLiteral ? part : values.get(part.slice(1, -1))
+  })
   return parts.includes(undefined) ? undefined : parts.join('')
 }
 
+const exponentByUnit: Readonly<Record<string, number>> = { K: 1, M: 2, G: 3, T: 4 }
+
 /** Parses a Kubernetes quantity such as `512Mi` or `2G`. Returns Infinity if it is missing, invalid or zero. */
-function bytesOf(quantity: string): number {
-  const [, count, unit = '', binary] = /^([\d.]+(?:e\d+)?)([kKMGT]?)(i?)$/.exec(quantity) ?? []
-  const base = binary === 'i' ? 1024 : 1000
-  // K is 1, M is 2, and so on. No unit gives 0.
-  const exponent = ' KMGT'.indexOf(unit.toUpperCase())
-  return Number(count) * base ** exponent || Infinity
+function parseMemoryLimit(quantity: string): number {
+  const [, count, unit = '', binarySuffix] = /^([\d.]+(?:e\d+)?)([kKMGT]?)(i?)$/.exec(quantity) ?? []
+  const base = binarySuffix === 'i' ? 1024 : 1000
+  const bytes = Number(count) * base ** (exponentByUnit[unit.toUpperCase()] ?? 0)
+  return Number.isNaN(bytes) || bytes === 0 ? Infinity : bytes
 }
 
 /** Returns a function that translates a path in the container to the path on this machine. */
-function hostPaths(mounts: readonly Fields[], volumes: readonly Fields[]): (path: string) => string {
-  const mapped = mounts.flatMap(({ name, mountPath, subPath }) => {
+function hostPathTranslator(mounts: readonly Fields[], volumes: readonly Fields[]): (path: string) => string {
+  // Only `hostPath` volumes are directories of this machine. `from` is the path in the container, and `to` on the host.
+  const hostMounts = mounts.flatMap(({ name, mountPath, subPath }) => {
     const host = volumes.find((volume) => volume['name'] === name)?.['hostPath']
     if (!isObject(host)) return []
     return { from: String(mountPath).replace(/\/$/, ''), to: posix.join(String(host['path']), textAt(subPath) ?? '') }
   })
   // Mounts may be nested, so the longest match wins.
-  mapped.sort((a, b) => b.from.length - a.from.length)
+  hostMounts.sort((a, b) => b.from.length - a.from.length)
 
   return (path) => {
-    const mount = mapped.find(({ from }) => `${path}/`.startsWith(`${from}/`))
+    const mount = hostMounts.find(({ from }) => `${path}/`.startsWith(`${from}/`))
     return mount === undefined ? path : posix.join(mount.to, path.slice(mount.from.length))
   }
 }
-
-type Fields = Readonly<Record<string, unknown>>
 
 export function isObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** Follows the keys in `path`, and returns the string there, if it is one. */
+/** Follows the keys in `path`, and returns the value there if it is a string. Without keys, that value is `parent`. */
 function textAt(parent: unknown, ...path: readonly string[]): string | undefined {
   const value = path.reduce((at, key) => (isObject(at) ? at[key] : undefined), parent)
   return typeof value === 'string' ? value : undefined

@@ -15,26 +15,37 @@ import { findUnit, systemUnitFolders, UnitFile } from './unit-file.ts'
  * manifest, a configuration file or an environment file. Throws a `CommandError`.
  */
 export function readEtcdDeployment(file: string, unitFolders: readonly string[] = systemUnitFolders): EtcdDeployment {
+  // A bare name that is not a file here, such as `etcd.service`, is looked up among the installed units.
   const isUnitName = file === basename(file) && !existsSync(file)
   if (isUnitName) return fromInstalledUnit(file, unitFolders)
 
   const text = readDeploymentFile(file)
   const lines = text.split('\n').map((line) => line.trim())
   // The first line that is neither empty nor a comment.
-  const first = lines.find((line) => /^[^#;]/.test(line))
-  const beginsWithSection = /^\[[A-Z][\w-]*\]$/.test(first ?? '')
+  const firstLine = lines.find((line) => /^[^#;]/.test(line))
+
+  // A unit begins with a section header, such as `[Unit]`.
+  const beginsWithSection = /^\[[A-Z][\w-]*\]$/.test(firstLine ?? '')
   if (beginsWithSection) return fromUnit(new UnitFile(file, unitFolders))
 
-  const beginsLikeYaml = /^(---|%YAML|\{|"?[\w-]+"?:)/.test(first ?? '')
+  // YAML begins with a document marker, a brace or `key:`. A file with content but no `NAME=` line cannot be an
+  // environment file, so it also goes to the YAML parser, which says what is wrong with it.
+  const beginsLikeYaml = /^(---|%YAML|\{|"?[\w-]+"?:)/.test(firstLine ?? '')
   const hasAssignment = lines.some((line) => /^(export\s+)?\w+\s*=/.test(line))
-  if (beginsLikeYaml || (first !== undefined && !hasAssignment)) return fromYaml(text, file)
+  if (beginsLikeYaml || (firstLine !== undefined && !hasAssignment)) return fromYaml(text, file)
 
-  // It is an environment file. If the installed etcd.service uses it, read that unit instead: Debian's unit sets the
-  // name and the data directory itself, so its environment file alone would mislead.
-  const path = findUnit('etcd.service', unitFolders)
-  const unit = path === undefined ? undefined : new UnitFile(path, unitFolders)
-  const isOfUnit = unit !== undefined && environmentFilesOf(unit).includes(resolve(file))
-  return isOfUnit ? fromUnit(unit) : fromEnvironmentFile(text, file)
+  return fromEnvironmentFileOrItsUnit(text, file, unitFolders)
+}
+
+/**
+ * An environment file may have only some of etcd's settings: Debian's unit, for example, sets the name and the data
+ * directory itself. So if the installed etcd.service uses this file, the whole unit is read instead.
+ */
+function fromEnvironmentFileOrItsUnit(text: string, file: string, unitFolders: readonly string[]): EtcdDeployment {
+  const unitPath = findUnit('etcd.service', unitFolders)
+  const unit = unitPath === undefined ? undefined : new UnitFile(unitPath, unitFolders)
+  const isUsedByUnit = unit !== undefined && environmentFilesOf(unit).includes(resolve(file))
+  return isUsedByUnit ? fromUnit(unit) : fromEnvironmentFile(text, file)
 }
 
 /** As with systemctl, the name may lack its suffix. */
@@ -69,11 +80,13 @@ function documentsIn(text: string, file: string): unknown[] {
       return contents === null ? [] : [contents]
     } catch (error) {
       if (!isError(error)) throw error
-      throw unrecognized(file, ` (${error.message.replace(/:?\n.*/s, '')})`)
+      const summary = error.message.replace(/:?\n.*/s, '') // The later lines quote the file.
+      throw unrecognized(file, ` (${summary})`)
     }
   })
 }
 
+/** `why` is appended to the message, and may be empty. */
 function unrecognized(file: string, why: string): UsageError {
   return new UsageError(
     `${file} is not a systemd unit, a Pod manifest, a configuration file or an environment file${why}`,

@@ -11,12 +11,17 @@ import { checkImageUser } from './image-user.ts'
 /** Completes the options of a parsed command from its `--config-file`. */
 type ReadConfigFile = (command: Command) => Promise<void>
 
-interface Settings extends Pick<EtcdDeployment, 'variables'> {
+/** Some or all of etcd's settings. */
+interface Settings {
   /** Each flag with its separate value, if any, such as `['--name', 'a']`. */
   readonly flags: readonly (readonly string[])[]
+  readonly variables: Readonly<Record<string, string>>
 }
 
-interface Checked {
+/** The member's options, or the message with which Synod would refuse to start. */
+type Resolution = { readonly options: StartOptions } | { readonly refusal: string }
+
+interface CheckedSettings {
   readonly findings: Finding[]
   /** Missing if the settings are too incomplete to check the machine with them. */
   readonly options?: StartOptions
@@ -31,8 +36,10 @@ export async function checkEtcdSettings(
   file: string,
   etcd: EtcdDeployment,
   readConfigFile: ReadConfigFile,
-): Promise<Checked> {
-  const checked = await checkEach(file, etcd, async (command) => {
+): Promise<CheckedSettings> {
+  // The paths in etcd's settings may be relative to its working directory, or inside its container. `etcd.locate`
+  // translates them. The configuration file must be translated first, because it has more settings.
+  const checked = await resolveAcceptedSettings(file, etcd, async (command) => {
     const { configFile } = command.opts<StartOptions>()
     if (configFile !== undefined) command.setOptionValueWithSource('configFile', etcd.locate(configFile), 'cli')
     await readConfigFile(command)
@@ -40,7 +47,7 @@ export async function checkEtcdSettings(
   const findings = [...etcd.findings, ...checked.findings]
   if (checked.options === undefined) return { findings }
 
-  // Translate the paths, except that of the configuration file, which was translated above.
+  // Now translate all other paths, which are the options whose names end in `File` or `Dir`.
   const paths = Object.entries(checked.options).flatMap(([key, value]) =>
     /(?<!config)File$|Dir$/.test(key) && typeof value === 'string' ? [[key, etcd.locate(value)] as const] : [],
   )
@@ -49,13 +56,16 @@ export async function checkEtcdSettings(
   return { findings, options }
 }
 
-/** Reports each setting that Synod refuses, and resolves the others. Below, a string result is a refusal's message. */
-async function checkEach(
+/**
+ * Reports each setting that Synod refuses, and resolves the others. It returns no options if they would mostly be
+ * defaults that the real member does not have, because checking the machine with those would mislead.
+ */
+async function resolveAcceptedSettings(
   file: string,
   { args, variables, unresolved }: EtcdDeployment,
   readConfigFile: ReadConfigFile,
-): Promise<Checked> {
-  const flags = groupFlags(args)
+): Promise<CheckedSettings> {
+  const all = { flags: groupFlags(args), variables }
   const findings = unresolved.map((name) =>
     problem('settings', `${name} gets its value from outside ${file}`, 'check a copy that has the value written out'),
   )
@@ -63,39 +73,52 @@ async function checkEach(
     findings.push(problem('settings', why, `change it in ${file}`))
   }
 
-  let options = await resolveSettings({ flags, variables }, readConfigFile)
-  if (typeof options === 'string') {
-    // Startup stops at the first refusal, so try each setting alone.
-    const isAccepted = async (setting: Settings): Promise<boolean> => {
-      const result = await resolveSettings(setting, readConfigFile)
-      if (typeof result === 'string') reportRefusal(result)
-      return typeof result !== 'string'
-    }
-    const accepted: { flags: (readonly string[])[]; variables: Record<string, string> } = { flags: [], variables: {} }
-    for (const flag of flags) if (await isAccepted({ flags: [flag], variables: {} })) accepted.flags.push(flag)
-    for (const [name, value] of Object.entries(variables))
-      if (await isAccepted({ flags: [], variables: { [name]: value } })) accepted.variables[name] = value
-
-    // Nothing is left, as when the only flag names an unreadable configuration file. Return no options, or else the
-    // member would be checked with defaults that it does not have. The same goes for unresolved values, below.
+  let resolution = await resolveSettings(all, readConfigFile)
+  if ('refusal' in resolution) {
+    // That is only the first refusal. Find them all, and try again without the refused settings.
+    const accepted = await tryEachSetting(all, readConfigFile, reportRefusal)
+    // Nothing may be left, as when the only flag names an unreadable configuration file.
     if (accepted.flags.length === 0 && Object.keys(accepted.variables).length === 0) return { findings }
-    options = await resolveSettings(accepted, readConfigFile)
+    resolution = await resolveSettings(accepted, readConfigFile)
   }
 
-  if (typeof options === 'string') reportRefusal(options)
-  return typeof options === 'string' || unresolved.length > 0 ? { findings } : { findings, options }
+  if ('refusal' in resolution) {
+    // Each setting is accepted alone, but their combination is not.
+    reportRefusal(resolution.refusal)
+    return { findings }
+  }
+  return unresolved.length > 0 ? { findings } : { findings, options: resolution.options }
 }
 
-/** Returns the message if the settings are refused. */
-async function resolveSettings(
-  { flags, variables }: Settings,
+/** Tries each flag and each variable alone. Reports those that Synod refuses, and returns the others. */
+async function tryEachSetting(
+  settings: Settings,
   readConfigFile: ReadConfigFile,
-): Promise<StartOptions | string> {
+  reportRefusal: (why: string) => void,
+): Promise<Settings> {
+  const flags: (readonly string[])[] = []
+  for (const flag of settings.flags) {
+    const resolution = await resolveSettings({ flags: [flag], variables: {} }, readConfigFile)
+    if ('refusal' in resolution) reportRefusal(resolution.refusal)
+    else flags.push(flag)
+  }
+
+  const variables: Record<string, string> = {}
+  for (const [name, value] of Object.entries(settings.variables)) {
+    const resolution = await resolveSettings({ flags: [], variables: { [name]: value } }, readConfigFile)
+    if ('refusal' in resolution) reportRefusal(resolution.refusal)
+    else variables[name] = value
+  }
+  return { flags, variables }
+}
+
+/** Parses the settings with the code of `synod etcd`, without printing anything. */
+async function resolveSettings({ flags, variables }: Settings, readConfigFile: ReadConfigFile): Promise<Resolution> {
   const ignoreOutput = (): undefined => undefined
   try {
-    return await etcdOptions(flags.flat(), variables, readConfigFile, ignoreOutput)
+    return { options: await etcdOptions(flags.flat(), variables, readConfigFile, ignoreOutput) }
   } catch (error) {
-    if (error instanceof CommandError || error instanceof CommanderError) return error.message.replace(/^error: /, '')
-    throw error
+    if (!(error instanceof CommandError || error instanceof CommanderError)) throw error
+    return { refusal: error.message.replace(/^error: /, '') }
   }
 }

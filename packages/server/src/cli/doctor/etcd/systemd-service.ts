@@ -13,6 +13,10 @@ import { splitWords, type UnitFile } from './unit-file.ts'
 /**
  * Derives the command line and the environment that systemd gives etcd, for `synod doctor --etcd`. The rules are those
  * of systemd.service(5). File names with wildcards ("patterns") are not followed, and are reported as unresolved.
+ *
+ * `unit.all(KEY)` returns all values of a setting, and `unit.last(KEY)` the one that is in effect. `unit.expand`
+ * replaces systemd's specifiers, such as `%H` for the host name, and records those it does not know in
+ * `unknownSpecifiers`.
  */
 export function fromUnit(unit: UnitFile): EtcdDeployment {
   const files = environmentFilesOf(unit)
@@ -29,16 +33,18 @@ export function fromUnit(unit: UnitFile): EtcdDeployment {
     unresolved: [
       ...patterns,
       ...unit.unknownSpecifiers,
+      // These variables are inherited from systemd's own environment, which cannot be seen from here.
       ...unit.all('PassEnvironment').flatMap(splitWords).filter(isSettingVariable),
     ],
     findings: [
       ok('unit', `read ${[...unit.files, ...files].join(', ')}`),
       ...unit.findings,
       ...findings,
-      ...checkUnit(unit),
+      ...checkCompatibility(unit),
     ],
     locate: (path) => resolve(directory, path),
-    memoryBytes: bytesOf(unit.last('MemoryMax') ?? unit.last('MemoryLimit') ?? ''),
+    // `MemoryLimit` is the older name of `MemoryMax`.
+    memoryBytes: parseMemoryLimit(unit.last('MemoryMax') ?? unit.last('MemoryLimit') ?? ''),
     runsAsImageUser: false,
   }
 }
@@ -54,7 +60,7 @@ export function environmentFilesOf(unit: UnitFile): string[] {
   })
 }
 
-/** A file that this user may not look for is not missing: systemd reads it as root. */
+/** Whether the file does not exist. "Permission denied" does not count, because systemd reads the file as root. */
 function isMissing(file: string): boolean {
   try {
     accessSync(file)
@@ -85,6 +91,7 @@ function environmentOf(unit: UnitFile, files: readonly string[]): ReturnType<typ
     for (const finding of read.findings) findings.push(finding)
   }
 
+  // `UnsetEnvironment=` removes a variable by its name, or only if it has a given value.
   const unset = new Set(unit.all('UnsetEnvironment').flatMap(splitWords))
   for (const [name, value] of values) if (unset.has(name) || unset.has(`${name}=${value}`)) values.delete(name)
   return { values, findings }
@@ -93,9 +100,12 @@ function environmentOf(unit: UnitFile, files: readonly string[]): ReturnType<typ
 /** Returns etcd's arguments from `ExecStart=`, which may run `etcd` or `synod etcd`. */
 function argumentsOf(unit: UnitFile, values: ReadonlyMap<string, string>): string[] {
   const [first = '', ...rest] = splitWords(unit.last('ExecStart') ?? '').map((word) => unit.expand(word))
-  // Of the prefixes before the program, `@` means that the next word is argv[0], and `:` turns off substitution.
+
+  // The program's path may have prefix characters, of which two matter here. `@` means that the next word is not an
+  // argument but the name of the process, and `:` turns off the substitution of variables.
   const [, prefixes = '', program = ''] = /^([-@:+!]*)(.*)/s.exec(first) ?? []
-  const words = rest.slice(prefixes.includes('@') ? 1 : 0)
+  const words = prefixes.includes('@') ? rest.slice(1) : rest
+  // For `synod etcd`, this also takes the subcommand off the arguments.
   const command = basename(program) === 'synod' ? words.shift() : basename(program)
   if (command !== 'etcd') {
     const advice = "check a copy whose ExecStart= has etcd's own command line"
@@ -106,7 +116,10 @@ function argumentsOf(unit: UnitFile, values: ReadonlyMap<string, string>): strin
   return words.flatMap((word) => substituteVariables(word, values))
 }
 
-/** `$NAME` as a whole word is split into words, and `${NAME}` is not. `$$` is a dollar sign. */
+/**
+ * Substitutes variables in one word, by systemd's rules. A word that is just `$NAME` becomes the words of the value,
+ * which may be none or several. `${NAME}` is replaced within its word, and `$$` stands for a dollar sign.
+ */
 function substituteVariables(word: string, values: ReadonlyMap<string, string>): string[] {
   if (/^\$\w+$/.test(word)) return splitWords(values.get(word.slice(1)) ?? '')
 
@@ -115,11 +128,12 @@ function substituteVariables(word: string, values: ReadonlyMap<string, string>):
 }
 
 /** Finds the settings under which etcd runs, but Synod does not. */
-function checkUnit(unit: UnitFile): Finding[] {
+function checkCompatibility(unit: UnitFile): Finding[] {
   const findings: Finding[] = []
+
+  // With Type=notify, systemd waits for a datagram that says "ready". If this Node.js cannot send one, Synod has a
+  // child process do it. But systemd accepts the datagram from a child only with NotifyAccess=all.
   const notifies = unit.last('Type')?.startsWith('notify') === true
-  // Where Node.js cannot send to systemd's socket, Synod does so through a child process. systemd accepts that only
-  // with NotifyAccess=all.
   if (notifies && unit.last('NotifyAccess') !== 'all' && !canSendDatagrams()) {
     const found = `the start would time out, because on Node.js ${process.versions.node} a helper process reports readiness`
     findings.push(
@@ -133,11 +147,13 @@ function checkUnit(unit: UnitFile): Finding[] {
   return findings
 }
 
+const exponentByUnit: Readonly<Record<string, number>> = { K: 1, M: 2, G: 3, T: 4 }
+
 /** Parses a memory limit such as `512M` or `50%`. Anything else means no limit. */
-function bytesOf(limit: string): number {
+function parseMemoryLimit(limit: string): number {
   const [, count, unit = ''] = /^(\d+(?:\.\d+)?)\s*([KMGT%]?)$/.exec(limit) ?? []
   if (count === undefined) return Infinity
-  // The position of the unit is its exponent: K is 1, M is 2, and so on. No unit gives 0.
-  const unitBytes = unit === '%' ? totalmem() / 100 : 1024 ** ' KMGT'.indexOf(unit)
+
+  const unitBytes = unit === '%' ? totalmem() / 100 : 1024 ** (exponentByUnit[unit] ?? 0)
   return Number(count) * unitBytes
 }

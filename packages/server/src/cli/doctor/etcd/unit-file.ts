@@ -7,7 +7,7 @@ import { readDeploymentFile } from './deployment.ts'
 // Parses systemd's units, so that `synod doctor --etcd` can see how etcd is started. See systemd.unit(5) and
 // systemd.syntax(7). A "drop-in" is a file NAME.service.d/*.conf that adds to a unit or overrides its settings.
 
-/** In order of precedence. `systemctl set-property` writes to the first. */
+/** Where systemd looks for units, in order of precedence. */
 export const systemUnitFolders: readonly string[] = [
   '/etc/systemd/system.control',
   ...['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map((root) => `${root}/systemd/system`),
@@ -29,19 +29,28 @@ export class UnitFile {
   readonly name: string
   /** The unit's own file, and then its drop-ins in the order in which they apply. */
   readonly files: readonly string[]
+  /** Warnings about lines that systemd would ignore. */
   readonly findings: Finding[] = []
-  /** The specifiers that `expand` has met and does not know. */
+  /** The specifiers, such as `%U`, that `expand` could not replace. */
   readonly unknownSpecifiers: Set<string> = new Set()
   /** The values of each setting in [Service], in order. */
   private readonly settings = new Map<string, string[]>()
 
-  /** A file outside `folders` is a copy, to which the installed drop-ins do not apply. */
+  /**
+   * Reads the unit at `path`. `folders` are the places where systemd looks for units.
+   *
+   * If the file is in one of them, the unit is installed, and is read as systemd would read it: a file of the same name
+   * in an earlier folder takes precedence, and the drop-ins of all folders apply. Any other file is a copy that the
+   * user wants checked, so only the drop-ins beside it apply.
+   */
   constructor(path: string, folders: readonly string[], name: string = basename(path)) {
+    // A copy may have any file name.
     this.name = name.endsWith('.service') ? name : 'etcd.service'
+
     const unitFolder = realpathSync(dirname(path))
     const isInstalled = folders.some((folder) => existsSync(folder) && realpathSync(folder) === unitFolder)
-    const main = isInstalled ? (findUnit(name, folders) ?? path) : path
-    this.files = [main, ...dropInsOf(name, isInstalled ? folders : [unitFolder])]
+    const mainFile = isInstalled ? (findUnit(name, folders) ?? path) : path
+    this.files = [mainFile, ...dropInsOf(name, isInstalled ? folders : [unitFolder])]
 
     for (const file of this.files) this.read(file)
   }
@@ -57,10 +66,14 @@ export class UnitFile {
 
   /** Replaces systemd's specifiers, such as `%H` for the host name. An unknown one is kept, and recorded. */
   expand(text: string): string {
+    // For `etcd@a.service`, the stem is `etcd@a`, the prefix is `etcd`, and the instance is `a`.
     const stem = this.name.replace(/\.service$/, '')
     const [prefix, instance] = stem.split('@')
-    // A template such as `etcd@.service` does not say what its instance (%i) is. An ordinary unit has an empty one.
-    const names = { n: this.name, N: stem, p: prefix, i: instance === '' ? undefined : (instance ?? '') }
+    // An ordinary unit has an empty instance. For a template such as `etcd@.service`, the instance is unknown.
+    const isTemplate = instance === ''
+
+    // The values by the specifier's letter, as listed in systemd.unit(5).
+    const names = { n: this.name, N: stem, p: prefix, i: isTemplate ? undefined : (instance ?? '') }
     const folders = { S: '/var/lib', E: '/etc', C: '/var/cache', L: '/var/log', t: '/run' }
     const host = { H: hostname(), l: hostname().split('.')[0] }
     const known: Record<string, string | undefined> = { ...names, ...folders, ...host, '%': '%' }
@@ -73,42 +86,62 @@ export class UnitFile {
 
   private read(file: string): void {
     let section = ''
-    // The earlier parts of a line that backslashes continue.
-    let continued = ''
-    for (const [i, written] of `${readDeploymentFile(file)}\n`.split('\n').entries()) {
-      const isComment = /^\s*[#;]/.test(written)
-      if (isComment) continue
-      // A doubled backslash is a literal one, and does not continue the line.
-      const isContinued = written.replaceAll('\\\\', '').endsWith('\\')
-      if (isContinued) {
-        continued += `${written.slice(0, -1)} `
-        continue
-      }
-
-      const line = (continued + written).trim()
-      continued = ''
-      const [, key, value = ''] = /^([A-Z][\w-]*)\s*=\s*(.*)/.exec(line) ?? []
+    for (const { line, lineNumber } of logicalLines(readDeploymentFile(file))) {
       const isSectionHeader = /^\[.*\]$/.test(line)
-      // Other sections have their own settings, which are skipped silently. But warn of a line that is no setting, that
-      // comes before any section, or that clearly belongs in [Service].
-      const isMisplaced = key === undefined || section === '' || /^(Exec|Environment)/.test(key)
-      if (isSectionHeader) section = line
-      else if (key !== undefined && section === '[Service]')
+      const [, key, value = ''] = /^([A-Z][\w-]*)\s*=\s*(.*)/.exec(line) ?? []
+
+      if (isSectionHeader) {
+        section = line
+      } else if (key !== undefined && section === '[Service]') {
+        // An empty value resets the setting.
         this.settings.set(key, value === '' ? [] : [...this.all(key), value])
-      else if (line !== '' && isMisplaced) {
-        const found = `${file}, line ${i + 1} is not a setting of its section, so systemd and this check ignore it`
+      } else if (line !== '' && isMistake(key, section)) {
+        const found = `${file}, line ${lineNumber} is not a setting of its section, so systemd and this check ignore it`
         this.findings.push(warning('file', found, 'correct or remove the line'))
       }
     }
   }
 }
 
+/**
+ * Judges a line that is not a setting in [Service]. Other sections have settings of their own, which are fine. But it
+ * is a mistake if the line is no setting at all (it has no `key`), comes before any section, or clearly belongs in
+ * [Service].
+ */
+function isMistake(key: string | undefined, section: string): boolean {
+  return key === undefined || section === '' || /^(Exec|Environment)/.test(key)
+}
+
+/**
+ * Drops comments, and joins each line that ends in a backslash with the next. A joined line has its last part's number.
+ */
+function logicalLines(text: string): { readonly line: string; readonly lineNumber: number }[] {
+  const lines = []
+  let earlierParts = ''
+  // The added newline completes a last line that ends in a backslash.
+  for (const [i, written] of `${text}\n`.split('\n').entries()) {
+    const isComment = /^\s*[#;]/.test(written)
+    if (isComment) continue
+
+    // A doubled backslash is a literal one, and does not continue the line.
+    const isContinued = written.replaceAll('\\\\', '').endsWith('\\')
+    if (isContinued) {
+      earlierParts += `${written.slice(0, -1)} `
+    } else {
+      lines.push({ line: (earlierParts + written).trim(), lineNumber: i + 1 })
+      earlierParts = ''
+    }
+  }
+  return lines
+}
+
 /** Drop-ins apply in the order of their names. Of two with the same name, only the first that is found counts. */
 function dropInsOf(name: string, folders: readonly string[]): string[] {
+  // The drop-ins in `service.d` apply to all services.
   const units = [name, templateOf(name), 'service']
   const directories = units.flatMap((unit) => folders.map((folder) => join(folder, `${unit}.d`)))
 
-  // In reverse, so that an earlier directory overwrites a later one's file.
+  // Go through the directories in reverse, so that a file from an earlier one is the last to be put in the map.
   const pathByName = new Map<string, string>()
   for (const directory of directories.filter(existsSync).toReversed()) {
     for (const file of readdirSync(directory))
@@ -123,15 +156,17 @@ const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', s: ' ', t:
 
 /** Splits text at spaces, except within quotes, and replaces escape sequences. */
 export function splitWords(text: string): string[] {
+  // A word is a run of adjacent parts, such as `--name="a b"`.
   const words = text.match(new RegExp(`(?:${wordPart.source})+`, 'gs')) ?? []
   return words.map((word) => {
+    // Only one of the three groups matches, so this leaves each part's contents without its quotes.
     const unquoted = word.replaceAll(wordPart, '$1$2$3')
-    return unquoted.replaceAll(/\\(x[\da-fA-F]{2}|.)/gs, (_, code: string) => unescaped(code))
+    return unquoted.replaceAll(/\\(x[\da-fA-F]{2}|.)/gs, (_, code: string) => decodeEscape(code))
   })
 }
 
 /** `code` is what follows a backslash: one character, or a hexadecimal byte such as `x41`. */
-function unescaped(code: string): string {
+function decodeEscape(code: string): string {
   if (code.length > 1) return String.fromCodePoint(Number(`0${code}`)) // `x41` becomes the number 0x41.
   return escapes[code] ?? code
 }
