@@ -1,20 +1,29 @@
-// Demonstrates the impossibility result of Fischer, Lynch and Paterson (FLP) on Paxos, lemma by lemma. A schedule is a
-// sequence of events. A configuration is bivalent if both 0 and 1 can still be decided from it, and univalent
-// otherwise.
+// Fischer, Lynch and Paterson (FLP) proved that every asynchronous consensus protocol that tolerates a crash has a run
+// in which it never decides. This file follows their proof on this library's Paxos, and collects the evidence.
+//
+// A "configuration" is the state of the whole system. An "event" delivers a message or fires a timer, and a "schedule"
+// is a sequence of events. The "valence" of a configuration says which values can still be decided from it: it is
+// "bivalent" if both 0 and 1 can, and "univalent" if only one can. The proof has three steps:
+//
+// - Lemma 2: some initial configuration is bivalent.
+// - Lemma 3: from a bivalent configuration, any pending event can happen without losing bivalence, provided that a
+//   suitable schedule comes first.
+// - The theorem: applying Lemma 3 again and again delivers every message, and yet nobody ever decides.
 
 import { present } from '../../core/index.ts'
 import { flpSpace, termination } from './flp-model.ts'
 import { fairRun, keepBivalent, type FairRun } from './fair-run.ts'
-import { Valences, valenceText } from './valence.ts'
+import { Valences, valenceText, type Configuration } from './valence.ts'
 
-/** A step of a path, as the model checker describes it. */
+/** An event in the form that the model checker can replay. */
 export interface ToldStep {
+  /** The event's text, such as `a: the timer election fires`. */
   readonly event: string
-  /** Which one is meant, if several events have this text. */
+  /** If several possible events have this text, the position of the intended one among them, counting from 0. */
   readonly alternative: number
 }
 
-/** The results of the search for FLP's execution. */
+/** The evidence for each step of the proof. Inputs are written as one bit per participant, such as "011". */
 export interface Exhibit {
   /** Lemma 2: the valence of each initial configuration, by its input bits. */
   readonly initial: readonly { readonly inputs: string; readonly valence: string }[]
@@ -22,12 +31,13 @@ export interface Exhibit {
   readonly inputs: string
   /** Two schedules from that configuration that decide different values. */
   readonly witnesses: { readonly '0': readonly ToldStep[]; readonly '1': readonly ToldStep[] }
-  /** Lemma 3: for each pending event, a schedule after which the event leads to a bivalent configuration. */
+  /** Lemma 3: each event that is pending at the start, with the schedule that must come `before` it. */
   readonly kept: readonly { readonly event: string; readonly before: readonly string[] }[]
   /** The theorem: a run in which each message is delivered, and no participant ever decides. */
   readonly run: FairRun
+  /** The events of `run`, for a replay. */
   readonly path: readonly ToldStep[]
-  /** The property that the run violates. */
+  /** The name of the property that the run violates, which is termination. */
   readonly property: string
 }
 
@@ -45,6 +55,7 @@ export function exhibitFlp(participants: number, steps: number): Exhibit {
   const valences = valencesOf(inputs)
   const { space } = valences
   const start = valences.initial()
+  // The valence comes with its proof: for each of the two values, a schedule that decides it.
   const { '0': decidingZero = [], '1': decidingOne = [] } = valences.of(start)
 
   // Lemma 3: each pending event can happen without losing bivalence.
@@ -73,28 +84,30 @@ export function initialValence(inputs: string): string {
   return valenceText(valences.of(valences.initial()))
 }
 
-/** Returns the object that computes valences, for participants with these input bits. */
+/** Returns a `Valences`, which explores the configurations that follow from these input bits. */
 function valencesOf(inputs: string): Valences {
   return new Valences(flpSpace(inputs))
 }
 
+/** Converts events, which are numbers in the model's state space, to their texts. */
 function describePath({ space }: Valences, events: readonly number[]): ToldStep[] {
   return events.map((event) => ({ event: space.eventText(event), alternative: 0 }))
 }
 
 /**
- * One stage of a run as a tree. The waiting event alone would have led to a univalent configuration, so other events
- * come first.
+ * One stage of the never-deciding run, as a tree that can be drawn. The run consists of stages, each of which ends with
+ * the event that has waited longest. If that event alone would lead to a univalent configuration, the stage makes a
+ * "detour": other events come first.
  */
 export interface ValenceTree {
   /** The number of events before this stage. */
   readonly depth: number
-  /** The waiting event. */
+  /** The event that has waited longest, with which the stage ends. */
   readonly waiting: string
   readonly steps: readonly TreeStep[]
 }
 
-/** A bivalent configuration on the way, with all possible events and the one that happens. */
+/** A bivalent configuration within the stage. It has a branch for each possible event, of which the run takes one. */
 export interface TreeStep {
   readonly branches: readonly { readonly event: string; readonly valence: string; readonly isTaken: boolean }[]
 }
@@ -102,41 +115,47 @@ export interface TreeStep {
 /** The length of the run in which `firstDetour` searches. */
 const detourSearchSteps = 60
 
-/**
- * The first stage in which the event that had waited longest would have led to a univalent configuration. If there is
- * no such stage, the tree has no steps.
- */
+/** Returns the first stage of the run that makes a detour. If there is no such stage, the tree has no steps. */
 export function firstDetour(inputs: string): ValenceTree {
   const valences = valencesOf(inputs)
-  const { space } = valences
   let configuration = valences.initial()
   const run = fairRun(valences, configuration, detourSearchSteps)
-  const advance = (event: number): void => {
-    configuration = present(valences.apply(configuration, event), 'each event of the run can happen')
-  }
 
+  // Replay the run, one stage at a time. `run.stages` has the position in `run.events` at which each stage ends.
   let depth = 0
-  for (const end of run.stages) {
-    // A stage ends with the event that has waited longest. Any events before it are the detour.
-    const stage = run.events.slice(depth, end)
-    const waiting = present(stage.at(-1), 'a stage has an event')
-    if (stage.length === 1) {
-      advance(waiting)
-      depth = end
-      continue
+  for (const stageEnd of run.stages) {
+    const stageEvents = run.events.slice(depth, stageEnd)
+    const waiting = present(stageEvents.at(-1), 'a stage has an event')
+
+    const hasDetour = stageEvents.length > 1
+    if (hasDetour) {
+      const steps = treeSteps(valences, configuration, stageEvents)
+      return { depth, waiting: valences.space.eventText(waiting), steps }
     }
 
-    const steps: TreeStep[] = []
-    for (const taken of stage) {
-      const branches = valences.successors(configuration).map((next) => ({
-        event: space.eventText(next.event),
-        valence: valenceText(valences.of(next.after)),
-        isTaken: next.event === taken,
-      }))
-      steps.push({ branches })
-      advance(taken)
-    }
-    return { depth, waiting: space.eventText(waiting), steps }
+    configuration = afterEvent(valences, configuration, waiting)
+    depth = stageEnd
   }
   return { depth, waiting: '', steps: [] }
+}
+
+/** Replays the events of a stage, and lists at each step all the events that were possible. */
+function treeSteps(valences: Valences, from: Configuration, stageEvents: readonly number[]): TreeStep[] {
+  const steps: TreeStep[] = []
+  let configuration = from
+
+  for (const taken of stageEvents) {
+    const branches = valences.successors(configuration).map(({ event, after }) => ({
+      event: valences.space.eventText(event),
+      valence: valenceText(valences.of(after)),
+      isTaken: event === taken,
+    }))
+    steps.push({ branches })
+    configuration = afterEvent(valences, configuration, taken)
+  }
+  return steps
+}
+
+function afterEvent(valences: Valences, from: Configuration, event: number): Configuration {
+  return present(valences.apply(from, event), 'each event of the run can happen')
 }

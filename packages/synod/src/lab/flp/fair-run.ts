@@ -1,18 +1,22 @@
-// Builds the run from the proof by Fischer, Lynch and Paterson (FLP): every message is delivered, but nobody ever
-// decides. It keeps the configuration bivalent, which means that both 0 and 1 can still be decided. Their Lemma 3 says
-// that any pending event can happen without losing bivalence, if suitable other events (a schedule) come first.
+// Builds the run from the impossibility proof by Fischer, Lynch and Paterson (FLP). The run is fair, in that every
+// message is delivered, and yet nobody ever decides.
 //
-// An event is a number, which stands for the delivery of a message or the firing of a timer.
+// A "configuration" is the state of the whole system. An "event" is a number that stands for the delivery of a message
+// or the firing of a timer, and a "schedule" is a sequence of events. A configuration is "bivalent" if both 0 and 1 can
+// still be decided from it. FLP's Lemma 3 says that any pending event can happen without losing bivalence, provided
+// that a suitable schedule comes first. The run applies this lemma again and again.
 
 import { assert, present } from '../../core/index.ts'
 import { isBivalent, isDelivery, type Configuration, type Next, type Valence, type Valences } from './valence.ts'
 
-/** Lemma 3 for one event: after this schedule and the event, the configuration is bivalent. */
-export interface Kept {
+/** A way to let `event` happen that keeps the configuration bivalent. */
+export interface BivalentStage {
   readonly event: number
-  /** The schedule, excluding the event itself. */
+  /** The schedule that must come first. It is empty if the event can happen at once. */
   readonly before: readonly number[]
+  /** The configuration after that schedule and the event. */
   readonly after: Configuration
+  /** The proof that `after` is bivalent: a schedule that decides 0, and one that decides 1. */
   readonly valence: Valence
 }
 
@@ -22,64 +26,71 @@ const scheduleLengthMax = 6
 const configurationsMax = 400
 
 /**
- * Searches for a witness to FLP's Lemma 3: a short schedule from a bivalent configuration, after which `event` leads to
- * another bivalent one. Returns undefined if there is none within the limits. Timers and events at the same participant
- * are tried first, because all others commute with `event`.
+ * Applies Lemma 3: searches for a short schedule from a bivalent configuration, after which `event` leads to another
+ * bivalent one. Returns undefined if there is none within the limits above.
  */
-export function keepBivalent(valences: Valences, from: Configuration, event: number): Kept | undefined {
+export function keepBivalent(valences: Valences, from: Configuration, event: number): BivalentStage | undefined {
   const { space } = valences
-  const matters = (other: number): boolean => !isDelivery(other) || space.actor(other) === space.actor(event)
-  return searchSchedule(valences, from, event, matters) ?? searchSchedule(valences, from, event, () => true)
+
+  // A delivery to another participant gives the same result whether it comes before or after `event`, so it is unlikely
+  // to help. The first search therefore uses only timers, and deliveries to the participant (`actor`) of `event`.
+  const isPromising = (other: number): boolean => !isDelivery(other) || space.actor(other) === space.actor(event)
+  const anyEvent = (): boolean => true
+  return searchSchedule(valences, from, event, isPromising) ?? searchSchedule(valences, from, event, anyEvent)
 }
 
 /** A configuration that the search has reached, and the schedule that leads to it. */
 interface Reached {
-  readonly at: Configuration
-  readonly before: readonly number[]
+  readonly configuration: Configuration
+  readonly schedule: readonly number[]
 }
 
-/** Searches breadth first, through the events that `matters` accepts. Returns undefined if it reaches its limits. */
+/** Tries the schedules that consist of events that `mayUse` accepts, the shortest first. */
 function searchSchedule(
   valences: Valences,
   from: Configuration,
   event: number,
-  matters: (other: number) => boolean,
-): Kept | undefined {
-  let level: readonly Reached[] = [{ at: from, before: [] }]
+  mayUse: (other: number) => boolean,
+): BivalentStage | undefined {
+  let frontier: readonly Reached[] = [{ configuration: from, schedule: [] }]
+  // A configuration is an array of integers, so joining them gives a key.
   const seen = new Set<string>([from.join()])
 
   for (let length = 0; length <= scheduleLengthMax && seen.size < configurationsMax; length++) {
-    const longer: Reached[] = []
-    for (const { at, before } of level) {
-      const possible = valences.successors(at)
+    const nextFrontier: Reached[] = []
+
+    for (const { configuration, schedule } of frontier) {
+      // Try `event` after this schedule. If the schedule has made the event impossible, it is a dead end.
+      const possible = valences.successors(configuration)
       const after = possible.find((next) => next.event === event)?.after
       if (after === undefined) continue
 
       const valence = valences.of(after)
-      if (isBivalent(valence)) return { event, before, after, valence }
+      if (isBivalent(valence)) return { event, before: schedule, after, valence }
 
+      // The event would lose bivalence here, so extend the schedule by each of the other events.
       for (const next of possible) {
-        if (next.event === event || !matters(next.event)) continue
+        if (next.event === event || !mayUse(next.event)) continue
         const key = next.after.join()
         if (seen.has(key)) continue
         seen.add(key)
-        longer.push({ at: next.after, before: [...before, next.event] })
+        nextFrontier.push({ configuration: next.after, schedule: [...schedule, next.event] })
       }
     }
-    level = longer
+    frontier = nextFrontier
   }
   return undefined
 }
 
 /**
- * A run as FLP constructs it: each stage delivers the message that has waited longest. A timer fires only if that keeps
- * the configuration bivalent, or if no message is in flight.
+ * A run as FLP constructs it. It consists of stages, and each stage ends by delivering the message that has waited
+ * longest. A timer fires only if that is needed to keep the configuration bivalent, or if no message is in flight.
  */
 export interface FairRun {
   readonly events: readonly number[]
-  /** The number of events at the end of each stage. */
+  /** For each stage, the position in `events` at which it ends. */
   readonly stages: readonly number[]
-  /** The number of stages in which the event alone would have led to a univalent configuration. */
+  /** The number of stages in which other events had to come before the longest-waiting one. */
   readonly detours: number
   /** The longest time for which a message had to wait, in steps. */
   readonly longestWait: number
@@ -95,13 +106,13 @@ export function fairRun(valences: Valences, from: Configuration, steps: number):
   waiting.update(valences.successors(configuration), 0)
 
   while (events.length < steps) {
-    const kept = present(
+    const stage = present(
       keepBivalent(valences, configuration, waiting.oldest()),
       'Lemma 3: a schedule keeps it bivalent',
     )
-    if (kept.before.length > 0) detours++
+    if (stage.before.length > 0) detours++
 
-    for (const event of [...kept.before, kept.event]) {
+    for (const event of [...stage.before, stage.event]) {
       configuration = present(valences.apply(configuration, event), 'each event of the schedule can happen')
       assert(valences.decided(configuration) === undefined, 'no process decides in a bivalent configuration')
       events.push(event)
@@ -116,7 +127,7 @@ export function fairRun(valences: Valences, from: Configuration, steps: number):
 
 /** Tracks how long each event has been pending. */
 export class Waiting {
-  /** The step at which each event became enabled, oldest first. */
+  /** For each pending event, the step at which it became possible. The map's order is oldest first. */
   private since = new Map<number, number>()
   /** The most steps that any delivered message has waited. */
   longest = 0
@@ -129,8 +140,8 @@ export class Waiting {
   }
 
   /**
-   * An event that is still possible after it has happened counts as a new one: a duplicate message, or a timer that was
-   * set again.
+   * Stops tracking an event that has happened. It may still be possible afterwards, if its message has a duplicate or
+   * its timer was set again. The next `update` then tracks it as a new event.
    */
   happened(event: number, step: number): void {
     if (isDelivery(event)) this.longest = Math.max(this.longest, step - (this.since.get(event) ?? step))
@@ -142,7 +153,7 @@ export class Waiting {
     return step - (this.since.get(event) ?? step)
   }
 
-  /** The message that has waited longest, or else the timer that has. */
+  /** Returns the delivery that has waited longest. If no message is in flight, returns the oldest timer. */
   oldest(): number {
     const pending = [...this.since.keys()]
     return present(pending.find(isDelivery) ?? pending[0], 'some event must be enabled')

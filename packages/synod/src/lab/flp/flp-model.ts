@@ -14,21 +14,23 @@ import { defaultPaxosOptions, Paxos, type PaxosEnvironment, type PaxosState } fr
 import { decidedValues } from '../model-checking/properties.ts'
 import { nodeNames } from '../simulation/node-names.ts'
 
-/** All values that were ever decided: '0' and '1'. */
+/** The history that the model checker keeps with each state: which of the values '0' and '1' were ever decided. */
 export interface FlpPast {
   readonly decided: readonly string[]
 }
 
+/** The model's state space, which lists the events that are possible in each state. */
 export type FlpSpace = ActorSpace<Paxos, PaxosEnvironment, FlpPast>
 
 /** The names of the reachability properties for the two decisions. */
 export const decides = { '0': '0 is decided', '1': '1 is decided' } as const
-/** Violated while no participant has decided. FLP proves that this can last forever in a fair schedule. */
+/** The name of the property that is violated while nobody has decided. FLP proves that this can last forever. */
 export const termination = 'somebody has decided'
 
-const options = { ...defaultPaxosOptions, acceptedTo: 'proposer' } as const
+/** An acceptor reports what it has accepted only to the proposer, and not to all participants. */
+const paxosOptions = { ...defaultPaxosOptions, acceptedTo: 'proposer' } as const
 
-/** Proposes its input at startup. */
+/** A Paxos participant that proposes its input bit as soon as it starts. */
 class ProposesAtStart extends Paxos {
   private readonly input: string
 
@@ -39,25 +41,31 @@ class ProposesAtStart extends Paxos {
 
   override start(): void {
     super.start()
+    // Paxos decides on commands, so wrap the bit in one. Its origin and checksum derive from the bit too, so that two
+    // participants with the same input propose the same command.
     const bytes = encodeUtf8(this.input)
     this.propose({ origin: this.input, sequence: 1, checksum: Number(this.input), bytes })
   }
 }
 
 /**
- * Paxos in the model of FLP: each participant begins with a bit, nothing is bounded, messages arrive in any order, an
- * armed timer may fire at any time (a step without a message), and a delivery without effect is a step as well. A
- * crashed participant takes no more steps.
+ * Returns Paxos under the assumptions of FLP. `inputs` has one bit for each participant, such as "011".
+ *
+ * Nothing is bounded, and a timer that is set may fire at any time, which FLP calls a step without a message. A crash
+ * needs no event of its own: a crashed participant just takes no more steps.
  */
 export function flpSpace(inputs: string): FlpSpace {
   const nodes = nodeNames(inputs.length)
   const system: System<Paxos, PaxosEnvironment, FlpPast> = {
     nodes,
-    make: (env, self) => new ProposesAtStart(inputs[nodes.indexOf(self)] ?? '0', env, nodes, options),
+    make: (env, self) => new ProposesAtStart(inputs[nodes.indexOf(self)] ?? '0', env, nodes, paxosOptions),
     // The methods of the environment whose calls are recorded in the history.
     abilities: ['decide'],
+    // Messages arrive in any order.
     network: 'multiset',
+    // A delivery counts as a step even if it has no effect.
     everyDelivery: true,
+    // A write to disk is durable immediately.
     sync: 'at once',
     history: decidedValues(({ bytes }) => decodeUtf8(bytes)),
     properties: [
@@ -79,6 +87,7 @@ function undecided({ history }: Situation<PaxosState, FlpPast>): string | undefi
 export const explorableFlp: Explorable = describeModel({
   name: 'flp',
   description: 'Builds a fair run of Paxos that never decides (Fischer, Lynch and Paterson)',
+  // The command's options. `integer` takes a help text, a default, a minimum and a maximum.
   bounds: {
     participants: integer('Number of participants, one of which may crash', 3, 3, 4),
     steps: integer('Minimum length of the run', 1000, 1, 5000),

@@ -1,16 +1,23 @@
+// In the impossibility proof by Fischer, Lynch and Paterson (FLP), an adversary chooses the order of events so that
+// Paxos never decides. It may delay any message, but must not lose one. It keeps every configuration (state of the
+// system) "bivalent", which means that both 0 and 1 can still be decided. From a "0-valent" or "1-valent"
+// configuration, only that one value can.
+//
+// An event is a number that stands for the delivery of a message or the firing of a timer. A path is a list of events.
+
 import type { NodeId } from '../../core/index.ts'
 import { Waiting } from './fair-run.ts'
 import type { FlpSpace } from './flp-model.ts'
 import type { ToldStep } from './exhibit.ts'
 import { Valences, valenceText, type Configuration, type Next } from './valence.ts'
 
-/** The choice that FLP's adversary faces between two steps. It may delay any message, but must not lose one. */
+/** The choice that the adversary faces between two steps of a path. */
 export interface SchedulerChoice {
-  /** The path's next event, or undefined at its end. */
+  /** The event that the adversary chooses, which is the path's next one. Undefined at the end of the path. */
   readonly next: number | undefined
   /** The event that has been pending longest. It is a message if any is in flight. */
   readonly oldest: number
-  /** The number of steps for which it has been pending. */
+  /** The number of steps for which the oldest event has been pending. */
   readonly waited: number
   /** The valence if the oldest event came now: `bivalent`, `0-valent` or `1-valent`. */
   readonly valence: string
@@ -18,7 +25,7 @@ export interface SchedulerChoice {
   readonly futures: readonly Future[]
 }
 
-/** A schedule that ends in a decision. */
+/** A sequence of further events that ends with a decision for `value`. */
 export interface Future {
   readonly value: string
   /** The participants that take steps in it. */
@@ -32,23 +39,24 @@ interface ChoicePoint extends Pick<SchedulerChoice, 'next' | 'oldest' | 'waited'
 }
 
 /**
- * Explains the choices with which the adversary of Fischer, Lynch and Paterson (FLP) keeps Paxos from deciding. It
- * replays a path of events, and computes for a given step what would happen if the oldest pending event came now. A
- * configuration is bivalent if both 0 and 1 can still be decided, and 0-valent or 1-valent otherwise.
+ * Explains the adversary's choices along a given path. It replays the path as far as needed, and computes what would
+ * happen if the adversary let the oldest pending event come next.
  */
 export class FlpScheduler {
+  /** Explores configurations, and finds out which values can be decided from each. */
   private readonly valences: Valences
   private readonly path: readonly ToldStep[]
+  /** Tracks how long each event has been pending. */
   private readonly waiting = new Waiting()
-  /** One entry for each step that has been replayed so far. */
+  /** The part of the path that has been replayed. `points[n]` is the configuration after n steps. */
   private readonly points: ChoicePoint[] = []
   /** The configuration that the replay has reached. */
-  private now: Configuration
+  private current: Configuration
 
   constructor(space: FlpSpace, path: readonly ToldStep[]) {
     this.valences = new Valences(space)
     this.path = path
-    this.now = this.valences.initial()
+    this.current = this.valences.initial()
   }
 
   /**
@@ -57,7 +65,7 @@ export class FlpScheduler {
    */
   *consider(step: number): Generator<void, SchedulerChoice | undefined> {
     while (this.points.length <= step) {
-      if (!this.replayStep()) return undefined
+      if (!this.appendPoint()) return undefined
       yield
     }
 
@@ -66,45 +74,55 @@ export class FlpScheduler {
     if (point === undefined || afterOldest === undefined) return undefined
 
     const { next, oldest, waited, configuration } = point
-    const { space } = this.valences
-    const schedules = yield* this.valences.search(configuration)
-    const futures = (['0', '1'] as const).flatMap((value) => {
-      const events = schedules[value]
-      if (events === undefined) return []
-      const actors = space.nodes.filter((id) => events.some((event) => space.actor(event) === id))
-      return [{ value, actors }]
-    })
+    const futures = yield* this.futuresOf(configuration)
 
     const valenceAfterOldest = yield* this.valences.search(afterOldest)
     return { next, oldest, waited, futures, valence: valenceText(valenceAfterOldest) }
   }
 
-  /** Advances by one step. Returns false if the path has ended, or is no longer possible with the current code. */
-  private replayStep(): boolean {
-    const { waiting, valences, path, points } = this
+  /** Searches for one future in which 0 is decided, and one in which 1 is. Returns those that it finds. */
+  private *futuresOf(configuration: Configuration): Generator<void, Future[]> {
+    const { space } = this.valences
+    const eventsByValue = yield* this.valences.search(configuration)
+
+    return (['0', '1'] as const).flatMap((value) => {
+      const events = eventsByValue[value]
+      if (events === undefined) return []
+      const actors = space.nodes.filter((id) => events.some((event) => space.actor(event) === id))
+      return [{ value, actors }]
+    })
+  }
+
+  /**
+   * Replays one more step, and appends its result to `points`. Returns false if the path has ended, or if its next
+   * event is impossible because the path was recorded with other code.
+   */
+  private appendPoint(): boolean {
+    const { waiting, valences, points } = this
     const step = points.length
+
+    // The first point is the initial configuration. Each later one results from the event chosen at the point before.
     const previous = points.at(-1)
     if (previous !== undefined) {
       const reached = previous.possible.find(({ event }) => event === previous.next)
       if (reached === undefined) return false
-      this.now = reached.after
+      this.current = reached.after
       waiting.happened(reached.event, step)
     }
 
-    const possible = valences.successors(this.now)
+    const possible = valences.successors(this.current)
     waiting.update(possible, step)
 
-    const pathStep = path[step]
-    // Several events may have the same text, and `alternative` selects one of them.
-    const named = possible.filter(({ event }) => valences.space.eventText(event) === pathStep?.event)
+    const next = this.eventOnPath(step, possible)
     const oldest = waiting.oldest()
-    points.push({
-      next: named[pathStep?.alternative ?? 0]?.event,
-      oldest,
-      waited: waiting.waited(oldest, step),
-      configuration: this.now,
-      possible,
-    })
+    points.push({ next, oldest, waited: waiting.waited(oldest, step), configuration: this.current, possible })
     return true
+  }
+
+  /** Finds the path's event among the possible ones. The path has its text, and a position in case several match. */
+  private eventOnPath(step: number, possible: readonly Next[]): number | undefined {
+    const pathStep = this.path[step]
+    const matching = possible.filter(({ event }) => this.valences.space.eventText(event) === pathStep?.event)
+    return matching[pathStep?.alternative ?? 0]?.event
   }
 }

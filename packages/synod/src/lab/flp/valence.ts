@@ -5,7 +5,7 @@
 import { assert, choose, present, seeded, type NodeId, type RandomState } from '../../core/index.ts'
 import { decides, type FlpSpace } from './flp-model.ts'
 
-/** A configuration in the sense of FLP: all states, and all messages in flight. */
+/** The state of the whole system (all participants and all messages in flight), encoded by the model checker. */
 export type Configuration = Int32Array
 
 /** A possible event, and the configuration after it. */
@@ -14,25 +14,27 @@ export interface Next {
   readonly after: Configuration
 }
 
-/** Schedules from one configuration that end in a decision, one for each value for which one was found. */
+/** Which values can be decided from a configuration. Each value that can has a schedule that decides it, as proof. */
 export interface Valence {
   readonly '0'?: readonly number[]
   readonly '1'?: readonly number[]
 }
 
 /** How many schedules are tried before a configuration counts as univalent. */
-const tries = 18
+const schedulesMax = 18
 /** The maximum length of a schedule. */
 const stepsMax = 60
 
 /**
- * Estimates valences. A configuration is proved bivalent by two schedules that decide differently, with at most one
- * crash each. Univalence is not proved: it means only that no second schedule was found.
+ * Finds out which values can be decided from a configuration, by trying a few schedules with at most one crash each.
+ * Two schedules that decide differently prove that it is bivalent. "Univalent" is only an estimate: it means that no
+ * schedule for the other value was found.
  */
 export class Valences {
+  /** The model's state space, which enumerates events and evaluates the model's properties. */
   readonly space: FlpSpace
   private readonly nodes: readonly NodeId[]
-  /** The bit that `space.judge` sets if 0 is decided, and the one for 1. */
+  /** `space.judge` reports properties as a bit mask. These are the bits of "0 is decided" and of "1 is decided". */
   private readonly decisionBits: readonly [number, number]
 
   constructor(space: FlpSpace) {
@@ -42,7 +44,9 @@ export class Valences {
     this.decisionBits = [bit(decides['0']), bit(decides['1'])]
   }
 
+  /** Returns the initial configuration. */
   initial(): Configuration {
+    // The space passes each initial state to a callback, in a buffer that it reuses. Keep a copy of the first.
     let start: Configuration | undefined
     this.space.starts((state) => {
       start ??= state.slice()
@@ -50,8 +54,9 @@ export class Valences {
     return present(start, 'a space has an initial state')
   }
 
+  /** Returns all events that are possible in a configuration. */
   successors(from: Configuration): Next[] {
-    // The space's encoding may have become wider since this configuration was reached.
+    // The space's encoding grows as it meets new states, so an older configuration may need padding with zeros.
     const padded = new Int32Array(Math.max(this.space.width, from.length))
     padded.set(from)
 
@@ -62,10 +67,12 @@ export class Valences {
     return all
   }
 
+  /** Returns the configuration after an event, or undefined if the event is not possible. */
   apply(from: Configuration, event: number): Configuration | undefined {
     return this.successors(from).find((next) => next.event === event)?.after
   }
 
+  /** Returns the value that has been decided in a configuration, if any. */
   decided(configuration: Configuration): '0' | '1' | undefined {
     const [zeroBit, oneBit] = this.decisionBits
     const bits = this.space.judge(configuration, zeroBit | oneBit)
@@ -73,7 +80,7 @@ export class Valences {
     return (bits & zeroBit) === 0 ? '1' : '0'
   }
 
-  /** Runs `search` to its end. */
+  /** Returns the valence of a configuration. */
   of(from: Configuration): Valence {
     const search = this.search(from)
     for (;;) {
@@ -82,11 +89,11 @@ export class Valences {
     }
   }
 
-  /** The search itself. It yields after each schedule to let a page render. */
+  /** Does the work of `of` in pieces: it yields after each schedule, so that a web page can render meanwhile. */
   *search(from: Configuration): Generator<void, Valence> {
     const found: { '0'?: readonly number[]; '1'?: readonly number[] } = {}
-    for (let seed = 0; seed < tries; seed++) {
-      const schedule = this.probe(from, seed)
+    for (let seed = 0; seed < schedulesMax; seed++) {
+      const schedule = this.tryToDecide(from, seed)
       if (schedule !== undefined) found[schedule.value] ??= schedule.events
       if (isBivalent(found)) break
       yield
@@ -95,58 +102,61 @@ export class Valences {
   }
 
   /**
-   * A schedule that leads to a decision quickly: the seed chooses a favored participant and a crashed one. The favored
-   * one's timer fires first, so that its ballot is the highest; then messages to and from it are delivered before all
-   * others.
+   * Tries one schedule, and returns it with the value that it decides. Returns undefined if it decides nothing within
+   * `stepsMax` steps. To decide quickly, the schedule favors one participant, whose ballot is meant to win.
    */
-  private probe(from: Configuration, seed: number): { value: '0' | '1'; events: number[] } | undefined {
+  private tryToDecide(from: Configuration, seed: number): { value: '0' | '1'; events: number[] } | undefined {
+    // Successive seeds go through all pairs of a favored participant and a crashed one. Undefined means no crash.
     const { nodes } = this
     const favored = present(nodes[seed % nodes.length], 'there are participants')
-    // The last candidate stands for a schedule without a crash.
     const crashCandidates = [...nodes.filter((id) => id !== favored), undefined]
     const crashed = crashCandidates[Math.floor(seed / nodes.length) % nodes.length]
 
     const stream = seeded(seed)
     const events: number[] = []
-    let now = from
+    let configuration = from
 
     for (let step = 0; step < stepsMax; step++) {
-      const value = this.decided(now)
+      const value = this.decided(configuration)
       if (value !== undefined) return { value, events }
 
-      const possible = this.successors(now).filter(({ event }) => this.space.actor(event) !== crashed)
+      const possible = this.successors(configuration).filter(({ event }) => this.space.actor(event) !== crashed)
       const next = this.chooseEvent(possible, favored, step === 0, stream)
       if (next === undefined) return undefined
 
       events.push(next.event)
-      now = next.after
+      configuration = next.after
     }
     return undefined
   }
 
+  /** Chooses the event that best helps the favored participant to decide, or undefined if there is none. */
   private chooseEvent(
     possible: readonly Next[],
     favored: NodeId,
-    isFirst: boolean,
+    isFirstStep: boolean,
     stream: RandomState,
   ): Next | undefined {
-    const isTimer = ({ event }: Next): boolean => !isDelivery(event)
-    const hasFavoredBallot = ({ event }: Next): boolean => this.space.eventText(event).includes(`"id":"${favored}"`)
+    // Begin with the favored participant's timer, which makes it start a new, higher ballot.
+    const favoredTimer = possible.find(({ event }) => !isDelivery(event) && this.space.actor(event) === favored)
+    if (isFirstStep && favoredTimer !== undefined) return favoredTimer
 
-    const timer = possible.find((next) => isTimer(next) && this.space.actor(next.event) === favored)
-    if (isFirst && timer !== undefined) return timer
+    // Then deliver the messages of its ballots. An event's text includes the ballot as JSON, with its owner as `id`.
+    const deliveries = possible.filter(({ event }) => isDelivery(event))
+    const preferred = deliveries.filter(({ event }) => this.space.eventText(event).includes(`"id":"${favored}"`))
+    if (preferred.length > 0) {
+      // Take one of the last three. Those are the newest, and so belong to the current ballot.
+      const fromEnd = choose(stream, Math.min(3, preferred.length))
+      return preferred[preferred.length - 1 - fromEnd]
+    }
 
-    const messages = possible.filter((next) => !isTimer(next))
-    const preferred = messages.filter(hasFavoredBallot)
-    // Prefers the newest messages, which belong to the current ballot.
-    if (preferred.length > 0) return preferred[preferred.length - 1 - choose(stream, Math.min(3, preferred.length))]
-
-    if (timer !== undefined) return timer
-    return messages[choose(stream, messages.length)]
+    // Its ballot has no messages left. Let it start another, or failing that, deliver any message.
+    if (favoredTimer !== undefined) return favoredTimer
+    return deliveries[choose(stream, deliveries.length)]
   }
 }
 
-/** Events are numbered as in `ActorSpace`: the lowest two bits give the kind, which is 0 for a delivery. */
+/** Whether an event delivers a message. The lowest two bits of an event's number give its kind, and 0 is a delivery. */
 export function isDelivery(event: number): boolean {
   return (event & 3) === 0
 }

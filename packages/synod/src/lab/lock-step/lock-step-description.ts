@@ -1,3 +1,7 @@
+// The types with which a synchronous ("lock-step") broadcast algorithm, such as Dolev-Strong, is described to the
+// simulator. One node, the sender, proposes a value. All nodes then exchange messages for f + 1 rounds and decide,
+// where f is the number of faulty nodes to tolerate. A Byzantine node is also called a liar.
+
 import type { Codec, Milliseconds, NodeId } from '../../core/index.ts'
 import type {
   FinalProperty,
@@ -13,11 +17,11 @@ import type { FaultType, ParticipantNode, Plan, Situation } from '../../simulato
 import type { RoundRule } from './round-checks.ts'
 import type { Attacks } from './traitors.ts'
 
-/** Settings that are generated from the seed, or fixed by a scenario. */
+/** The settings of one run. They are drawn from its seed, or fixed by a scenario. */
 export interface LockStepSettings extends Timing {
   /** The node that proposes the value. */
   readonly sender: NodeId
-  /** The number of faulty nodes that the algorithm is configured for. */
+  /** f: the number of faulty nodes that the algorithm is configured for. */
   readonly faults: number
   /** The Byzantine nodes. */
   readonly liars: readonly NodeId[]
@@ -28,6 +32,7 @@ export interface LockStepSettings extends Timing {
 /** Describes a synchronous algorithm with f + 1 rounds to the simulator. */
 export interface LockStepDescription<State, Message> {
   readonly name: string
+  /** Encodes the messages, and the one record (`Joined`) with which a node notes on disk that it takes part. */
   readonly codec: Codec<LockStepMessage<Message>, Joined>
   /** The cluster sizes to draw from. */
   readonly sizes: readonly number[]
@@ -35,18 +40,19 @@ export interface LockStepDescription<State, Message> {
   readonly faultsOf: (nodes: number) => number
   /** The values that the sender may propose. */
   readonly values: readonly Value[]
+  /** Creates the algorithm for one node. */
   readonly make: (
     env: SigningEnvironment,
     nodes: readonly NodeId[],
     settings: LockStepSettings,
   ) => Synchronous<State, Message>
-  /** Returns the message that a Byzantine node sends in place of the correct one. It can sign only with its own key. */
+  /** Rewrites a correct message so that it carries `value`, as a liar would. The liar has only its own signing key. */
   readonly lie: (env: SigningEnvironment, message: Message, value: Value) => Message
-  /** The types of fault that the simulator may inject. (`LockStepSettings.faults` is a number of nodes instead.) */
+  /** The types of fault that the simulator may inject, such as `crash`. */
   readonly faults: readonly FaultType[]
   /** The algorithm's own properties, which must hold after the last round. */
   readonly properties: readonly FinalProperty<State>[]
-  /** Coverage goals. They see only honest nodes. */
+  /** Coverage goals: states that an honest node must reach in at least one of many runs. */
   readonly situations: readonly Situation<SimulatedLockStep<State, Message>>[]
   /** @internal Strategies for Byzantine nodes that work together. Default: none. */
   readonly attacks?: Attacks<Message>
@@ -59,7 +65,10 @@ export type SimulatedLockStep<State, Message> = ParticipantNode<LockStepState<St
 
 /** The time scale of a run, from which delays and the durations of faults are derived. */
 export const pace: Milliseconds = 400
-/** The default delay bound. In random runs, a frame takes at most a fifth of `pace`, and a sync a few milliseconds. */
+/**
+ * The default timing assumptions: a message takes at most `delayMax`, and clocks do not drift. Random runs stay well
+ * within this delay, because there a message takes at most a fifth of `pace`, and a disk sync a few milliseconds.
+ */
 export const bound: Timing = { delayMax: pace / 2, driftMax: 0 }
 
 /** A plan's settings, with defaults for those that it lacks. */
@@ -73,6 +82,7 @@ export function settingsOf<State, Message>(
 
 /** An upper bound on the time from the first proposal to the last decision. */
 export function longestRun({ faults, delayMax }: LockStepSettings): Milliseconds {
+  // A round takes about twice `delayMax`. Allow three times, and one extra round for the nodes that begin late.
   const rounds = faults + 1
   return (rounds + 1) * 3 * delayMax
 }

@@ -10,9 +10,14 @@ import type {
 } from '../../protocols/lock-step/index.ts'
 import { VirtualSignatures } from '../../simulator/index.ts'
 
-// A model of any synchronous (lock-step) algorithm, such as Dolev-Strong or OM(m), for the model checker. It runs the
-// rounds directly, without timers. In a round's first step, all honest nodes send. Then they receive, one node per
-// step: its honest messages, together with any messages from the traitors, which have seen all traffic by then.
+// A model of any synchronous (lock-step) broadcast algorithm, such as Dolev-Strong or OM(m), for the model checker. It
+// runs the rounds directly, without timers. A "traitor" is a Byzantine node. It has no state and runs no code: the
+// model instead tries all the messages that the traitors could send.
+//
+// A round consists of these steps:
+//
+// 1. All honest nodes send, in a single step. The traitors read everything that is sent.
+// 2. The honest nodes receive, one node per step. A node gets its honest messages, and whatever the traitors add.
 
 /** A message from an honest node. */
 export interface Sent<Message> extends Incoming<Message> {
@@ -27,6 +32,7 @@ export interface TraitorView<Message, Memory> {
   /** The honest messages that reach this node in time in this round. */
   readonly timely: readonly Incoming<Message>[]
   readonly memory: Memory
+  /** Simulated signatures, with which the traitors can sign. */
   readonly signatures: VirtualSignatures
 }
 
@@ -34,22 +40,24 @@ export interface TraitorView<Message, Memory> {
 export interface LockStepModel<State, Message, Memory> {
   readonly nodes: readonly NodeId[]
   readonly sender: NodeId
+  /** Creates the algorithm for one node. */
   readonly make: (env: SigningEnvironment) => Synchronous<State, Message>
   /** The sets of traitors to try. */
   readonly traitors: readonly (readonly NodeId[])[]
   /** The inputs to try if the sender is honest. */
   readonly values: readonly Value[]
-  /** The maximum number of honest messages that arrive after their round. */
+  /** How many honest messages of a run may miss their round, which breaks the assumption of synchrony. */
   readonly late: number
   /** Enumerates the message lists that a node may receive in a round. Each includes `timely`. */
   readonly deliveries: (view: TraitorView<Message, Memory>) => Iterable<readonly Incoming<Message>[]>
   /** Adds a round's honest messages to the traitors' memory, which is undefined at first. */
   readonly remember: (memory: Memory | undefined, sent: readonly Sent<Message>[]) => Memory
+  /** The properties that must hold after the last round. */
   readonly properties: readonly FinalProperty<State>[]
   readonly describeMessage: (message: Message) => string
 }
 
-/** The progress of a run. */
+/** The part of a run's state that belongs to no node. */
 interface Progress<Message, Memory> {
   readonly round: number
   /** The index of the node that receives next, or undefined at the start of a round, before anyone has sent. */
@@ -64,9 +72,13 @@ interface Progress<Message, Memory> {
 /** A node's state, or null for a traitor. */
 type NodeState<State> = State | null
 
+/**
+ * One state of the search. `processes` has the state of each node, and `shared` has the `Progress`. The model checker's
+ * own network is not used, so its message type is `never`.
+ */
 type RunState<State, Message, Memory> = ModelState<NodeState<State>, Progress<Message, Memory>, never>
 
-/** A transition to offer to the model checker. */
+/** Offers one possible step to the model checker. It takes the step's description, and the parts that change. */
 type TakeStep<State, Message, Memory> = Take<NodeState<State>, Progress<Message, Memory>, never>
 
 /** What the steps of one model share. */
@@ -77,7 +89,7 @@ interface Setup<State, Message, Memory> {
   readonly signatures: VirtualSignatures
 }
 
-/** A specification of a synchronous algorithm: the production class, combined with every possible traitor behavior. */
+/** Builds the model, which combines the algorithm's production code with every possible behavior of the traitors. */
 export function lockStepModel<State, Message, Memory>(
   parts: LockStepModel<State, Message, Memory>,
 ): Model<NodeState<State>, Progress<Message, Memory>, never> {
@@ -90,6 +102,7 @@ export function lockStepModel<State, Message, Memory>(
   return {
     initial: initialStates(parts, algorithms),
     names: nodes,
+    // The model checker calls this for each state, to learn which steps are possible there.
     actions(state, take) {
       const { round, turn } = state.shared
       if (round > rounds) return
@@ -103,8 +116,9 @@ export function lockStepModel<State, Message, Memory>(
         kind: 'always' as const,
         name,
         broken: (state: RunState<State, Message, Memory>) =>
-          state.shared.round > rounds ? broken(finished(nodes, algorithms, state)) : undefined,
+          state.shared.round > rounds ? broken(honestDecisions(nodes, algorithms, state)) : undefined,
       })),
+      // A `sometimes` property must hold in at least one state. This one shows that the search gets to the end.
       { kind: 'sometimes', name: 'all honest nodes have decided', seen: ({ shared }) => shared.round > rounds },
     ],
   }
@@ -125,6 +139,7 @@ function offerSending<State, Message, Memory>(
   const memory = parts.remember(shared.memory, sent)
   const firstReceiver = processes.findIndex((nodeState) => nodeState !== null)
 
+  // The description of a run's first step also says who the traitors are.
   const introduction = round > 1 ? '' : `${describeTraitors(traitorsAmong(parts.nodes, processes))}; `
   const action = `round ${round}: ${introduction}${describeSends(parts, sent)}`
   take(action, { shared: { ...shared, turn: firstReceiver, sent, memory } })
@@ -137,7 +152,7 @@ function offerDeliveries<State, Message, Memory>(
   turn: number,
   take: TakeStep<State, Message, Memory>,
 ): void {
-  const { round, late, memory } = shared
+  const { round, late: lateSoFar, memory } = shared
   const to = nodeAt(parts.nodes, turn)
   const nodeState = present(processes[turn] ?? undefined, 'an honest node has a state')
   const algorithm = present(algorithms[turn], 'each node has an algorithm')
@@ -147,20 +162,22 @@ function offerDeliveries<State, Message, Memory>(
   const nextReceiver = processes.findIndex((other, i) => i > turn && other !== null)
   const nextTurn = nextReceiver < 0 ? { round: round + 1, turn: undefined } : { turn: nextReceiver }
   const undelivered = shared.sent.filter((message) => message.to !== to)
-  const after = { ...shared, sent: undelivered, ...nextTurn }
+  const progressAfter = { ...shared, sent: undelivered, ...nextTurn }
 
-  // Many deliveries have the same effect, and only the first of them is offered.
-  const outcomes = new Set<string>()
-  for (const { timely, lost } of waysToDelay(shared.sent, to, parts.late - late)) {
+  // Try every choice of late messages, with every choice of the traitors. Many combinations lead to the same state, and
+  // only the first of those is offered.
+  const offered = new Set<string>()
+  const lateAllowed = parts.late - lateSoFar
+  for (const { timely, tooLate } of waysToDelay(shared.sent, to, lateAllowed)) {
     for (const received of parts.deliveries({ round, to, traitors, timely, memory, signatures })) {
       const nextState = algorithm.receive(nodeState, round, received)
-      const outcome = JSON.stringify([nextState, lost.length])
-      if (outcomes.has(outcome)) continue
-      outcomes.add(outcome)
+      const outcome = JSON.stringify([nextState, tooLate.length])
+      if (offered.has(outcome)) continue
+      offered.add(outcome)
 
-      take(`round ${round}: ${to} hears ${describeDelivery(parts, received, lost)}`, {
+      take(`round ${round}: ${to} hears ${describeDelivery(parts, received, tooLate)}`, {
         process: [turn, nextState],
-        shared: { ...after, late: late + lost.length },
+        shared: { ...progressAfter, late: lateSoFar + tooLate.length },
       })
     }
   }
@@ -175,7 +192,7 @@ function traitorsAmong<State>(nodes: readonly NodeId[], processes: readonly Node
 }
 
 /** The honest nodes with their decisions, after the last round. */
-function finished<State, Message, Memory>(
+function honestDecisions<State, Message, Memory>(
   nodes: readonly NodeId[],
   algorithms: readonly Synchronous<State, Message>[],
   { processes }: RunState<State, Message, Memory>,
@@ -188,15 +205,15 @@ function finished<State, Message, Memory>(
 
 /** One initial state for each set of traitors and each input. A traitorous sender needs no input. */
 function initialStates<State, Message, Memory>(
-  { nodes, sender, traitors, values, remember }: LockStepModel<State, Message, Memory>,
+  { nodes, sender, traitors: traitorSets, values, remember }: LockStepModel<State, Message, Memory>,
   algorithms: readonly Synchronous<State, Message>[],
 ): RunState<State, Message, Memory>[] {
-  return traitors.flatMap((faulty) => {
-    const inputs = faulty.includes(sender) ? [undefined] : values
+  return traitorSets.flatMap((traitors) => {
+    const inputs = traitors.includes(sender) ? [undefined] : values
     return inputs.map((input) => {
       const processes = algorithms.map((algorithm, i) => {
         const id = nodeAt(nodes, i)
-        if (faulty.includes(id)) return null
+        if (traitors.includes(id)) return null
         return algorithm.initial(id === sender ? input : undefined)
       })
       const shared = { round: 1, turn: undefined, sent: [], late: 0, memory: remember(undefined, []) }
@@ -215,18 +232,18 @@ function sentBy<State, Message>(
 }
 
 /**
- * Splits this round's honest messages to a node into `timely` ones and late ones, in every way that has at most
- * `lateMax` late ones. A late message is ignored by its receiver, so it counts as `lost`.
+ * Returns every way to split this round's honest messages to a node into those that arrive in time, and at most
+ * `lateMax` that do not. A node ignores a message that misses its round, so the model never delivers a late one.
  */
 function waysToDelay<Message>(
   sent: readonly Sent<Message>[],
   to: NodeId,
   lateMax: number,
-): { readonly timely: readonly Sent<Message>[]; readonly lost: readonly Sent<Message>[] }[] {
-  const all = sent.filter((message) => message.to === to)
-  return subsets(all)
-    .filter((lost) => lost.length <= lateMax)
-    .map((lost) => ({ timely: all.filter((message) => !lost.includes(message)), lost }))
+): { readonly timely: readonly Sent<Message>[]; readonly tooLate: readonly Sent<Message>[] }[] {
+  const incoming = sent.filter((message) => message.to === to)
+  return subsets(incoming)
+    .filter((tooLate) => tooLate.length <= lateMax)
+    .map((tooLate) => ({ timely: incoming.filter((message) => !tooLate.includes(message)), tooLate }))
 }
 
 /** All subsets, the empty one first. */
@@ -249,6 +266,7 @@ function describeTraitors(traitors: readonly NodeId[]): string {
   return traitors.length === 0 ? 'no traitor' : `traitors: ${traitors.join(', ')}`
 }
 
+/** Lists the receivers of each distinct message together, as in "a sends attack to b, c". */
 function describeSends<Message>({ describeMessage }: Describes<Message>, sent: readonly Sent<Message>[]): string {
   if (sent.length === 0) return 'no honest node sends anything'
 
@@ -263,14 +281,14 @@ function describeSends<Message>({ describeMessage }: Describes<Message>, sent: r
 function describeDelivery<Message>(
   { describeMessage }: Describes<Message>,
   received: readonly Incoming<Message>[],
-  lost: readonly Incoming<Message>[],
+  tooLate: readonly Incoming<Message>[],
 ): string {
   const texts = (messages: readonly Incoming<Message>[]): string =>
     messages.length === 0 ? 'nothing' : messages.map(({ message }) => describeMessage(message)).join(', ')
-  return texts(received) + (lost.length === 0 ? '' : `; too late comes ${texts(lost)}`)
+  return texts(received) + (tooLate.length === 0 ? '' : `; too late comes ${texts(tooLate)}`)
 }
 
-/** A state space that also lists what the model leaves out. */
+/** The model's state space, for a search. Its report also tells the user that the model has no timers. */
 export class LockStepSpace<State, Message, Memory> extends ModelSpace<
   NodeState<State>,
   Progress<Message, Memory>,

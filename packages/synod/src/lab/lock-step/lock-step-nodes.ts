@@ -11,87 +11,102 @@ import type { LockStepDescription, LockStepSettings } from './lock-step-descript
 import type { RoundChecks } from './round-checks.ts'
 import { treacherous, type Forgeries, type Strategy } from './traitors.ts'
 
-/** The name of the run's only broadcast. */
+/** Each broadcast has a name, its "instance". A simulated run has only this one. */
 const instance = 'simulated'
 
 /** What the nodes of one run share. */
-export interface LockStepCast<State, Message> {
+export interface LockStepRunParts<State, Message> {
+  /** The algorithm under test. */
   readonly description: LockStepDescription<State, Message>
   readonly nodes: readonly NodeId[]
+  /** The run's settings. `liars` lists the Byzantine nodes, and `attack` names their strategy. */
   readonly settings: LockStepSettings
+  /** Checks each round of the honest nodes. */
   readonly checks: RoundChecks<State, Message>
+  /** Remembers which of the Byzantine nodes' messages are invalid, for the checks. */
   readonly forgeries: Forgeries<Message>
-  /** The source of the traitors' choices. */
+  /** The random numbers for the Byzantine nodes' strategy. */
   readonly stream: RandomState
 }
 
 /**
- * Makes the nodes of one simulated run of a synchronous algorithm. Each runs in `LockStep`, which turns time into
- * rounds. An honest node's rounds are checked. A Byzantine node (a traitor) either changes its messages at random, or
- * follows a strategy that all traitors share.
+ * Creates the nodes of one simulated run of a synchronous broadcast algorithm. The algorithm itself knows only rounds.
+ * Each node runs it inside `LockStep`, which begins and ends the rounds by a timer. `LockStep` sends two types of
+ * message: `begin` announces the broadcast, and `said` carries one of the algorithm's messages for a round.
+ *
+ * A Byzantine node (a traitor) runs the same code, but its outgoing messages are changed. `overlay(env, methods)`
+ * returns an environment in which these methods are replaced.
  */
 export class LockStepNodes<State, Message> {
-  private readonly cast: LockStepCast<State, Message>
+  private readonly run: LockStepRunParts<State, Message>
   private readonly signatures = new VirtualSignatures()
-  /** The traitors' shared strategy, which is prepared when the first of them is made. */
+  /** The traitors' shared strategy, which is prepared when the first of them is created. */
   private strategy: Strategy<Message> | undefined
 
-  constructor(cast: LockStepCast<State, Message>) {
-    this.cast = cast
+  constructor(run: LockStepRunParts<State, Message>) {
+    this.run = run
   }
 
+  /** Creates the process of the node `env.self`. */
   make(env: LockStepEnvironment<Message>): LockStep<State, Message> {
-    const { description, nodes, settings, checks } = this.cast
+    const { description, nodes, settings } = this.run
     const signing = { self: env.self, ...this.signatures.port(env.self) }
     const algorithm = description.make(signing, nodes, settings)
-    if (settings.liars.includes(env.self)) return this.makeTraitor(env, signing, algorithm)
 
-    // Decisions are converted to JSON for the trace.
-    const honest = overlay(env, {
+    const isTraitor = settings.liars.includes(env.self)
+    return isTraitor ? this.makeTraitor(env, signing, algorithm) : this.makeHonest(env, algorithm)
+  }
+
+  private makeHonest(
+    env: LockStepEnvironment<Message>,
+    algorithm: Synchronous<State, Message>,
+  ): LockStep<State, Message> {
+    // The algorithm decides plain text, but the simulator's trace expects JSON.
+    const honestEnv = overlay(env, {
       decide: (index, term, command) => {
         const asJson = command && jsonCommand(decodeUtf8(command.bytes))
         env.decide(index, term, asJson)
       },
     } satisfies Partial<typeof env>)
-    return this.inLockStep(honest, checks.checked(env.self, algorithm))
+    return this.inLockStep(honestEnv, this.run.checks.checked(env.self, algorithm))
   }
 
+  /**
+   * In the `random` attack, each traitor corrupts its own messages as it sends them. In any other attack, a strategy
+   * that all traitors share decides what the algorithm sends in the first place.
+   */
   private makeTraitor(
     env: LockStepEnvironment<Message>,
     signing: SigningEnvironment,
     algorithm: Synchronous<State, Message>,
   ): LockStep<State, Message> {
-    const { description, settings, forgeries } = this.cast
+    const { description, settings, forgeries } = this.run
     const { attack = 'random' } = settings
 
-    const traitor = overlay(env, {
+    const traitorEnv = overlay(env, {
       send: (to, message) => {
-        // Traitors announce the instance to some nodes only, so that the others begin as late as possible.
         if (message.type === 'begin') {
+          // Announce the broadcast to only half of the nodes, so that the others begin as late as possible.
           if (env.choose(2) !== 0) env.send(to, message)
-          return
-        }
-
-        // A strategy has already replaced the algorithm's messages.
-        if (attack !== 'random') {
+        } else if (attack === 'random') {
+          const lie = randomLie(description, env, signing, message)
+          if (lie !== undefined) env.send(to, lie)
+        } else {
+          // The strategy has produced this message, so it is already a lie.
           env.send(to, message)
-          return
         }
-
-        const lie = randomLie(description, env, signing, message)
-        if (lie !== undefined) env.send(to, lie)
       },
-      // A Byzantine node's decision is not checked.
+      // A traitor's decision is not checked, so it is not reported.
       decide: () => undefined,
     } satisfies Partial<typeof env>)
-    if (attack === 'random') return this.inLockStep(traitor, algorithm)
+    if (attack === 'random') return this.inLockStep(traitorEnv, algorithm)
 
     this.strategy ??= this.prepareStrategy(attack)
-    return this.inLockStep(traitor, treacherous(algorithm, env.self, this.strategy, forgeries))
+    return this.inLockStep(traitorEnv, treacherous(algorithm, env.self, this.strategy, forgeries))
   }
 
   private prepareStrategy(attack: string): Strategy<Message> {
-    const { description, nodes, settings, stream } = this.cast
+    const { description, nodes, settings, stream } = this.run
     const { sender, liars } = settings
     const strategies = description.attacks?.strategies ?? {}
     const known = ['random', ...Object.keys(strategies)].join(', ')
@@ -111,16 +126,13 @@ export class LockStepNodes<State, Message> {
     env: LockStepEnvironment<Message>,
     algorithm: Synchronous<State, Message>,
   ): LockStep<State, Message> {
-    const { nodes, settings } = this.cast
+    const { nodes, settings } = this.run
     const { delayMax, driftMax } = settings
     return new LockStep(env, nodes, algorithm, { instance, delayMax, driftMax })
   }
 }
 
-/**
- * Randomly drops a message (returns undefined), passes it on, changes its value, or changes its value and its round. A
- * `said` message is one that carries the algorithm's content for a round.
- */
+/** Returns what a traitor sends instead of a correct message, or undefined if it sends nothing. */
 function randomLie<State, Message>(
   { lie, values }: LockStepDescription<State, Message>,
   env: LockStepEnvironment<Message>,
@@ -130,12 +142,16 @@ function randomLie<State, Message>(
   const value = values[env.choose(values.length)] ?? ''
   switch (env.choose(4)) {
     case 0:
+      // Drop the message.
       return undefined
     case 1:
+      // Tell the truth.
       return correct
     case 2:
+      // Change the value.
       return { ...correct, message: lie(signing, correct.message, value) }
     default:
+      // Change the value, and claim that the message belongs to one of the rounds 1 to 3.
       return { ...correct, round: 1 + env.choose(3), message: lie(signing, correct.message, value) }
   }
 }

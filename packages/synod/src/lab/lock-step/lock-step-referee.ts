@@ -7,9 +7,14 @@ import type { Referee } from '../simulation/referee.ts'
 const tolerance: Milliseconds = 0.001
 
 /**
- * Checks how an honest node of a synchronous algorithm begins and ends its rounds. The simulator calls it for each of
- * the node's records, messages and timers. A round must be long enough for all its messages to arrive, given the
- * longest message delay (`delayMax`) and the largest error in a clock's rate (`driftMax`).
+ * Checks how one honest node of a synchronous broadcast algorithm begins and ends its rounds. The simulator calls this
+ * referee whenever the node restores or persists a record, sends a message, or sets a timer. The rules are:
+ *
+ * - The node records on disk that it takes part before it sends anything, and sends nothing after a restart.
+ * - It tells all other nodes that the broadcast has begun, so that they begin at most one message delay later.
+ * - Each round lasts until all of that round's messages must have arrived.
+ *
+ * `timing` has the longest delay of a message (`delayMax`), and the largest error in a clock's rate (`driftMax`).
  */
 export class LockStepReferee implements Referee<LockStepMessage<unknown>, Joined> {
   private readonly id: NodeId
@@ -21,8 +26,10 @@ export class LockStepReferee implements Referee<LockStepMessage<unknown>, Joined
   private hasRecorded = false
   /** The nodes that this one has told that the broadcast has begun. */
   private readonly notified = new Set<NodeId>()
-  /** The times on the node's clock at which it began, and at which each round so far is due to end. */
-  private readonly boundaries: Milliseconds[] = []
+  /** When the node began its first round, by its own clock. */
+  private beganAt: Milliseconds | undefined
+  /** When the node's latest round is due to end, by its own clock. */
+  private roundEndsAt: Milliseconds | undefined
 
   constructor(id: NodeId, nodes: readonly NodeId[], timing: Timing, check: Check) {
     this.id = id
@@ -46,28 +53,31 @@ export class LockStepReferee implements Referee<LockStepMessage<unknown>, Joined
     if (message.type === 'begin') this.notified.add(to)
   }
 
-  /** Called when the node sets its timer, which it does once at the beginning of each round. */
+  /** Called when the node sets its timer to fire after `delay`, which it does at the beginning of each round. */
   armed(now: Milliseconds, delay: Milliseconds): void {
-    const { id, check, boundaries } = this
+    const { id, check } = this
     const { delayMax, driftMax } = this.timing
+    // Tell the simulator that this run has put the check to the test.
     check.markInForce()
 
     const uninformed = this.nodes.find((other) => other !== id && !this.notified.has(other))
     if (uninformed !== undefined) check.fail(`${id} has begun without telling ${uninformed}`)
 
-    const began = boundaries[0] ?? now
-    const due = boundaries.at(-1) ?? now
-    if (now - due > delayMax + tolerance) check.fail(`${id} goes on, although its timer was ${now - due} ms late`)
+    // This round was due to start when the previous one ended. A node that is much later than that must drop out.
+    const beganAt = this.beganAt ?? now
+    const dueToStart = this.roundEndsAt ?? now
+    const lateness = now - dueToStart
+    if (lateness > delayMax + tolerance) check.fail(`${id} goes on, although its timer was ${lateness} ms late`)
 
-    // Both times are real ones since this node began, in the worst case. The round's last message comes from a node
-    // that began `delayMax` later and has a slow clock, and takes `delayMax` to arrive. This node may have a fast
-    // clock.
-    const lastArrival = delayMax + (due - began) / (1 - driftMax) + delayMax
-    const end = (now + delay - began) / (1 + driftMax)
-    if (end + tolerance < lastArrival)
-      check.fail(`${id} may end a round after ${end} ms, but its messages may arrive after ${lastArrival} ms`)
+    // Compare two moments, each as the real time since this node began. The round's last message comes from a peer that
+    // began `delayMax` later and has a slow clock, and it takes `delayMax` to arrive. The round ends earliest if this
+    // node's own clock is fast.
+    const latestArrival = delayMax + (dueToStart - beganAt) / (1 - driftMax) + delayMax
+    const earliestEnd = (now + delay - beganAt) / (1 + driftMax)
+    if (earliestEnd + tolerance < latestArrival)
+      check.fail(`${id} may end a round after ${earliestEnd} ms, but its messages may arrive after ${latestArrival} ms`)
 
-    if (boundaries.length === 0) boundaries.push(now)
-    boundaries.push(now + delay)
+    this.beganAt = beganAt
+    this.roundEndsAt = now + delay
   }
 }

@@ -3,16 +3,22 @@ import { whenever } from '../simulation/situations.ts'
 import type { LockStepDescription, LockStepSettings, SimulatedLockStep } from './lock-step-description.ts'
 import type { Forgeries } from './traitors.ts'
 
-/** An algorithm's own coverage goals, and those that all synchronous algorithms share. Only honest nodes reach them. */
+/**
+ * Returns the coverage goals ("situations") of a synchronous broadcast algorithm: states that at least one of many
+ * simulated runs must reach. They are the algorithm's own goals, and those that all such algorithms share.
+ *
+ * `liars` are the run's Byzantine nodes, also called traitors, and f is the number of faulty nodes that it tolerates.
+ */
 export function lockStepSituations<State, Message>(
   { situations, attacks }: LockStepDescription<State, Message>,
-  { liars, faults }: LockStepSettings,
+  { liars, faults: f }: LockStepSettings,
   forgeries: Forgeries<Message>,
 ): readonly Situation<SimulatedLockStep<State, Message>>[] {
   type Node = SimulatedLockStep<State, Message>
 
-  // `heard` holds the messages that a node has received. A flaw is the way in which a traitor's message is invalid.
-  const hasFlaw = ({ state }: Node, flaw: string): boolean =>
+  // A node's state says whether it has `joined` the broadcast, which `round` it is in, and what it has `heard`.
+  // `forgeries` knows which of the traitors' messages are invalid, and why. That reason is the message's "flaw".
+  const hasHeardFlaw = ({ state }: Node, flaw: string): boolean =>
     state.heard.some(({ from, round, message }) => forgeries.flawOf(from, round, message) === flaw)
 
   const shared = [
@@ -20,18 +26,18 @@ export function lockStepSituations<State, Message>(
       'two honest nodes decide',
       (_, nodes) => nodes.filter(({ decided }) => decided.length > 0).length > 1,
     ),
-    whenever<Node>(
-      'f traitors take part, with f ≥ 2',
-      ({ state }) => state.joined && faults > 1 && liars.length === faults,
-    ),
+    whenever<Node>('f traitors take part, with f ≥ 2', ({ state }) => state.joined && f > 1 && liars.length === f),
     whenever<Node>('a message arrives before its round', ({ state }) =>
       state.heard.some(({ round }) => round > state.round),
     ),
     // A node that has joined the broadcast is in round 0 only if it has stopped taking part.
     whenever<Node>('a node drops out during the rounds', ({ state }) => state.joined && state.round === 0),
-    ...(attacks?.flaws ?? []).map((flaw) => whenever<Node>(`a message has ${flaw}`, (node) => hasFlaw(node, flaw))),
+    ...(attacks?.flaws ?? []).map((flaw) =>
+      whenever<Node>(`a message has ${flaw}`, (node) => hasHeardFlaw(node, flaw)),
+    ),
   ]
 
+  // Restrict each goal to the honest nodes. `watch` returns the function that tests a node after each event.
   return [...situations, ...shared].map(({ name, watch }) => ({
     name,
     watch: () => {

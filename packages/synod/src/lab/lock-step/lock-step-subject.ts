@@ -1,6 +1,10 @@
-// Turns the description of a synchronous algorithm, such as Dolev-Strong, into a subject (a system under test) for the
-// simulator. A run has one instance: one broadcast by the sender, in f + 1 rounds. Its guarantees hold only while
-// messages meet the delay bound, and at most f nodes are Byzantine (`liars`) or interrupted by a crash or a pause.
+// Turns the description of a synchronous broadcast algorithm, such as Dolev-Strong, into a "subject": a system that the
+// simulator can test. A run has one broadcast, by the node `settings.sender`, and takes f + 1 rounds. In the settings,
+// f is called `faults`.
+//
+// The guarantees hold only if every message arrives within the delay bound (`delayMax`), and at most f nodes are
+// faulty. A node is faulty if it is Byzantine (one of the `liars`), or if a crash or a pause "interrupts" it during the
+// rounds.
 
 import { type Invariant, type NodeId } from '../../core/index.ts'
 import {
@@ -51,20 +55,21 @@ type Node<State, Message> = SimulatedLockStep<State, Message>
 type LockStepParticipant<State, Message> = Participant<LockStep<State, Message>, LockStepMessage<Message>, Joined>
 export type LockStepSubject<State, Message> = Subject<LockStepParticipant<State, Message>, Node<State, Message>>
 type Run<State, Message> = SubjectRun<LockStepParticipant<State, Message>, Node<State, Message>>
+/** What the simulator gives to a run: its world of nodes and links, its clock, and a place to report violations. */
 type Stage<State, Message> = RunContext<LockStepParticipant<State, Message>>
 
 /** Creates the system under test for a synchronous algorithm, on links that respect its delay bound. */
 export function lockStepSubject<State, Message>(
   description: LockStepDescription<State, Message>,
 ): LockStepSubject<State, Message> {
-  const { name, sizes, values, faults } = description
+  const { name, sizes, values, faults: faultTypes } = description
   return {
     name,
     sizes,
     pace,
-    faults,
+    faults: faultTypes,
+    // The nodes write to disk, and the number of `frail` nodes, whose disk may lose data, is zero.
     durable: true,
-    // No node's disk may lose data.
     frail: () => 0,
     settings: (stream, nodes) => drawSettings(description, stream, nodes),
     operation: (stream) => ({ propose: pick(stream, values) }),
@@ -89,7 +94,8 @@ function play<State, Message>(
   const stream = stage.world.draws.for('traitors')
   const nodeFactory = new LockStepNodes({ description, nodes, settings, checks, forgeries, stream })
 
-  const described = withReferees<LockStep<State, Message>, LockStepMessage<Message>, Joined>(
+  // Describe the protocol in the simulator's general form. A referee checks what one node writes, sends and schedules.
+  const protocol = withReferees<LockStep<State, Message>, LockStepMessage<Message>, Joined>(
     {
       name,
       codec,
@@ -104,16 +110,18 @@ function play<State, Message>(
     },
     prepareReferees(nodes, settings, stage),
   )
-  const run = describeProtocol(described).play(plan, stage)
-  const faultsOverlapped = run.faultsOverlapped?.bind(run)
+  const run = describeProtocol(protocol).play(plan, stage)
 
+  // Replace two methods of the general run. The second says whether a fault overlapped with the protocol's work.
+  const originalFaultsOverlapped = run.faultsOverlapped?.bind(run)
   return Object.assign(run, {
     submit: timelySubmit(run, plan, stage, settings, interruptions),
     // A Byzantine node is a fault that lasts for the whole run.
-    faultsOverlapped: () => settings.liars.length > 0 || faultsOverlapped?.(),
+    faultsOverlapped: () => settings.liars.length > 0 || originalFaultsOverlapped?.(),
   })
 }
 
+/** Returns a function that creates a node's referees. A Byzantine node has none, because it may do anything. */
 function prepareReferees<State, Message>(
   nodes: readonly NodeId[],
   settings: LockStepSettings,
@@ -128,17 +136,19 @@ function prepareReferees<State, Message>(
 
 function invariantsOf<State, Message>(
   { properties }: LockStepDescription<State, Message>,
-  { sender, liars, faults }: LockStepSettings,
+  { sender, liars, faults: f }: LockStepSettings,
   interruptions: Interruptions,
 ): readonly Invariant<Node<State, Message>>[] {
   const isCorrect = (id: NodeId): boolean => !liars.includes(id) && !interruptions.nodes.has(id)
 
-  // Interruptions beyond f void the guarantees. Liars beyond f do not: a scenario chooses them to show the damage.
+  // If interruptions bring the number of faulty nodes above f, the guarantees are void and are not checked. A run
+  // without interruptions is always checked, even with more than f liars: a scenario sets that up on purpose, to show
+  // the damage.
   const isTolerated = (): boolean =>
-    interruptions.nodes.size === 0 || new Set([...liars, ...interruptions.nodes]).size <= faults
+    interruptions.nodes.size === 0 || new Set([...liars, ...interruptions.nodes]).size <= f
 
-  // Restricts an invariant to correct nodes and tolerated runs. It is put to the test (`precondition`) once two correct
-  // nodes have decided.
+  // Restricts an invariant to correct nodes and tolerated runs. `precondition` says when a run has really put the
+  // invariant to the test, and `watch` returns the function that checks a node after each event.
   const whileTolerated = ({ name, watch }: Invariant<Node<State, Message>>): Invariant<Node<State, Message>> => ({
     name,
     precondition: (_, nodes) =>
@@ -146,21 +156,26 @@ function invariantsOf<State, Message>(
     watch: () => {
       const check = watch()
       return (node, nodes) => {
+        // Bring the set of interrupted nodes up to date first, because the next line depends on it.
         interruptions.observe(node)
         return isTolerated() && isCorrect(node.id) ? check(node, nodes) : undefined
       }
     },
   })
 
+  // Interactive consistency means that all correct nodes decide the same value, which is the sender's if it is correct.
   const finalProperties = [...interactiveConsistency(sender), ...properties]
-  const algorithmInvariants = lockStepInvariants<State, Message>(finalProperties, faults + 1, isCorrect)
+  const algorithmInvariants = lockStepInvariants<State, Message>(finalProperties, f + 1, isCorrect)
   const conditional = [...algorithmInvariants, agreement, senderDecidesItsInput(sender)]
   return [...conditional.map(whileTolerated), integrity]
 }
 
 /**
- * Returns a `submit` that lets the broadcast begin only if the delay bound will hold until its end. It rejects other
- * proposals, or repeats them later.
+ * Wraps a run's `submit`, through which a client asks a node to begin the broadcast. The wrapper lets the broadcast
+ * begin only if the delay bound will hold until its end.
+ *
+ * A run has two phases. Until `plan.duration`, the simulator injects faults. It then cuts all links for a while, and
+ * afterwards checks liveness, by asking each node once more.
  */
 function timelySubmit<State, Message>(
   run: Run<State, Message>,
@@ -170,12 +185,12 @@ function timelySubmit<State, Message>(
   interruptions: Interruptions,
 ): Run<State, Message>['submit'] {
   const { world } = stage
-  const submit = run.submit.bind(run)
+  const originalSubmit = run.submit.bind(run)
   const { sender, delayMax } = settings
 
   return (id, client, operation, answer) => {
     const haveFaultsEnded = stage.now() >= plan.duration
-    // When the faults end, all links are cut for a while. The rounds must be over by then, or not have begun.
+    // The rounds must not overlap with the cutting of the links: they must end before it, or begin after it.
     const isInTime = haveFaultsEnded || stage.now() + longestRun(settings) < plan.duration
     // Give the sender a chance to start the broadcast before any other node does.
     const isItsTurn = haveFaultsEnded || id === sender || !world.isUp(sender)
@@ -183,11 +198,14 @@ function timelySubmit<State, Message>(
 
     if (areConnected(stage)) {
       interruptions.begin()
-      return submit(id, client, operation, answer)
+      return originalSubmit(id, client, operation, answer)
     }
 
-    // The liveness check asks each node only once, and a node that has just restarted may still be connecting.
+    // Some node has just restarted, and is still connecting. During the faults, a later request can begin the
+    // broadcast.
     if (!haveFaultsEnded) return answer('rejected')
+
+    // The liveness check does not ask again, so repeat its request later. By then, `run.submit` is this wrapper.
     world.schedule.after(delayMax, () => world.act(id, () => run.submit(id, client, operation, answer)))
   }
 }

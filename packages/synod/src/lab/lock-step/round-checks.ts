@@ -10,12 +10,13 @@ export interface Round<State, Message> {
   readonly round: number
   /** The total number of rounds. */
   readonly rounds: number
-  /** The node's state before and after it has received this round's messages. */
+  /** The node's state before it has received this round's messages. */
   readonly before: State
   /** The messages that the node has received in this round. */
   readonly heard: readonly Incoming<Message>[]
   /** The part of `heard` that honest nodes have sent. */
   readonly fromHonest: readonly Incoming<Message>[]
+  /** The node's state after it has received them. */
   readonly after: State
   /** What the node sends in the next round. Empty after the last one. */
   readonly next: readonly Outgoing<Message>[]
@@ -31,14 +32,22 @@ export interface RoundRule<State, Message> {
 /** The facts about a run that `RoundChecks` needs. */
 export interface RoundContext<State, Message> {
   readonly nodes: readonly NodeId[]
+  /** The Byzantine nodes. */
   readonly liars: readonly NodeId[]
   readonly rules: readonly RoundRule<State, Message>[]
+  /** Knows which of the Byzantine nodes' messages are invalid, and why. That reason is the message's "flaw". */
   readonly forgeries: Forgeries<Message>
 }
 
 /**
- * Checks each round of the honest nodes in a simulated synchronous algorithm: forged messages have no effect, a node
- * sends no more messages than the receiver keeps, and the algorithm's own rules hold.
+ * Checks three things in each round of an honest node, in a simulated run of a synchronous algorithm:
+ *
+ * - Invalid messages have no effect.
+ * - The node sends no peer more messages than a receiver keeps from one sender.
+ * - The algorithm's own rules hold.
+ *
+ * `markInForce` tells the simulator that a check was really put to the test, so that it can report those that never
+ * are.
  */
 export class RoundChecks<State, Message> {
   private readonly run: RoundContext<State, Message>
@@ -53,7 +62,7 @@ export class RoundChecks<State, Message> {
     this.ruleChecks = run.rules.map((rule) => ({ rule, check: declareCheck(context, rule.name) }))
   }
 
-  /** Returns an algorithm that behaves like the given one, and checks each of its rounds. */
+  /** Wraps a node's algorithm, so that each call of `receive` is checked. Its behavior is unchanged. */
   checked(self: NodeId, algorithm: Synchronous<State, Message>): Synchronous<State, Message> {
     const { nodes, liars } = this.run
     const { rounds } = algorithm
@@ -61,6 +70,7 @@ export class RoundChecks<State, Message> {
     return overlay(algorithm, {
       receive: (before: State, round: number, heard: readonly Incoming<Message>[]) => {
         const after = algorithm.receive(before, round, heard)
+        // `send` only computes the messages from a state, so calling it here sends nothing.
         const next = round < rounds ? algorithm.send(after, round + 1) : []
         const fromHonest = heard.filter(({ from }) => !liars.includes(from))
         this.checkRound(algorithm, { self, nodes, round, rounds, before, heard, fromHonest, after, next })
@@ -96,20 +106,23 @@ export class RoundChecks<State, Message> {
       )
   }
 
-  /** Repeats the round without the traitors' invalid messages, which must give the same state. */
+  /** Checks that the node would have reached the same state if the invalid messages had not arrived. */
   private checkForgeries(
     algorithm: Synchronous<State, Message>,
     { self, round, before, heard, after }: Round<State, Message>,
   ): void {
-    const flaws = heard.map(({ from, message }) => this.run.forgeries.flawOf(from, round, message))
-    const valid = heard.filter((_, i) => flaws[i] === undefined)
+    const judged = heard.map((incoming) => ({
+      incoming,
+      flaw: this.run.forgeries.flawOf(incoming.from, round, incoming.message),
+    }))
+    const valid = judged.filter(({ flaw }) => flaw === undefined).map(({ incoming }) => incoming)
     if (valid.length === heard.length) return
 
     this.forgeryCheck.markInForce()
     const expected = algorithm.receive(before, round, valid)
     if (JSON.stringify(after) === JSON.stringify(expected)) return
 
-    const flawNames = [...new Set(flaws.filter((flaw) => flaw !== undefined))].join(', or ')
+    const flawNames = [...new Set(judged.flatMap(({ flaw }) => flaw ?? []))].join(', or ')
     this.forgeryCheck.fail(`in round ${round}, ${self} accepts a message with ${flawNames}`)
   }
 }

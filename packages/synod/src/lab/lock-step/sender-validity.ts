@@ -9,10 +9,11 @@ import type { SimulatedLockStep } from './lock-step-description.ts'
 
 const name = 'an honest sender decides its own proposal'
 
-/** For the simulator, which knows the sender's inputs. */
+/** The check as an invariant for the simulator, which records the `inputs` that clients have given to each node. */
 export function senderDecidesItsInput(sender: NodeId): Invariant<SimulatedLockStep<unknown, unknown>> {
   return {
     name,
+    // `watch` is called once per run. It returns the function that checks a node after each event.
     watch: () => {
       let hasBegun = false
       let proposal: Json | undefined
@@ -20,10 +21,12 @@ export function senderDecidesItsInput(sender: NodeId): Invariant<SimulatedLockSt
       return ({ id, state, inputs, decided }) => {
         if (id !== sender || !state.joined) return undefined
 
-        // The proposal is the input that the sender had when it joined. It has none if another node began the
-        // broadcast.
-        if (!hasBegun) proposal = inputs[0]?.argument
-        hasBegun = true
+        // When the sender is first seen to have joined the broadcast, its first input is its proposal. If another node
+        // began the broadcast, the sender has no input by then, and there is nothing to check.
+        if (!hasBegun) {
+          proposal = inputs[0]?.argument
+          hasBegun = true
+        }
 
         if (proposal === undefined || decided.length === 0 || state.decision === proposal) return undefined
         return `${id} proposed ${JSON.stringify(proposal)}, but decides ${state.decision ?? 'the default'}`
@@ -32,15 +35,16 @@ export function senderDecidesItsInput(sender: NodeId): Invariant<SimulatedLockSt
   }
 }
 
-/** For the model checker, which finds the proposal in the sender's state. */
+/** The same check for the model checker, after the last round. `proposalIn` reads the proposal from a node's state. */
 export function senderDecidesItsValue<State>(
   sender: NodeId,
   proposalIn: (state: State) => Value | undefined,
 ): FinalProperty<State> {
   return {
     name,
-    broken: (finished) => {
-      const result = finished.find(({ id }) => id === sender)
+    broken: (honestNodes) => {
+      // A sender that is a traitor is not in the list.
+      const result = honestNodes.find(({ id }) => id === sender)
       if (result === undefined || result.decision === proposalIn(result.state)) return undefined
       return `${sender} proposed ${String(proposalIn(result.state))}, but decides ${result.decision ?? 'the default'}`
     },

@@ -1,16 +1,25 @@
+// Attacks by Byzantine nodes (traitors) on the simulated signed broadcasts, Dolev-Strong and SM(m). These algorithms
+// tolerate f traitors, and take f + 1 rounds. A valid message in round r is a value with a chain of at least r
+// signatures from different nodes, of which the first is the sender's. An honest node that accepts a new value adds its
+// own signature, and relays the value in the next round. The traitors can sign with each other's keys, but no others.
+
 import type { NodeId } from '../../core/index.ts'
 import { countersigned, type Scope, type SignedValue, type Value } from '../../protocols/lock-step/index.ts'
 import { anyOf, type Attacks, type Conspiracy, type Lie, type Strategy } from './traitors.ts'
 
 /** What the attacks need to know about an algorithm whose messages are signed values. */
 export interface SignedTarget {
+  /** The algorithm's name. A signature covers it, and so is valid for no other algorithm. */
   readonly protocol: string
+  /** The name of this broadcast, which a signature covers too. */
   readonly instance: string
+  /** The values that a sender may propose. */
   readonly values: readonly Value[]
-  /** Whether honest nodes must reject all other values. */
+  /** Whether honest nodes must reject any value that is not in `values`. */
   readonly hasOnlyTheseValues: boolean
 }
 
+/** The ways in which a traitor's message can be invalid. */
 const allFlaws = [
   'one signature too few',
   'a repeated signer',
@@ -41,14 +50,15 @@ export function signedAttacks(target: SignedTarget): Attacks<SignedValue> {
 }
 
 /**
- * The strategies of one simulated run's traitors. A valid message in round r is a value with a chain of r signatures
- * from different nodes, of which the first is the sender's. The traitors can sign with each other's keys, but with no
- * others.
+ * The strategies of one run's traitors. Each public method returns one: a function that says what the traitor `self`
+ * sends in a round, given the `correct` messages that it would send if it were honest.
  */
 class SignedTraitors {
+  /** Says which nodes are traitors, and provides their keys and their random numbers. */
   private readonly conspiracy: Conspiracy
   private readonly values: readonly Value[]
   private readonly flaws: readonly Flaw[]
+  /** What a signature covers besides the value. */
   private readonly scope: Scope
   /** The traitors, beginning with the sender if it is one. */
   private readonly signers: readonly NodeId[]
@@ -64,9 +74,12 @@ class SignedTraitors {
   }
 
   /**
-   * Shows a value to one honest node, in the last round for which the traitors have enough signatures. With f traitors,
-   * the others learn it in the very last round. In half of the runs, all have received another value before.
-   * Invalid messages accompany the attack.
+   * Keeps a value hidden for as long as possible, and then shows it to one honest node, the "confidant". With k
+   * traitors, the chain has k signatures, so round k is the last in which it is valid. If k = f, the confidant can
+   * relay the value only in the very last round.
+   *
+   * In half of the runs, the sender first gives all honest nodes another value, the "decoy". The traitors also send
+   * invalid messages throughout. If the sender is honest, they cannot begin a chain, and send only those.
    */
   lateReveal(): Strategy<SignedValue> {
     const { conspiracy, signers, values } = this
@@ -79,21 +92,25 @@ class SignedTraitors {
       conspiracy,
       values.filter((value) => value !== hidden),
     )
-    const forge = this.forgery()
+    const sendInvalid = this.forgery()
 
     return (self, round) => {
       const lies: Lie<SignedValue>[] = []
-      if (hasDecoy && round === 1 && self === conspiracy.sender)
-        lies.push(...conspiracy.honest.map((to) => ({ to, message: this.sign(decoy, [self]) })))
-      if (round === signers.length && self === signers.at(-1))
-        lies.push({ to: confidant, message: this.sign(hidden, signers) })
-      return [...lies, ...forge(self, round, [])]
+
+      const sendsDecoy = hasDecoy && round === 1 && self === conspiracy.sender
+      if (sendsDecoy) lies.push(...conspiracy.honest.map((to) => ({ to, message: this.sign(decoy, [self]) })))
+
+      const reveals = round === signers.length && self === signers.at(-1)
+      if (reveals) lies.push({ to: confidant, message: this.sign(hidden, signers) })
+
+      // That strategy ignores the correct messages, so it is given none.
+      return [...lies, ...sendInvalid(self, round, [])]
     }
   }
 
   /**
-   * Sends any value to any honest node, with enough signatures. If the traitors lack the sender or enough signatures,
-   * they instead drop half of the messages that they should relay.
+   * Tells different honest nodes different values, each with a valid chain. That takes the sender's key, and at least
+   * as many traitors as the round's number. Otherwise, a traitor just drops half of its correct messages.
    */
   equivocation(): Strategy<SignedValue> {
     const { conspiracy, signers, values } = this
@@ -101,17 +118,17 @@ class SignedTraitors {
     return (_self, round, correct) => {
       if (!this.hasSender || round > signers.length) return correct.filter(() => conspiracy.choose(2) === 0)
 
-      // Each honest node is listed twice, and each entry is kept with a chance of 2 in 5. So it gets up to two
-      // messages.
+      // Each honest node gets up to two messages: it is listed twice, and each entry is kept with a chance of 2 in 5.
       const receivers = [...conspiracy.honest, ...conspiracy.honest].filter(() => conspiracy.choose(5) < 2)
       return receivers.map((to) => {
-        const count = round + conspiracy.choose(signers.length - round + 1)
-        return { to, message: this.sign(anyOf(conspiracy, values), signers.slice(0, count)) }
+        // The chain has any valid length: at least `round` signatures, and at most those of all traitors.
+        const chainLength = round + conspiracy.choose(signers.length - round + 1)
+        return { to, message: this.sign(anyOf(conspiracy, values), signers.slice(0, chainLength)) }
       })
     }
   }
 
-  /** Sends only invalid messages. Where the traitors have the keys for it, a message has just one flaw. */
+  /** Sends each honest node an invalid message. If the traitors have enough keys, it is valid except for one flaw. */
   forgery(): Strategy<SignedValue> {
     const { conspiracy, values, flaws } = this
 
@@ -123,20 +140,22 @@ class SignedTraitors {
       })
   }
 
-  /** Returns undefined if the traitors cannot build such a message in this round. */
+  /** Builds a message with this flaw. Returns undefined if the traitors cannot do that in this round. */
   private buildFlawed(flaw: Flaw, value: Value, round: number): SignedValue | undefined {
     const { conspiracy, signers, scope } = this
     const { sender } = conspiracy
     const enough = signers.slice(0, round)
     const tooFew = signers.slice(0, round - 1)
 
+    // These two flaws do not need the sender's key.
     if (flaw === 'a first signer other than the sender') {
       const first = signers.find((id) => id !== sender)
       return first === undefined ? undefined : this.sign(value, [first, ...signers.filter((id) => id !== first)])
     }
     if (flaw === 'a forged signature') return this.forgeSignatures(value, round)
-    if (!this.hasSender) return undefined
 
+    // All the others do. In round 1, the sender's is the only signature, so there is no later signer to tamper with.
+    if (!this.hasSender) return undefined
     switch (flaw) {
       case 'one signature too few':
         return this.sign(value, tooFew)
@@ -149,11 +168,14 @@ class SignedTraitors {
       case 'the signatures of another value':
         return { value, signatures: this.sign('another', enough).signatures }
       case 'a value that is not allowed':
+        // The usual values are orders such as "attack" and "retreat".
         return this.sign('surrender', enough)
     }
   }
 
-  /** Fills the chain with made-up signatures of honest nodes. */
+  /**
+   * Begins a chain with the traitors' genuine signatures, if any, and completes it with zeros in honest nodes' names.
+   */
   private forgeSignatures(value: Value, round: number): SignedValue {
     const { sender, honest } = this.conspiracy
     const genuine = this.hasSender ? this.signers.slice(0, round - 1) : []
@@ -168,6 +190,7 @@ class SignedTraitors {
     return this.signers[0] === this.conspiracy.sender
   }
 
+  /** Returns the value with a chain of these nodes' signatures, in this order. */
   private sign(value: Value, signers: readonly NodeId[], scope = this.scope): SignedValue {
     let message: SignedValue = { value, signatures: [] }
     for (const self of signers)

@@ -1,6 +1,9 @@
-// Tells the model checker which messages a node can receive in Dolev-Strong and SM(m). A valid message in round r is a
-// value with a chain of r signatures, of which the first is the sender's. Traitors can make their own signatures, and
-// reuse those that they have seen in honest messages.
+// Tells the model checker which messages an honest node can receive in the signed broadcasts, Dolev-Strong and SM(m).
+// A valid message in round r is a value with a chain of at least r signatures, of which the first is the sender's. The
+// traitors (Byzantine nodes) can make their own signatures, and reuse those that they have seen in honest messages.
+//
+// A `TraitorView` is what the traitors know when they choose their messages to one node (`to`). It includes the honest
+// messages that reach that node in this round (`timely`), and the signatures that they have seen so far (`memory`).
 
 import {
   countersigned,
@@ -12,24 +15,26 @@ import {
 } from '../../protocols/lock-step/index.ts'
 import { choices, subsets, type LockStepModel, type Sent, type TraitorView } from './lock-step-model.ts'
 
-/** The signatures of honest nodes that traitors have read, by value and signer. */
+/** For each value, the honest nodes' signatures on it that the traitors have seen. */
 export type ReadSignatures = Readonly<Record<Value, readonly SignatureOf[]>>
 
+/** The options of `signedValues`. */
 export interface SignedChoices {
+  /** What a signature covers besides the value: the algorithm, the broadcast and its sender. */
   readonly scope: Scope
   /** All possible values. */
   readonly values: readonly Value[]
-  /** Whether traitors try every set of signatures that they have, and not only those that make a difference. */
+  /** If true, the traitors try every subset of their signatures. Otherwise they try only two: see `traitorMessages`. */
   readonly subsets: boolean
 }
 
-/** Returns the model functions that enumerate every message that the traitors can sign. */
+/** Returns the parts of a model that deal with signed values: what a node may receive, and what the traitors learn. */
 export function signedValues(
-  choice: SignedChoices,
+  options: SignedChoices,
 ): Pick<LockStepModel<unknown, SignedValue, ReadSignatures>, 'deliveries' | 'remember' | 'describeMessage'> {
-  const { values } = choice
+  const { values } = options
   return {
-    deliveries: (view) => deliveries(view, choice),
+    deliveries: (view) => deliveries(view, options),
     remember: (memory = {}, sent) =>
       Object.fromEntries(values.map((value) => [value, learnSignatures(memory[value] ?? [], sent, value)])),
     describeMessage: ({ value, signatures }) =>
@@ -49,42 +54,56 @@ function learnSignatures(
 }
 
 /**
- * Enumerates the message lists that a node may receive in a round. Only the first valid message for each value matters,
- * so each traitor message and each honest message is tried in first place. Traitors cannot suppress honest messages.
+ * Enumerates the message lists that a node may receive in a round. Every list includes all the honest messages, because
+ * the traitors cannot suppress those.
  */
 function* deliveries(
   view: TraitorView<SignedValue, ReadSignatures>,
-  choice: SignedChoices,
+  options: SignedChoices,
 ): Iterable<readonly Incoming<SignedValue>[]> {
-  // For each value, the possible sequences of the messages that carry it.
-  const sequencesByValue = choice.values.map((value) => {
-    const timely = view.timely.filter(({ message }) => message.value === value)
-    const honestFirst = timely.length === 0 ? [[]] : rotations(timely)
-    const traitorFirst = forgeries(view, choice, value).map((lie) => [lie].concat(timely))
-    return [...honestFirst, ...traitorFirst]
-  })
+  const { values, scope } = options
 
-  for (const chosen of choices(sequencesByValue)) {
-    // A node may keep only the first two values, so the order matters if there are more.
-    const sequences = chosen.filter((messages) => messages.length > 0)
-    const orders = sequences.length > 2 ? rotations(sequences) : [sequences]
-    for (const order of orders) yield order.flat()
+  // Choose an order of the messages for each value, in all combinations.
+  const ordersByValue = values.map((value) => ordersOfMessages(view, options, value))
+  for (const combination of choices(ordersByValue)) {
+    // A group has the messages for one value. A node may keep only the first two values that it receives, so with more
+    // than two groups, each is tried in first place.
+    const groups = combination.filter((messages) => messages.length > 0)
+    const groupOrders = groups.length > 2 ? rotations(groups) : [groups]
+    for (const order of groupOrders) yield order.flat()
   }
 
-  // An honest node ignores invalid messages, so it is enough to try one at a time.
-  const honest = choice.values.flatMap((value) => view.timely.filter(({ message }) => message.value === value))
-  for (const value of choice.values) {
-    for (const invalid of invalidChains(view, choice.scope, value)) yield [invalid, ...honest]
+  // An honest node must ignore invalid messages, so it is enough to try one at a time.
+  const honest = values.flatMap((value) => view.timely.filter(({ message }) => message.value === value))
+  for (const value of values) {
+    for (const invalid of invalidChains(view, scope, value)) yield [invalid, ...honest]
   }
 }
 
-/** Returns messages that are long enough for the round, but repeat a signer, lack the sender, or forge signatures. */
+/**
+ * Returns the sequences in which the messages for one value may arrive. A node acts only on the first valid message for
+ * a value, so it is enough to try each honest message and each traitor's message in first place.
+ */
+function ordersOfMessages(
+  view: TraitorView<SignedValue, ReadSignatures>,
+  options: SignedChoices,
+  value: Value,
+): Incoming<SignedValue>[][] {
+  const honest = view.timely.filter(({ message }) => message.value === value)
+  // If no honest node sends this value, the one sequence without a traitor is the empty one.
+  const honestFirst = honest.length === 0 ? [[]] : rotations(honest)
+  const traitorFirst = traitorMessages(view, options, value).map((lie) => [lie].concat(honest))
+  return [...honestFirst, ...traitorFirst]
+}
+
+/** Returns three invalid messages: one repeats a signer, one lacks the sender's signature, and one forges it. */
 function invalidChains(
   view: TraitorView<SignedValue, ReadSignatures>,
   scope: Scope,
   value: Value,
 ): Incoming<SignedValue>[] {
   const { round, traitors } = view
+  // It makes no difference which traitor sends a message, so the first one sends them all.
   const [from] = traitors
   if (from === undefined) return []
 
@@ -92,6 +111,7 @@ function invalidChains(
   const ofSender = ofTraitors.filter(({ signer }) => signer === scope.sender)
   const ofOthers = ofTraitors.filter(({ signer }) => signer !== scope.sender)
 
+  // The sender's signature, as often as the round needs signatures, and at least twice.
   const repeated = Array.from({ length: Math.max(2, round) }, () => ofSender).flat()
   const forged = [{ signer: scope.sender, signature: new Uint8Array(4) }, ...ofOthers]
   return [repeated, ofOthers, forged].map((chain) => ({ from, message: { value, signatures: chain } }))
@@ -113,11 +133,13 @@ function rotations<T>(items: readonly T[]): T[][] {
 }
 
 /**
- * Returns the traitors' messages for a value: one with all signatures that they can make or have seen, and one with a
- * signature too few. A node counts signatures, and forwards a value to all nodes that have not signed it, so no other
- * choice makes a difference.
+ * Returns the messages that the traitors can build for a value from genuine signatures. There are none unless they
+ * have the sender's.
+ *
+ * A node only counts the signatures, and forwards the value to the nodes that have not signed it. So two messages cover
+ * all that makes a difference: one with every available signature, and one with a signature too few.
  */
-function forgeries(
+function traitorMessages(
   view: TraitorView<SignedValue, ReadSignatures>,
   { scope, subsets: triesAllSubsets }: SignedChoices,
   value: Value,
@@ -128,7 +150,9 @@ function forgeries(
   const [from] = traitors
   if (ofSender === undefined || from === undefined) return []
 
-  // A chain is the sender's signature and a "tail" of others. In round r, a valid tail has at least r - 1.
+  // A chain is the sender's signature and a "tail" of others. In round r, a valid tail has at least r - 1 signatures.
+  // If all the others together make a valid tail, also try one that is just too short. In round 1, no tail is too
+  // short.
   const others = available.filter(({ signer }) => signer !== scope.sender && signer !== to)
   const hasEnough = round > 1 && others.length >= round - 1
   const tooFew = hasEnough ? [others.slice(0, round - 2)] : []

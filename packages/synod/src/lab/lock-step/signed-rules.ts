@@ -2,10 +2,14 @@ import type { SignedValue, Value } from '../../protocols/lock-step/index.ts'
 import type { Round, RoundRule } from './round-checks.ts'
 
 /**
- * The two steps on which the proofs of Dolev-Strong and SM(m) rest, as rules that the simulator checks in each round of
- * an honest node: it accepts a value from an honest node, and it relays a value that it has newly accepted.
+ * Returns the two rules on which the proofs of the signed broadcasts, Dolev-Strong and SM(m), rest. The simulator
+ * checks them in each round of an honest node:
  *
- * `acceptedIn` returns the values that a node has accepted, of which it needs at most `acceptedMax`.
+ * 1. The node accepts every value that it receives from an honest node, until it has accepted `acceptedMax` values.
+ * 2. When it accepts a new value, it makes sure that all other nodes learn of it.
+ *
+ * `acceptedIn` reads the accepted values from a node's state. A `Round` has that state `before` and `after` the round,
+ * the messages that the node has `heard` in it, and those that it sends in the `next` one.
  */
 export function signedRules<State>(
   acceptedIn: (state: State) => readonly Value[],
@@ -20,10 +24,11 @@ export function signedRules<State>(
 
   const findWithheldValue = (step: Round<State, SignedValue>): string | undefined => {
     const { self, round, rounds, before, after } = step
+    // Nothing is relayed after the last round.
     if (round === rounds) return undefined
 
-    const fresh = acceptedIn(after).filter((value) => !acceptedIn(before).includes(value))
-    const withheld = fresh.find((value) => !reachesAll(value, step))
+    const newlyAccepted = acceptedIn(after).filter((value) => !acceptedIn(before).includes(value))
+    const withheld = newlyAccepted.find((value) => !reachesAll(value, step))
     return withheld === undefined ? undefined : `${self} accepts ${withheld} in round ${round}, but does not tell all`
   }
 
@@ -33,15 +38,18 @@ export function signedRules<State>(
   ]
 }
 
-/** Whether every node has signed the value, or is sent it in the next round. */
+/** Whether all other nodes will know the value after the next round. */
 function reachesAll(value: Value, { self, nodes, rounds, heard, next }: Round<unknown, SignedValue>): boolean {
-  // A chain with as many signatures as there are rounds (f + 1) includes an honest signer, which has already relayed
-  // the value.
-  const isRelayed = heard.some(({ message }) => message.value === value && message.signatures.length >= rounds)
-  if (isRelayed) return true
+  const received = heard.filter(({ message }) => message.value === value)
 
-  const relays = next.filter(({ message }) => message.value === value)
-  const signers = heard.filter(({ message }) => message.value === value).flatMap(({ message }) => message.signatures)
-  const informed = new Set([...relays.map(({ to }) => to), ...signers.map(({ signer }) => signer)])
+  // To tolerate f faulty nodes, the algorithm takes f + 1 rounds. A message with that many signatures thus has an
+  // honest signer, which has already relayed the value to everyone.
+  const hasHonestSigner = received.some(({ message }) => message.signatures.length >= rounds)
+  if (hasHonestSigner) return true
+
+  // Otherwise, each node must have signed the value itself, or be sent it now.
+  const signers = received.flatMap(({ message }) => message.signatures).map(({ signer }) => signer)
+  const receivers = next.filter(({ message }) => message.value === value).map(({ to }) => to)
+  const informed = new Set([...receivers, ...signers])
   return nodes.every((id) => id === self || informed.has(id))
 }

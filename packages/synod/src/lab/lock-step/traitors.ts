@@ -8,6 +8,7 @@ import type { VirtualSignatures } from '../../simulator/index.ts'
 /** What the traitors of one run share. */
 export interface Conspiracy {
   readonly nodes: readonly NodeId[]
+  /** The node whose value is broadcast. It may be a traitor. */
   readonly sender: NodeId
   readonly traitors: readonly NodeId[]
   readonly honest: readonly NodeId[]
@@ -36,12 +37,13 @@ export interface Attacks<Message> {
   readonly strategies: Readonly<Record<string, (conspiracy: Conspiracy) => Strategy<Message>>>
   /** The strategy that comes closest to a disagreement. It is drawn more often than the others. */
   readonly strongest: string
-  /** Every `Lie.flaw` that the strategies use. Each is a coverage goal. */
+  /** Every `Lie.flaw` that the strategies use. Each flaw must reach an honest node in at least one of many runs. */
   readonly flaws: readonly string[]
 }
 
 /**
- * Remembers which of the traitors' messages are invalid, so that a check need not trust the code under test for that.
+ * Remembers which of the traitors' messages are invalid, and why. The checks ask this record, because the algorithm's
+ * own validation is the very code that they test.
  */
 export class Forgeries<Message> {
   private readonly flaws = new Map<string, string>()
@@ -60,7 +62,7 @@ function keyOf(from: NodeId, round: number, message: unknown): string {
   return JSON.stringify([from, round, message])
 }
 
-/** Returns an algorithm that receives like an honest one, but sends what the strategy says. */
+/** Wraps a traitor's algorithm, so that it sends what the strategy says. All its other methods stay the same. */
 export function treacherous<State, Message>(
   algorithm: Synchronous<State, Message>,
   self: NodeId,

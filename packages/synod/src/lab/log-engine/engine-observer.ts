@@ -5,38 +5,45 @@ import type { EngineEnvironment } from '../../member/index.ts'
 export type MemberEnvironment<Message, Durable> = EngineEnvironment<Message, Durable> & TakesSnapshots
 
 /**
- * Wraps an engine's environment, and returns it with a function that counts how many of the engine's records are
- * durable. The journal's counts cannot be used directly, because the journal also holds the member's own records.
+ * Makes it possible to count how many of an engine's records are durable. Returns the environment to give to the engine
+ * in place of `env`, and the function that counts.
+ *
+ * The member's journal counts the records that were `appended` and those that are `durable`, but its counts include the
+ * member's own records. So the new environment notes where in the journal each of the engine's records went.
  */
 export function countingDurable<Message, Durable>(
   env: MemberEnvironment<Message, Durable>,
   journal: () => { readonly appended: number; readonly durable: number },
 ): [env: MemberEnvironment<Message, Durable>, durableCount: () => number] {
-  /** For each of the engine's records that is not yet durable, the journal's record count after it was appended. */
-  const positions: number[] = []
+  /** The journal positions of the engine's records that are not counted yet, oldest first. Positions begin at 1. */
+  const uncounted: number[] = []
   let count = 0
 
   const persist = (record: Durable): void => {
     env.persist(record)
-    positions.push(journal().appended)
+    uncounted.push(journal().appended)
   }
 
   const durableCount = (): number => {
-    // The journal becomes durable in order, so count the oldest records that it has passed. Infinity stands for none.
-    while ((positions[0] ?? Infinity) <= journal().durable) {
-      positions.shift()
+    // Records become durable in order, so only the oldest uncounted one needs to be looked at.
+    while (uncounted[0] !== undefined && uncounted[0] <= journal().durable) {
+      uncounted.shift()
       count++
     }
     return count
   }
 
+  // `overlay` returns an object that behaves like `env`, except for the given method.
   return [overlay(env, { persist }), durableCount]
 }
 
 /**
- * Tracks one member's engine across restarts, for the simulator's invariants and coverage goals. Each engine has a
- * subclass. Besides the live state, it maintains the state that a recovery would produce, by applying each record once
- * it is synced. An "incarnation" is one process of the member, from a start to the next crash.
+ * Follows one member's log engine across restarts, for the simulator's invariants and coverage goals. These need two
+ * states: the one in memory, and the one that a power failure would leave. The observer builds the second itself. It
+ * queues each record that the engine persists, and applies the record to `disk` once the journal has synced it.
+ *
+ * Each engine has a subclass. Whenever the member starts, the subclass gives the new engine an environment from
+ * `recording`, and calls `started`. An "incarnation" is one process of the member, from a start to the next crash.
  */
 export abstract class EngineObserver<State, Durable> {
   readonly id: NodeId
@@ -46,7 +53,7 @@ export abstract class EngineObserver<State, Durable> {
   incarnation = 0
   /** The number of records persisted, in all incarnations. */
   persisted = 0
-  /** Increases whenever the durable state changes. */
+  /** Increases whenever the durable state changes, so that a subclass can tell cheaply whether it has. */
   protected diskChanges = 0
   /** The durable state as of the last call of `applyDurable`. */
   private disk: State
@@ -63,7 +70,7 @@ export abstract class EngineObserver<State, Durable> {
     this.disk = initialState()
   }
 
-  /** The object that invariants receive as a node, which is the observer itself. */
+  /** The view of this member that invariants receive. The observer serves as that view itself. */
   get node(): this {
     return this
   }
@@ -92,7 +99,7 @@ export abstract class EngineObserver<State, Durable> {
     this.diskChanges += newlyDurable
   }
 
-  /** Wraps an engine's environment so that its records are tracked. */
+  /** Wraps an engine's environment, so that each record that the engine persists is also added to `pending`. */
   protected recording<Message>(env: MemberEnvironment<Message, Durable>): MemberEnvironment<Message, Durable> {
     const persist = (record: Durable): void => {
       this.pending.push(record)
@@ -103,8 +110,8 @@ export abstract class EngineObserver<State, Durable> {
   }
 
   /**
-   * Begins an incarnation, just before its engine starts. All records that it has read are synced by then, so `disk` is
-   * the durable part of `state`.
+   * Begins an incarnation, after its engine has read the journal and just before it starts. `state` is the engine's own
+   * state. `disk` is a separate copy of what it has recovered, all of which is synced by now.
    */
   protected started(state: State, disk: State, durableCount: () => number): void {
     this.state = state

@@ -3,14 +3,17 @@ import { defaultMemberOptions } from '../../member/index.ts'
 import type { SubjectDetails } from '../protocol-entry.ts'
 
 /**
- * Returns what the command line needs to know about a simulated log engine: a sample of each setting that a plan may
- * have, and how to describe a client's operation. `settings` are samples of the engine's own settings.
+ * Returns what the command line needs to know about a simulated log engine:
+ *
+ * - `settings` has a sample of every setting. A user's plan is validated against the samples' names and types, so their
+ *   values do not matter. The caller supplies the samples of the engine's own settings.
+ * - `describe` turns a client's operation into text.
  */
-export function logEngineDetails(settings: object): SubjectDetails {
+export function logEngineDetails(engineSettings: object): SubjectDetails {
   return {
     settings: {
-      ...settings,
-      // The samples include the optional settings, which production's defaults leave out.
+      ...engineSettings,
+      // The defaults leave out the optional settings, so each of those needs a sample here.
       member: {
         ...defaultMemberOptions,
         acknowledgesFirst: true,
@@ -19,6 +22,11 @@ export function logEngineDetails(settings: object): SubjectDetails {
       disksNamed: true,
       watchesAndLocks: true,
     },
-    describe: (operation) => store().describe(operation as StoreOperation, undefined),
+    describe: (operation) => {
+      // `store()` is the linearizability checker's model of the store. It describes an operation with or without
+      // result.
+      const noResult = undefined
+      return store().describe(operation as StoreOperation, noResult)
+    },
   }
 }

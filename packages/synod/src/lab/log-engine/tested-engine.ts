@@ -11,18 +11,20 @@ import type { KnownMemberships } from './store/decided-membership.ts'
 export type StoreMember<Message, Durable> = MemberWithLeases<Message, Durable, StoreContext>
 
 /**
- * A log engine under test, with its invariants and coverage goals (`situations`). Raft, Multi-Paxos and PBFT each
- * provide one, and `StoreRun` simulates it.
+ * Describes a log engine to `StoreRun`, which simulates a cluster that uses it. Raft, Multi-Paxos and PBFT each provide
+ * such a description. `Message` is what the engine sends, `Durable` is a record that it writes to disk, and `Node` is
+ * the view of one member that its invariants read.
  */
 export interface TestedEngine<Message, Durable, Node extends MayRepair> {
   readonly engine: Engine<Message, Durable>
   readonly invariants: readonly Invariant<Node>[]
+  /** The coverage goals: states that at least one of many runs must reach. */
   readonly situations: readonly Situation<Node>[]
   /** Additional coverage goals for runs with membership changes. */
   readonly membershipSituations: readonly Situation<Node>[]
   /** The Byzantine members. Nothing is promised about them, or to their clients. */
   readonly liars?: readonly NodeId[]
-  /** The voters whose quorum confirms a read at this node. Default: those of the membership in force. */
+  /** The voters whose quorum confirms a read at this node. Default: those of the node's current membership. */
   electorate?(node: Node): Electorate
   /** How many commands the engine can decide with one sync, if the plan's settings limit that. */
   commandsPerSync?(settings: unknown): number
@@ -30,23 +32,25 @@ export interface TestedEngine<Message, Durable, Node extends MayRepair> {
   observe(id: NodeId, settings: unknown): ObservedEngine<Message, Durable, Node>
 }
 
-/** One member's engine as the invariants see it, across restarts. */
+/** Follows one member's engine across restarts. */
 export interface ObservedEngine<Message, Durable, Node> {
+  /** The view that invariants receive. */
   readonly node: Node
+  /** The number of times that the engine has started. */
   readonly incarnation: number
-  /** The number of records that it has persisted, in all incarnations. */
+  /** The number of records that the engine has persisted, in all incarnations. */
   readonly persisted: number
-  /** The memberships that it knows, and how many of them are decided. */
+  /** The memberships in the engine's log, and its commit index, which shows which of them are decided. */
   readonly known: KnownMemberships
-  /** Describes the requests that it has outstanding, for violation messages. */
+  /** Describes the responses that the engine is waiting for. It is appended to the report of a liveness violation. */
   readonly asks: string
   /** Whether anything that invariants and coverage goals read has changed since the last call. */
   changed(): boolean
-  /** Creates the engine for a new incarnation. `count` returns how many of its records are durable. */
-  engine(env: MemberEnvironment<Message, Durable>, count: () => number): LogEngine<unknown, Message, Durable>
+  /** Creates the engine for a new incarnation. `durableCount` returns how many of its records are durable. */
+  engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): LogEngine<unknown, Message, Durable>
 }
 
-/** A plan's member settings, which are the same for all engines. */
+/** The settings of a simulated run that every engine has. */
 export interface StoreSettings {
   readonly member: Partial<MemberOptions>
   /**

@@ -1,25 +1,32 @@
 import type { Command, Invariant, NodeId } from '../../core/index.ts'
 import type { HistoryFold, Situation, SituationNode, StepProperty } from '../../explorer/index.ts'
 
-// Helpers with which a protocol's model reuses the invariants that were written for the simulator. There, an invariant
-// watches a whole run. The model checker instead tests a property on one global state (a `Situation`), or on one step.
+// Helpers with which a protocol's model reuses the invariants that were written for the simulator.
+//
+// In the simulator, an invariant follows a whole run. Its `watch()` returns a function that is called with a node after
+// each event, may remember earlier calls, and describes a violation if it finds one. The model checker has no runs. It
+// tests a property on one global state (a `Situation`), or on one step. So the adapters below call `watch()` afresh
+// for each test.
 
 /** A node as the invariants of a protocol see it. */
 export interface WatchedNode<State> {
   readonly id: NodeId
+  /** The state in memory. */
   readonly state: State
+  /** The state that would survive a power failure. */
   readonly durable: State
+  /** Increases at each restart of the node. */
   readonly incarnation: number
 }
 
 /** The nodes of a global state, as invariants see them. A single state shows no restart, so each incarnation is 1. */
 export function watchedNodes<State, History>({ nodes }: Situation<State, History>): readonly WatchedNode<State>[] {
-  return nodes.map((node) => watched(node, 1))
+  return nodes.map((node) => toWatchedNode(node, 1))
 }
 
 /**
- * Converts a simulator invariant to a state property. The invariant sees each node once, in the order of `nodesOf`, and
- * no earlier states.
+ * Converts an invariant to a property that must hold in every global state. The invariant sees each node of that state
+ * once, and no earlier state. Pass `nodesOf` to control which nodes it sees, and in what order.
  */
 export function inOneSituation<State, History>(
   { name, watch }: Invariant<WatchedNode<State>>,
@@ -34,10 +41,10 @@ export function inOneSituation<State, History>(
     name,
     broken(situation) {
       const checkNode = watch()
-      const all = nodesOf(situation)
-      for (const node of all) {
-        const broken = checkNode(node, all)
-        if (broken !== undefined) return broken
+      const nodes = nodesOf(situation)
+      for (const node of nodes) {
+        const violation = checkNode(node, nodes)
+        if (violation !== undefined) return violation
       }
       return undefined
     },
@@ -50,15 +57,15 @@ export function betweenTwo<State>({ name, watch }: Invariant<WatchedNode<State>>
     name,
     broken(before, after) {
       const checkNode = watch()
-      // A node that was down gets a new incarnation, so that the invariant sees the restart.
-      const nodeBefore = watched(before, before.up ? 1 : 0)
-      const nodeAfter = watched(after, 1)
+      // If the node was down before the event, give it different incarnations, so that the invariant sees a restart.
+      const nodeBefore = toWatchedNode(before, before.up ? 1 : 0)
+      const nodeAfter = toWatchedNode(after, 1)
       return checkNode(nodeBefore, [nodeBefore]) ?? checkNode(nodeAfter, [nodeAfter])
     },
   }
 }
 
-function watched<State>({ id, state, durable }: SituationNode<State>, incarnation: number): WatchedNode<State> {
+function toWatchedNode<State>({ id, state, durable }: SituationNode<State>, incarnation: number): WatchedNode<State> {
   return { id, state, durable, incarnation }
 }
 
@@ -77,7 +84,10 @@ export interface DecidedValues {
   readonly decided: readonly string[]
 }
 
-/** The history of a search, for a model whose only output is `decide`. `textOf` names a decided command. */
+/**
+ * Tells the model checker to keep the decided values with each state. It calls `record` for each "output", which is a
+ * call that a node makes to its environment. The model's only output must be `decide`. `textOf` names a command.
+ */
 export function decidedValues(textOf: (value: Command) => string): HistoryFold<DecidedValues> {
   return {
     initial: { decided: [] },

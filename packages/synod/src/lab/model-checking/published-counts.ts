@@ -1,13 +1,14 @@
 import type { Chosen, Explorable } from '../../explorer/index.ts'
 
-/** A row of a model's table in verify/state-counts.md. */
+/** A row of a model's table in verify/state-counts.md: the size of one search by the model checker. */
 export interface PublishedCount {
-  /** The bounds as command-line flags. */
+  /** The search's bounds as command-line flags, such as `--servers 3 --terms 2`. */
   readonly bounds: string
-  /** These bounds, with the defaults of the others. */
+  /** The value of every bound, by name. A bound without a flag has its default. */
   readonly chosen: Chosen
   readonly states: number
   readonly transitions: number
+  /** The depth of the breadth-first search. */
   readonly levels: number
 }
 
@@ -19,6 +20,7 @@ export interface PublishedCount {
 export function publishedCounts(page: string, { name: model, parameters }: Explorable): readonly PublishedCount[] {
   const defaults = parameters.map(({ name, fallback }) => [name, fallback] as const)
 
+  // The table reaches from the model's command to the end of the code block.
   const fromCommand = page.slice(page.indexOf(`synod explore ${model} `))
   const [table = ''] = fromCommand.split('\n```')
   const rows = [...table.matchAll(/^(--.+?) +(\d+) +(\d+) +(\d+)$/gm)]

@@ -12,7 +12,7 @@ test('the core includes the old voters if no member remembers that the new ones 
   // `DecidedMembership` is the simulator's own memory, which survives restarts. It sees that some member knows the
   // removal of a to be chosen in slot 1.
   const decided = new DecidedMembership()
-  decided.look({ memberships: [{ index: 1, membership: newVoters }], commitIndex: 1 })
+  decided.learnFrom({ memberships: [{ index: 1, membership: newVoters }], commitIndex: 1 })
 
   // That member restarts. Its log still has slot 1 as accepted, but it no longer knows of any decided slot. The old
   // voters must therefore choose the removal again.

@@ -16,15 +16,16 @@ export interface MayRepair {
   /** The same state as a power failure would leave it. */
   readonly durable: { readonly repair: unknown }
   /**
-   * Describes state that the node has in memory but not on disk, although all its records are durable. Undefined if
-   * there is no such state.
+   * Once all of a member's records are durable, its state in memory must equal the state on disk. If it does not, this
+   * describes what the disk lacks. Otherwise it is undefined.
    */
   readonly unwritten: string | undefined
 }
 
 /**
- * Only disk damage may lose durable records, so the log must be intact after any crash or power failure. A journal that
- * mistook a torn tail for a hole would ask its peers for records that never existed, which would hide the bug.
+ * A crash or a power failure loses only records that were not yet durable, so it must never leave a hole. Suppose that
+ * recovery mistook a half-written last record for a hole. The member would then ask its peers for records that never
+ * existed, and the repair would hide that bug.
  */
 export function noHoleWithoutDamage(isDamaged: (id: NodeId) => boolean): Invariant<MayRepair> {
   return {
@@ -42,8 +43,8 @@ export function noHoleWithoutDamage(isDamaged: (id: NodeId) => boolean): Invaria
 }
 
 /**
- * A member's state must match what it would recover at its next start. Otherwise it could lose acknowledged entries,
- * because recovery discards all records after one that does not fit.
+ * A member must write every change of its state to disk. If it skipped one, its later records would not fit the state
+ * that recovery has rebuilt. Recovery would then discard those records, and acknowledged entries with them.
  */
 export const nothingUnwritten: Invariant<MayRepair> = {
   name: 'the disk tells what a member knows',

@@ -10,10 +10,11 @@ type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' 
 
 interface Cluster {
   readonly electionTimeout: Milliseconds
+  /** Each member's leader priority. A member that is not listed has 0. */
   readonly priorities: Readonly<Record<NodeId, number>>
 }
 
-const checksPerTimeout = 2
+const samplesPerTimeout = 2
 /** Durations, in election timeouts. */
 const timeouts = {
   /** The effects of a fault end within this time. */
@@ -23,58 +24,69 @@ const timeouts = {
 }
 
 /** Returns a time that a draw from this distribution practically never exceeds. */
-function longest(duration: Duration): Milliseconds {
+function longestDraw(duration: Duration): Milliseconds {
   if (duration.kind === 'exponential') return duration.min + 10 * duration.mean
   return duration.max + (duration.kind === 'stragglers' ? duration.straggle : 0)
 }
 
+/** A period that begins `at` a time, and lasts `for` a duration. */
+interface Period {
+  readonly at: Milliseconds
+  readonly for: Milliseconds
+}
+
 /**
- * Checks that leadership settles, in simulated runs with leader priorities. `StoreRun` starts it, and it then samples
- * the cluster twice per election timeout.
+ * Members can have leader priorities. A leader hands over to a voter with a higher priority, once that voter has been
+ * healthy for some time: its "probation". This class checks in a simulated run that leadership settles where it should.
  *
- * The cluster is "calm" while no voter has a fault or a backlog. Once it has been calm for `timeouts.recovery`,
- * leadership may move only to a higher priority. It must reach the highest once that voter's probation is over, which
- * is the time for which a voter must be healthy before the leader hands over to it.
+ * It samples the cluster twice per election timeout. The cluster is "calm" while no voter has a fault or a backlog.
+ * Once it has been calm for `timeouts.recovery`, two rules apply:
+ *
+ * 1. Leadership moves only to a higher priority.
+ * 2. Leadership reaches the highest priority by the end of that voter's probation.
  */
 export class PlacementCheck<Simulated extends Checked> {
   private readonly stage: RunContext<Simulated>
   private readonly cluster: Cluster
-  private readonly settles: Check
+  private readonly settlingCheck: Check
   /** The times at which an operator asks for a leadership transfer. */
-  private readonly transfers: readonly Milliseconds[]
+  private readonly transferTimes: readonly Milliseconds[]
   /**
-   * The periods with connection resets, clock jumps or leadership transfers. These can cause an election, but
-   * `hasFault` cannot see them. Each begins `at` a time, and lasts `for` a duration.
+   * The periods with connection resets, clock jumps or leadership transfers. These can cause an election, but they
+   * leave no trace in a machine's state, so they are taken from the run's plan.
    */
-  private readonly transients: readonly { readonly at: Milliseconds; readonly for: Milliseconds }[]
-  /** The longest delay of a message and a sync, without faults or bottlenecks. */
-  private readonly jitter: Milliseconds
-  /** The leader and the commit index at the previous sample. */
-  private leader: NodeId | undefined
-  private committed: Index = 0
-  /** The voters with their incarnations (`life`) at the previous sample, as text. A restart thus changes it. */
-  private voters = ''
+  private readonly disturbances: readonly Period[]
+  /** The longest time that a message and a disk sync take together, without faults or bottlenecks. */
+  private readonly normalDelayMax: Milliseconds
+  /** The last leader that an earlier sample saw. */
+  private previousLeader: NodeId | undefined
+  /** The commit index at the previous sample. */
+  private previousCommitIndex: Index = 0
+  /** The voters at the previous sample, as text. It includes each one's `life`, a counter that a restart changes. */
+  private previousVoters = ''
   /** For how many election timeouts the cluster has been calm. */
   private calmTimeouts = 0
 
   constructor(stage: RunContext<Simulated>, plan: Plan, cluster: Cluster) {
     this.stage = stage
     this.cluster = cluster
-    this.settles = declareCheck(stage, checkNames.placement)
-    this.jitter = longest(plan.latency) + longest(plan.syncTime)
+    this.settlingCheck = declareCheck(stage, checkNames.placement)
+    this.normalDelayMax = longestDraw(plan.latency) + longestDraw(plan.syncTime)
 
-    // A transfer is either an admin operation (`errands`), or a step of a fault that is aimed at a moment (`strikes`).
+    // A plan has transfers in two places: among its admin operations (`errands`), and as a step of a scripted sequence
+    // of faults (`strikes`).
     const requestedTransfers = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => ({ at, for: 0 }))
     const strikesWithTransfer = (plan.strikes ?? []).filter(({ steps }) =>
       steps.some(({ type }) => type === 'transfer'),
     )
-    this.transfers = [...requestedTransfers, ...strikesWithTransfer].map(({ at }) => at)
+    this.transferTimes = [...requestedTransfers, ...strikesWithTransfer].map(({ at }) => at)
 
-    const transientFaults = plan.faults.flatMap((fault) => {
-      if (fault.type === 'jump') return { at: fault.at, for: 0 }
-      return fault.type === 'flapping' ? fault : []
+    // A clock's `jump` takes no time. `flapping` resets connections for a while.
+    const jumpsAndResets = plan.faults.flatMap((fault): Period[] => {
+      if (fault.type === 'jump') return [{ at: fault.at, for: 0 }]
+      return fault.type === 'flapping' ? [fault] : []
     })
-    this.transients = [...transientFaults, ...requestedTransfers, ...strikesWithTransfer]
+    this.disturbances = [...jumpsAndResets, ...requestedTransfers, ...strikesWithTransfer]
   }
 
   /** How long the run must go on without faults: enough for the recovery and a first probation. */
@@ -90,28 +102,34 @@ export class PlacementCheck<Simulated extends Checked> {
     const [newest] = running.toSorted((a, b) => b.status.term - a.status.term || b.status.decided - a.status.decided)
 
     const voters = newest?.status.membership.voters.map((id) => `${id} ${world.node(id).life}`).join() ?? ''
-    const isCalm = newest !== undefined && voters === this.voters && this.isCalm(newest)
-    this.calmTimeouts = isCalm ? this.calmTimeouts + 1 / checksPerTimeout : 0
-    this.voters = voters
-    this.committed = newest?.status.decided ?? 0
+    const isCalm = newest !== undefined && voters === this.previousVoters && this.isCalm(newest)
+    this.calmTimeouts = isCalm ? this.calmTimeouts + 1 / samplesPerTimeout : 0
+    this.previousVoters = voters
+    this.previousCommitIndex = newest?.status.decided ?? 0
 
     const leader = newest?.status.leader
-    if (leader !== undefined && this.calmTimeouts > timeouts.recovery) this.check(leader)
-    this.leader = leader ?? this.leader
+    if (leader !== undefined && this.calmTimeouts > timeouts.recovery) {
+      this.settlingCheck.markInForce()
+      this.checkMove(leader)
+      this.checkHighestLeads(leader)
+    }
+    this.previousLeader = leader ?? this.previousLeader
 
-    world.schedule.after(this.cluster.electionTimeout / checksPerTimeout, () => this.run())
+    world.schedule.after(this.cluster.electionTimeout / samplesPerTimeout, () => this.run())
   }
 
   /** Whether all voters of this member's membership are healthy, caught up and fast enough to avoid elections. */
   private isCalm({ status: { membership } }: Simulated): boolean {
     const { world } = this.stage
     const { electionTimeout } = this.cluster
+    // In a joint membership, the voters are still changing.
     if (isJoint(membership)) return false
 
-    const isDisturbed = this.transients.some(
+    const isDisturbed = this.disturbances.some(
       ({ at, for: duration }) => at <= world.now && world.now < at + duration + electionTimeout,
     )
     if (isDisturbed) return false
+    // `bottlenecks` are the run's permanently slow links, disks and stores. A slow link alone can cause elections.
     if (world.bottlenecks.longestRoundTrip > roundTripWithProgress(electionTimeout)) return false
 
     return membership.voters.every((id) => {
@@ -119,48 +137,60 @@ export class PlacementCheck<Simulated extends Checked> {
       // Only current faults count: a member whose disk was damaged earlier is calm once it is healthy again.
       if (member === undefined || hasFault(world, id, membership.voters)) return false
 
-      // Long delays cause ordinary elections. An entry may take several steps to apply.
-      const delay = this.jitter + world.bottlenecks.syncTime(id) + 4 * world.bottlenecks.applyTime(id)
+      // So can a slow voter. Its time to apply an entry counts four times, because that may take several steps.
+      const delay = this.normalDelayMax + world.bottlenecks.syncTime(id) + 4 * world.bottlenecks.applyTime(id)
       if (delay > electionTimeout / 3) return false
 
       const isWillingToLead = member.health.condition === 'healthy' && !member.leadership.candidacy.declines
-      return isWillingToLead && member.applied >= this.committed
+      return isWillingToLead && member.applied >= this.previousCommitIndex
     })
   }
 
-  /** After a transfer, a member with a lower priority may keep leading for a long time. */
+  /** Checks rule 1: if leadership has moved since the previous sample, the new leader has a higher priority. */
+  private checkMove(leader: NodeId): void {
+    const previous = this.previousLeader ?? leader
+    if (previous === leader) return
+
+    if (this.priorityOf(leader) <= this.priorityOf(previous))
+      this.fail(`leadership moved from ${this.describe(previous)} to ${this.describe(leader)}`)
+
+    // Rule 2 counts a probation from `timeouts.recovery` on. A new leader starts all probations again, so go back
+    // there.
+    this.calmTimeouts = timeouts.recovery
+  }
+
+  /** Checks rule 2: no voter with the highest priority is still waiting after the end of its probation. */
+  private checkHighestLeads(leader: NodeId): void {
+    const { member } = this.stage.world.node(leader)
+    if (member === undefined) return
+
+    const { voters } = member.status.membership
+    const highest = Math.max(...voters.map((id) => this.priorityOf(id)))
+    if (this.priorityOf(leader) >= highest || this.isOperatorsChoice) return
+
+    // The leader keeps the length of each voter's probation, in election timeouts.
+    const isProbationOver = (id: NodeId): boolean =>
+      this.calmTimeouts > timeouts.recovery + member.health.candidates.of(id).probation
+    const overdue = voters.find((id) => this.priorityOf(id) === highest && isProbationOver(id))
+    if (overdue !== undefined) this.fail(`${this.describe(leader)} still leads instead of ${this.describe(overdue)}`)
+  }
+
+  /** Whether an operator has transferred leadership so recently that the leader may stay, whatever its priority. */
   private get isOperatorsChoice(): boolean {
     const { now } = this.stage.world
     const hold = (timeouts.choice + timeouts.recovery) * this.cluster.electionTimeout
-    return this.transfers.some((at) => at <= now && now < at + hold)
+    return this.transferTimes.some((at) => at <= now && now < at + hold)
   }
 
-  /** Fails if leadership has moved without a gain in priority, or has not reached the highest priority in time. */
-  private check(leader: NodeId): void {
-    this.settles.markInForce()
+  private priorityOf(id: NodeId): number {
+    return this.cluster.priorities[id] ?? 0
+  }
 
-    const priorityOf = (id: NodeId): number => this.cluster.priorities[id] ?? 0
-    const describe = (id: NodeId): string => `${id} (priority ${priorityOf(id)})`
-    const fail = (what: string): void =>
-      this.settles.fail(`after ${this.calmTimeouts} election timeouts without faults, ${what}`)
+  private describe(id: NodeId): string {
+    return `${id} (priority ${this.priorityOf(id)})`
+  }
 
-    const previous = this.leader ?? leader
-    if (previous !== leader) {
-      if (priorityOf(leader) <= priorityOf(previous))
-        fail(`leadership moved from ${describe(previous)} to ${describe(leader)}`)
-      // The new leader starts the probation of the others again.
-      this.calmTimeouts = timeouts.recovery
-    }
-
-    const { member } = this.stage.world.node(leader)
-    const voters = member?.status.membership.voters ?? []
-    const highest = Math.max(...voters.map(priorityOf))
-    if (member === undefined || priorityOf(leader) >= highest || this.isOperatorsChoice) return
-
-    const overdue = voters.find(
-      (id) =>
-        priorityOf(id) === highest && this.calmTimeouts > timeouts.recovery + member.health.candidates.of(id).probation,
-    )
-    if (overdue !== undefined) fail(`${describe(leader)} still leads instead of ${describe(overdue)}`)
+  private fail(what: string): void {
+    this.settlingCheck.fail(`after ${this.calmTimeouts} election timeouts without faults, ${what}`)
   }
 }

@@ -3,7 +3,7 @@ import type { Answer, Check, SimulatedNode, World } from '../../../simulator/ind
 
 /** A request to change the membership. */
 interface Request {
-  /** Its removals, demotions and promotions. */
+  /** The request's removals, demotions and promotions, which are the changes that alter the voters directly. */
   readonly changes: readonly MembershipChange[]
   /** The machines that had a fault when it was made. */
   readonly faults: ReadonlyMap<NodeId, KnownFault>
@@ -18,11 +18,13 @@ interface KnownFault {
 }
 
 /**
- * Checks that an accepted membership change leaves a working quorum. `StoreRun` reports each request to `requested`,
- * and each membership that appears in a log to `logged`.
+ * A cluster must refuse a membership change after which too few of its voters would work. For example, if c is down,
+ * the voters a, b and c must not remove b, because a and c would have no quorum. This class checks that in a simulated
+ * run.
  *
- * A voter counts as failed if it has a fault from before the request until the change enters a log. The check does not
- * wait for the response, because a change that loses the quorum gets none.
+ * The run reports each request to `requested`, and each membership that appears in a log to `logged`. The check is made
+ * at that second moment, and not at the response, because a change that loses the quorum never gets a response. A voter
+ * counts as failed only if one fault has lasted all the way from the request until then.
  */
 export class QuorumAfterChange<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
@@ -30,7 +32,7 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
   private readonly check: Check
   /** The requests that may still take effect, the oldest first. */
   private readonly requests = new Set<Request>()
-  /** The sets of voters that have been checked, as text. */
+  /** The sets of voters that have been checked already, each as a comma-separated list. */
   private readonly checkedVoters = new Set<string>()
 
   constructor(world: World<Simulated>, faultModel: FaultModel, check: Check) {
@@ -41,19 +43,19 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
 
   /** Records a request, with the faults that exist now. The returned function must be called with the response. */
   requested(changes: readonly MembershipChange[]): (answer: Answer) => void {
-    const checked = changes.filter(({ type }) => ['remove', 'demote', 'promote'].includes(type))
+    const voterChanges = changes.filter(({ type }) => ['remove', 'demote', 'promote'].includes(type))
     const faults = new Map<NodeId, KnownFault>()
     for (const id of this.world.nodes.keys()) {
       const fault = this.faultOf(id)
       if (fault !== undefined) faults.set(id, fault)
     }
 
-    // The check is only put to the test if a member has a fault. `life` is 0 for a node that was never
-    // started, which is not a member.
+    // Tell the simulator if this request puts the check to the test, which needs a member with a fault. A machine whose
+    // `life` is 0 has never been started, so it is down without being a member.
     const hasFaultyMember = [...faults.keys()].some((id) => this.world.node(id).life > 0)
-    if (checked.length > 0 && hasFaultyMember) this.check.markInForce()
+    if (voterChanges.length > 0 && hasFaultyMember) this.check.markInForce()
 
-    const request = { changes: checked, faults }
+    const request = { changes: voterChanges, faults }
     this.requests.add(request)
     return (answer) => {
       // A request with an unknown outcome may still take effect.
@@ -61,7 +63,10 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
     }
   }
 
-  /** Checks a membership that is in some member's log, once. `decided` is the newest committed one, if any is known. */
+  /**
+   * Called with each membership that is in some member's log. `decided` is the newest committed membership, if any is
+   * known, and so is the one that is being changed.
+   */
   logged({ voters }: Membership, decided: Membership | undefined): void {
     const key = voters.join()
     // A node that is added later begins with an empty membership, which is not a change.
@@ -70,15 +75,9 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
     this.checkedVoters.add(key)
     if (decided === undefined) return
 
-    // Find the request that caused this change: one that promotes a new voter, or removes or demotes a former one.
-    // Joining members are ignored, because they become voters without a request.
-    const isChanged = (id: NodeId): boolean =>
-      voters.includes(id) !== decided.voters.includes(id) && !decided.joining.includes(id)
-    const isCause = ({ type, id }: MembershipChange): boolean =>
-      isChanged(id) && voters.includes(id) === (type === 'promote')
-    const request = [...this.requests].find(({ changes }) => changes.some(isCause))
+    const request = this.findRequest(decided, voters)
 
-    // Find the voters whose fault has lasted since that request. Without a request, there are none.
+    // Find the new voters whose fault has lasted since that request. If no request caused the change, none counts.
     const failed = [...(request?.faults ?? [])].filter(([id, fault]) => voters.includes(id) && fault.lasts())
     if (voters.length - failed.length >= this.faultModel.quorum(voters.length)) return
 
@@ -88,33 +87,52 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
     )
   }
 
+  /** Returns the oldest open request that explains how the membership `before` came to have these voters. */
+  private findRequest(before: Membership, voters: readonly NodeId[]): Request | undefined {
+    const isCause = ({ type, id }: MembershipChange): boolean => {
+      // A joining member becomes a voter by itself once it has caught up, so no request is the cause of that.
+      if (before.joining.includes(id)) return false
+
+      const wasVoter = before.voters.includes(id)
+      const isVoter = voters.includes(id)
+      return type === 'promote' ? !wasVoter && isVoter : wasVoter && !isVoter
+    }
+    return [...this.requests].find(({ changes }) => changes.some(isCause))
+  }
+
   /** Returns a fault that keeps this machine from acknowledging entries now, or undefined if it has none. */
   private faultOf(id: NodeId): KnownFault | undefined {
     const { world } = this
     const node = world.node(id)
-    // These are the values of this moment. A fault has lasted if they are unchanged: `life` increases at every start
-    // and crash, `syncs` counts the disk's syncs, and `shortage` is the error of a full disk.
-    const { life, syncs, disk } = node
-    const { shortage } = disk
 
-    const received = (): string => [...node.received.values()].join()
-    const receivedBefore = received()
+    // A fault could end and return between two looks at it. So each `lasts` also compares counters with their values at
+    // this moment. `life` increases at every start and crash, `syncs` counts the disk's syncs, and `received` counts
+    // the messages from each peer. `shortage` is the error of a full disk, and undefined while there is space.
+    const { life: lifeBefore, syncs: syncsBefore, disk } = node
+    const shortageBefore = disk.shortage
+    const receivedCounts = (): string => [...node.received.values()].join()
+    const receivedBefore = receivedCounts()
+
+    const isSameLife = (): boolean => node.life === lifeBefore
+    const hasNotSynced = (): boolean => node.syncs === syncsBefore
     const isCutOff = (): boolean => [...node.links.keys()].every((peer) => world.link(`${peer}>${id}`).isCut)
 
-    const faults: KnownFault[] = [
-      { text: 'is down', lasts: () => !world.isUp(id) && node.life === life },
-      { text: 'is paused', lasts: () => node.stalled && node.syncs === syncs },
-      { text: 'has a disk that hangs', lasts: () => node.diskStalledUntil > world.now && node.syncs === syncs },
+    const possibleFaults: KnownFault[] = [
+      { text: 'is down', lasts: () => !world.isUp(id) && isSameLife() },
+      { text: 'is paused', lasts: () => node.stalled && hasNotSynced() },
+      { text: 'has a disk that hangs', lasts: () => node.diskStalledUntil > world.now && hasNotSynced() },
       {
         text: 'has a full disk',
-        lasts: () => shortage !== undefined && disk.shortage === shortage && node.life === life,
+        lasts: () => shortageBefore !== undefined && disk.shortage === shortageBefore && isSameLife(),
       },
-      // Being cut off counts only while the machine syncs nothing: a leader that becomes the only voter needs no peer.
+      // A leader that becomes the only voter works without any peer. So being cut off counts only while nothing is
+      // synced.
       {
         text: 'receives no messages',
-        lasts: () => isCutOff() && received() === receivedBefore && node.syncs === syncs,
+        lasts: () => isCutOff() && receivedCounts() === receivedBefore && hasNotSynced(),
       },
     ]
-    return faults.find((fault) => fault.lasts())
+    // Right now the counters are unchanged, so `lasts` just says whether the machine has the fault.
+    return possibleFaults.find((fault) => fault.lasts())
   }
 }

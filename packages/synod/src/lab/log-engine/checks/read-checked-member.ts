@@ -5,8 +5,9 @@ import type { StoreContext } from '../../../store/index.ts'
 import type { ReadChecks } from './read-checks.ts'
 
 /**
- * The production member, as a simulated run uses it. It also reports its reads and the frames that it receives to
- * `ReadChecks`, which checks that a quorum confirmed each read before it was served. Its behavior is unchanged.
+ * The production member, extended for simulated runs. It reports its reads, and the frames (network messages) that it
+ * receives, to `ReadChecks`, which checks that a quorum confirmed each read before it was served. The member's behavior
+ * is unchanged.
  */
 export class ReadCheckedMember<Message, Durable> extends MemberWithLeases<Message, Durable, StoreContext> {
   private readonly checks: ReadChecks
@@ -20,12 +21,17 @@ export class ReadCheckedMember<Message, Durable> extends MemberWithLeases<Messag
     checks.started(parts.options.self)
   }
 
-  /** Starts a read, and reports how it ends: `readable` is called when it may be served, and `failed` otherwise. */
+  /**
+   * Starts a linearizable read. The client's callbacks are wrapped, so that the checks learn first how the read ends.
+   */
   override read(context: StoreContext): void {
     const read = this.checks.arrived(this.options.self)
 
     super.read({
+      // Only writes use this callback.
       applied: (result) => context.applied(result),
+      // The member calls this when the read may be served. By then it has a read index: the log index that it had to
+      // apply first. `reads.confirmations.index` is the highest read index that it has been given.
       readable: () => {
         this.checks.served(read, { readIndex: this.reads.confirmations.index, applied: this.applied })
         context.readable()

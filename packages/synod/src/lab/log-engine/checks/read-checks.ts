@@ -8,9 +8,9 @@ import { checkNames } from './store-checks.ts'
 /** What the checks need from their run. */
 export interface ReadChecksContext extends CheckContext {
   readonly faultModel: FaultModel
-  /** The Byzantine members. Their reads and decisions are not checked, and they may respond before they are asked. */
+  /** The Byzantine members. Their reads and decisions are not checked. */
   readonly liars: ReadonlySet<NodeId>
-  /** The number of the current event. */
+  /** The number of the current event. The simulator numbers its events in order, so this serves as the time. */
   event(): number
   /** Returns undefined unless the member's engine is running. */
   status(id: NodeId): EngineStatus | undefined
@@ -23,31 +23,33 @@ export interface OpenRead {
   readonly member: NodeId
   /** The highest index that any member had decided when the read arrived. */
   readonly decided: Index
-  /** Tracks which members have heard of the read, through any chain of messages that began after its arrival. */
+  /** Tracks the read's "witnesses": the members that a chain of messages has reached since the read arrived. */
   readonly witnesses: ReadWitnesses
-  /** The lowest term in which each witness has been since it heard of the read. */
+  /** For each witness, the lowest term in which it has been since it became one. */
   readonly terms: Map<NodeId, Term>
 }
 
 /** A member's progress at the moment when it serves a read. */
 export interface Serving {
-  /** The highest read index that it has been given. */
+  /** The highest read index that the member has been given. A read is served once its read index is applied. */
   readonly readIndex: Index
   readonly applied: Index
 }
 
 /**
- * Checks the two conditions of a linearizable read (Ongaro §6.4), whenever a member serves one. A read that breaks
- * either is only stale if other faults coincide, so the clients' history would rarely reveal it.
- *
- * The checks use the simulator's record of the messages, and none of the engines' counters. They therefore cover every
- * way in which a read can be confirmed.
+ * Checks the two conditions of a linearizable read (Ongaro's dissertation, §6.4), whenever a simulated member serves
+ * one:
  *
  * 1. The read index covers everything that was decided when the read arrived.
- * 2. After the read arrived, a quorum was heard. A "witness" is a member that has heard of the read: see
- *    `ReadWitnesses`.
+ * 2. The read was "confirmed": a quorum was heard from after the read arrived.
  *
- * `ReadCheckedMember` reports the reads and frames of each member.
+ * A read that breaks a condition returns stale data only if other faults coincide, so the clients' history would rarely
+ * reveal it.
+ *
+ * For the second condition, the checks trust none of the engine's counters. They follow the messages themselves, and so
+ * cover every way of confirming a read. Suppose that a read arrives at the leader a, which then sends any message to b.
+ * That makes b a witness. When b's next message arrives, a "knows" that witness. Once a knows a quorum of witnesses,
+ * the read counts as confirmed at a, and then at every member that a's later messages reach.
  */
 export class ReadChecks {
   private readonly context: ReadChecksContext
@@ -55,7 +57,7 @@ export class ReadChecks {
   private readonly quorumCheck: Check
   private readonly open = new Set<OpenRead>()
   /** The highest index that any honest member has ever decided. */
-  private decided: Index = 0
+  private highestDecided: Index = 0
 
   constructor(context: ReadChecksContext) {
     this.context = context
@@ -63,7 +65,7 @@ export class ReadChecks {
     this.quorumCheck = declareCheck(context, checkNames.readQuorum)
   }
 
-  /** A new process has none of the reads of the previous one. */
+  /** Called when a member starts. It forgets the reads of the member's previous process. */
   started(id: NodeId): void {
     for (const read of this.open) if (read.member === id) this.open.delete(read)
   }
@@ -71,7 +73,7 @@ export class ReadChecks {
   /** Called when a client's read arrives at a member. Pass the result to `served` or `failed`. */
   arrived(id: NodeId): OpenRead {
     const witnesses = new ReadWitnesses(id, this.context.event())
-    const read: OpenRead = { member: id, decided: this.decided, witnesses, terms: new Map() }
+    const read: OpenRead = { member: id, decided: this.highestDecided, witnesses, terms: new Map() }
     this.open.add(read)
     this.observe(id)
     return read
@@ -81,7 +83,7 @@ export class ReadChecks {
     this.open.delete(read)
   }
 
-  /** Called before `to` handles a frame that `from` sent during the event `sent`. */
+  /** Called before `to` handles a frame (a network message) that `from` sent during the event number `sent`. */
   delivered(from: NodeId, to: NodeId, sent: number): void {
     if (this.open.size === 0) return
 
@@ -94,8 +96,8 @@ export class ReadChecks {
   }
 
   /**
-   * Wraps an engine's environment, so that the engine is also observed at the moment when it confirms a read. The end
-   * of the event would not be enough, because the voters may change within the same event.
+   * Wraps an engine's environment, so that the engine is also observed when it calls `readable` to confirm a read.
+   * Observing it at the end of the event could be too late, because its voters may change within the same event.
    */
   watching<Message, Durable>(env: MemberEnvironment<Message, Durable>): MemberEnvironment<Message, Durable> {
     const readable = (id: ReadId, index: Index): void => {
@@ -105,11 +107,11 @@ export class ReadChecks {
     return overlay(env, { readable })
   }
 
-  /** Called after each event at a member. Marks the open reads that this member is now entitled to confirm. */
+  /** Called after each event at a member. Marks as confirmed there each open read for which it has heard enough. */
   observe(id: NodeId): void {
     const status = this.context.status(id)
     if (status === undefined) return
-    if (!this.context.liars.has(id)) this.decided = Math.max(this.decided, status.decided)
+    if (!this.context.liars.has(id)) this.highestDecided = Math.max(this.highestDecided, status.decided)
 
     for (const read of this.open) {
       const { witnesses, terms } = read
@@ -130,6 +132,7 @@ export class ReadChecks {
     // because no client gets the rest of its responses.
     if (this.context.liars.has(member) || this.context.status(member) === undefined) return
 
+    // Condition 1. `markInForce` tells the simulator that this run has put a check to the test.
     this.indexCheck.markInForce()
     if (Math.min(readIndex, applied) < decided) {
       const served = `${member} served a read with read index ${readIndex}, after applying ${applied}`
@@ -137,7 +140,7 @@ export class ReadChecks {
       return
     }
 
-    // A single voter is its own quorum, so its reads do not put this check to the test.
+    // Condition 2. A single voter is its own quorum, so its reads do not put this check to the test.
     if (this.context.electorate(member).voters.length > 1) this.quorumCheck.markInForce()
     if (!witnesses.isConfirmedAt(member)) {
       const heard = witnesses.knownTo(member).join(', ')
@@ -157,13 +160,14 @@ export class ReadChecks {
    * No later leader can then have existed at the read's arrival.
    */
   private hasHeardMajority({ witnesses, terms }: OpenRead, leader: NodeId, term: Term): boolean {
+    // Treat each such witness as a vote, so that `voteResult` can apply the rules for quorums.
     const votes: Record<NodeId, boolean> = {}
     for (const id of witnesses.knownTo(leader)) votes[id] = (terms.get(id) ?? Infinity) <= term
 
     return voteResult(this.context.electorate(leader), votes) === 'won'
   }
 
-  /** The replicas that were heard must share an honest one with every quorum that may have decided a request. */
+  /** With Byzantine faults, the members that were heard must share an honest one with every quorum. */
   private hasHeardEnoughReplicas({ member, witnesses }: OpenRead): boolean {
     const { faultModel, liars } = this.context
     const { voters } = this.context.electorate(member)
@@ -171,7 +175,8 @@ export class ReadChecks {
     // Byzantine members count as heard, because they may respond before they are asked.
     const heard = voters.filter((id) => known.includes(id) || liars.has(id))
 
-    // `faultModel.witnesses` is f + 1, the smallest number of replicas that must include an honest one.
+    // Among n voters, two sets of sizes h and q share at least h + q - n. If that is at least f + 1, which the fault
+    // model calls `witnesses`, then one of the shared members is honest.
     const sharedWithAnyQuorum = heard.length + faultModel.quorum(voters.length) - voters.length
     return sharedWithAnyQuorum >= faultModel.witnesses(voters.length)
   }

@@ -12,9 +12,9 @@ import type { NodeId } from '../../../core/index.ts'
  * Times are the numbers of the simulator's events.
  */
 export class ReadWitnesses {
-  /** For each witness, the witnesses that it knows (including itself), each with the time at which it learned of it. */
+  /** `known.get(x).get(y)` is the time at which x learned of the witness y. `get(x).get(x)` is when x became one. */
   private readonly known = new Map<NodeId, Map<NodeId, number>>()
-  /** For each member that has confirmed the read or has heard of a confirmation, the time at which it first did. */
+  /** For each member that knows the read to be confirmed, the time at which it first did. */
   private readonly confirmed = new Map<NodeId, number>()
 
   constructor(member: NodeId, arrival: number) {
@@ -31,6 +31,7 @@ export class ReadWitnesses {
     return [...(this.known.get(id)?.keys() ?? [])]
   }
 
+  /** Records that a member knows the read to be confirmed, because it has heard from a quorum or been told so. */
   confirm(id: NodeId, now: number): void {
     if (!this.confirmed.has(id)) this.confirmed.set(id, now)
   }
@@ -41,16 +42,19 @@ export class ReadWitnesses {
 
   /** Records the delivery of a message. It carries what its sender knew at the time `sent`, and nothing newer. */
   delivered(from: NodeId, to: NodeId, sent: number, now: number): void {
+    // If the sender was no witness yet when it sent the message, the message carries nothing about the read.
     const knownToSender = this.known.get(from)
     const senderHeardAt = knownToSender?.get(from) ?? Infinity
     if (knownToSender === undefined || senderHeardAt > sent) return
 
+    // The receiver becomes a witness, unless it is one already, and learns of the witnesses that the sender knew.
     const knownToReceiver = this.known.get(to) ?? new Map([[to, now]])
     this.known.set(to, knownToReceiver)
     for (const [witness, since] of knownToSender) {
       if (since <= sent && !knownToReceiver.has(witness)) knownToReceiver.set(witness, now)
     }
 
+    // A confirmation spreads in the same way.
     const senderConfirmedAt = this.confirmed.get(from) ?? Infinity
     if (senderConfirmedAt <= sent) this.confirm(to, now)
   }

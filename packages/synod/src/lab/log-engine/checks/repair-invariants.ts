@@ -3,11 +3,15 @@ import type { Index, Invariant, NodeId, Term } from '../../../core/index.ts'
 // Invariants for the repair of a member that has lost journal records. The Raft and Multi-Paxos simulations share them,
 // each through its own `RepairView`.
 //
-// A repair has two stages. First the member is `asking`: it collects reports from its peers, because it may have
-// forgotten a vote. Then it is `fetching`: it receives the entries that it has lost.
+// A repair has two stages. The lost records may include a vote, so the member is first `asking`: it collects reports
+// from its peers, until no forgotten vote can elect anyone. Then it is `fetching`: it receives the entries that it
+// lost.
 //
-// A repair that ends too early does harm only if further faults follow at the right moment. These invariants check the
-// cause instead: what the member has made sure of when it takes each step.
+// A repair that ends too early does harm only if further faults follow at the right moment. So these invariants do not
+// wait for the harm. They check what the member has made sure of when it ends each stage.
+//
+// An invariant's `watch` is called once per run. It returns a function that checks a node after each event, and
+// describes a violation if it finds one. `precondition` says when the invariant is really put to the test.
 
 /** A term and an index. They are ordered by term first. */
 export type Mark = readonly [term: Term, index: Index]
@@ -15,6 +19,7 @@ export type Mark = readonly [term: Term, index: Index]
 /** A member as the invariants see it. `state` is in memory, and `durable` is what a power failure would leave. */
 interface RepairNode<State> {
   readonly id: NodeId
+  /** Increases at each restart. */
   readonly incarnation: number
   readonly state: State
   readonly durable: State
@@ -29,15 +34,17 @@ export interface RepairView<State, Node> {
   /** The voters for which this member may still vote. */
   candidates(node: Node): readonly NodeId[]
   term(state: State): Term
+  /** The highest index that the member knows to be decided. */
   decided(state: State): Index
+  /** The entries up to this index have been replaced by a snapshot. */
   compacted(state: State): Index
   /** The log is known to be complete up to here. */
   recovered(state: State): Index
   /** Identifies the entry at an index. Returns undefined if there is none, or if it is compacted. */
   entry(state: State, index: Index): string | undefined
   /**
-   * How far this member has got. In Raft, it is the term and index of its last entry. Once something beyond every
-   * member's `latest` is decided, no candidate can win with a vote from before.
+   * How far this member has got. In Raft, it is the term and index of its last entry. Once something is decided beyond
+   * the `latest` that every member had at some time, no candidate can win with a vote from before that time.
    */
   latest(state: State): Mark
   /** How far this member knows the log to be decided, in a form that can be compared with `latest`. */
@@ -52,19 +59,23 @@ function laterOf(one: Mark, other: Mark): Mark {
   return isBefore(one, other) ? other : one
 }
 
-/** What all members had on disk, and for whom they could vote, when one member began its repair. */
+/** The state of the whole cluster when one member began asking. */
 interface StartOfRepair {
+  /** The incarnation of the member that is asking. */
   readonly incarnation: number
-  /** The greatest `RepairView.latest` of all members. */
+  /** The greatest `RepairView.latest` on any member's disk. */
   readonly latest: Mark
+  /** The term on each member's disk. */
   readonly terms: ReadonlyMap<NodeId, Term>
+  /** For each member, the voters for which it could vote. */
   readonly candidates: ReadonlyMap<NodeId, readonly NodeId[]>
 }
 
 /**
- * A member that has lost its latest vote may have given it to any candidate. Before it acknowledges anything again,
- * either something newer than all those candidacies is decided, or it has heard from every candidate and adopted its
- * term.
+ * A member that has lost its latest vote may have given it to any candidate. So it may stop asking only if:
+ *
+ * - something has been decided that is newer than all those candidacies, which makes them hopeless; or
+ * - it has heard from every possible candidate, and has adopted its term.
  */
 export function forgottenVotesAreVoid<State, Node extends RepairNode<State>>(
   view: RepairView<State, Node>,
@@ -87,11 +98,12 @@ export function forgottenVotesAreVoid<State, Node extends RepairNode<State>>(
           return undefined
         }
 
-        // The member is not asking. If the same process was at its previous event, check that it was entitled to stop:
-        // either something newer than all earlier candidacies is decided, or it has overlooked no candidate.
+        // The member is not asking. There is something to check only if this very process has just stopped.
         starts.delete(id)
-        if (!isSameProcess || isBefore(start.latest, latestDecided)) return undefined
-        return findOverlookedCandidate(view, node, nodes, start)
+        if (!isSameProcess) return undefined
+
+        const areCandidaciesHopeless = isBefore(start.latest, latestDecided)
+        return areCandidaciesHopeless ? undefined : findOverlookedCandidate(view, node, nodes, start)
       }
     },
   }
@@ -118,23 +130,25 @@ function findOverlookedCandidate<State, Node extends RepairNode<State>>(
   start: StartOfRepair,
 ): string | undefined {
   const reporters = view.reporters(state)
+  // Take the current voters from the member that has decided the most.
   const bestInformed = nodes.reduce((one, other) => (view.decided(other.state) > view.decided(one.state) ? other : one))
   const voters = view.candidates(bestInformed)
 
-  // The "electors" are the voters that have reported to the member. They could give a candidate the other votes that it
-  // needs, so the member must also have heard from everyone for whom they may vote.
+  // A candidate that holds the forgotten vote needs further votes to win. The "electors" are the voters that have
+  // reported to the member. Those that are intact can vote, so the member must also hear from anyone they may vote for.
   const electors = nodes.filter((node) => reporters.includes(node.id) && voters.includes(node.id))
   const intactElectors = electors.filter((node) => view.stage(node.state) === 'intact')
 
   for (const elector of intactElectors) {
+    // The forgotten vote is older than the repair, so only those matter that were candidates then and still are.
     const candidatesAtStart = start.candidates.get(elector.id) ?? []
     const candidates = view.candidates(elector).filter((other) => other !== id && candidatesAtStart.includes(other))
     const unheard = candidates.find((other) => !reporters.includes(other))
     if (unheard !== undefined)
       return `${id} resumes without a report from ${unheard}, which may hold its vote and can get that of ${elector.id}`
 
-    // The member must also have adopted the elector's term. Take the lower of its terms then and now: an elector that
-    // has lost records since may have forgotten that term, and its candidacy with it.
+    // The elector may be a candidate itself, so the member must have adopted its term. If the elector has lost records
+    // too, it may have forgotten that term and its candidacy. So take the lower of its terms at the start and now.
     const term = Math.min(start.terms.get(elector.id) ?? 0, view.term(elector.durable))
     if (view.term(state) < term)
       return `${id} resumes in term ${view.term(state)}, although it may have voted for ${elector.id} in term ${term}`
@@ -150,34 +164,36 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
     name: 'a repair recovers what was decided',
     precondition: ({ state }) => view.stage(state) !== 'intact',
     watch: () => {
-      /** Each member's disk when it was last intact. A restart replaces that object, so it stays as it was. */
-      const disks = new Map<NodeId, State>()
+      /**
+       * Each member's disk as it was when last seen intact. A restart creates a new object, and leaves this one alone.
+       */
+      const lastIntactDisks = new Map<NodeId, State>()
       /** The repairs in progress, each with the highest index that was decided when the loss was noticed. */
       const repairs = new Map<NodeId, { readonly incarnation: number; readonly decidedAtLoss: Index }>()
-      let decided = 0
+      let highestDecided = 0
 
       return ({ id, incarnation, state, durable }, nodes) => {
-        decided = Math.max(decided, view.decided(state))
+        highestDecided = Math.max(highestDecided, view.decided(state))
 
         const repair = repairs.get(id)
         if (view.stage(state) !== 'intact') {
           // A restart during a repair continues it, so the index from its beginning is kept.
           if (repair?.incarnation !== incarnation)
-            repairs.set(id, { incarnation, decidedAtLoss: repair?.decidedAtLoss ?? decided })
+            repairs.set(id, { incarnation, decidedAtLoss: repair?.decidedAtLoss ?? highestDecided })
           return undefined
         }
 
-        const lostDisk = disks.get(id)
-        disks.set(id, durable)
+        // The member is intact. There is something to check only if this very process has just finished a repair, and
+        // its disk from before the loss is known.
+        const diskBeforeLoss = lastIntactDisks.get(id)
+        lastIntactDisks.set(id, durable)
         repairs.delete(id)
-        // There is nothing to check unless this process was repairing, and an intact disk was seen before that.
-        if (lostDisk === undefined || repair?.incarnation !== incarnation) return undefined
+        if (diskBeforeLoss === undefined || repair?.incarnation !== incarnation) return undefined
 
-        // The repair has just ended. It is incomplete if the first entry that it lacks was decided and on the lost
-        // disk.
+        // The repair ended too early if the first entry that the member lacks was decided, and was on that disk.
         const firstMissing = view.recovered(state) + 1
-        if (firstMissing > repair.decidedAtLoss || !hasDecidedEntry(view, lostDisk, firstMissing, nodes))
-          return undefined
+        const wasDecided = firstMissing <= repair.decidedAtLoss
+        if (!wasDecided || !hasDecidedEntry(view, diskBeforeLoss, firstMissing, nodes)) return undefined
         return `${id} ends its repair without the decided entry ${firstMissing}, which it had before`
       }
     },
@@ -193,6 +209,7 @@ function hasDecidedEntry<State, Node extends RepairNode<State>>(
 ): boolean {
   if (index <= view.compacted(disk)) return true
 
+  // The disk's entry may have been overwritten before it was decided. So some member must have decided this very entry.
   const entry = view.entry(disk, index)
   return (
     entry !== undefined && nodes.some(({ state }) => view.decided(state) >= index && view.entry(state, index) === entry)

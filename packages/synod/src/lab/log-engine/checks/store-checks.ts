@@ -9,16 +9,21 @@ export const checkNames = {
   linearizability: 'linearizability',
   readIndex: 'a read covers what was decided when it arrived',
   readQuorum: 'a quorum was heard after the read arrived',
+  // A member is "reverted" if its disk was replaced by an older copy. A "witness" is a peer that saw its later writes.
   reverts: 'a reverted member accepts no witness',
   stores: 'stores agree',
+  // The responses to membership changes match their effects.
   changes: 'changes are answered truly',
   quorumAfterChange: 'a membership change leaves a working quorum',
   releasedVoters: 'an acknowledged change no longer needs the old voters',
+  // The "tolerance" is the number of further failures that the cluster can survive.
   tolerance: 'the reported tolerance is true',
+  // Leadership moves to the member with the highest priority, and stays there.
   placement: 'leadership settles',
   watches: 'watches miss nothing and repeat nothing',
   leaseEnd: 'no lease ends early',
   leaseExpiry: 'leases expire despite leader changes',
+  // The "fence" is a condition on a write, which stops a client that has lost the lock.
   fence: 'one holder of a lock passes the fence',
 } as const
 
@@ -36,8 +41,8 @@ const crashTolerantOnly: ReadonlySet<string> = new Set([
 ])
 
 /**
- * Declares all checks that apply to an engine, including those that this run's settings leave out. A campaign of many
- * runs can then name the checks that none of them put to the test.
+ * Declares all checks that apply to an engine, even those that this run will not use. After many runs, the simulator
+ * lists each declared check that none of them put to the test. A check that was never declared would escape that list.
  */
 export function declareStoreChecks(context: CheckContext, { isByzantine }: FaultModel): void {
   for (const name of Object.values(checkNames)) {

@@ -12,6 +12,7 @@ import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
 
 /** What the run knows about its members. */
 interface Parts {
+  /** The run's plan. `nodes` are its initial members, and `errands` are its admin operations. */
   readonly plan: Plan
   readonly settings: StoreSettings
   readonly faultModel: FaultModel
@@ -25,22 +26,26 @@ interface Parts {
   readonly decided: DecidedMembership
   /** Tracks the members whose disk was replaced by an older copy. */
   readonly reverts: Reverts
+  /** For each member's engine, the memberships in its log (`known`), and a text about its open requests (`asks`). */
   readonly observed: ReadonlyMap<NodeId, Pick<ObservedEngine<never, never, never>, 'known' | 'asks'>>
   /** The clients that use watches, leases and locks, if the run has them. */
   readonly extraClients: WatchesAndLocks | undefined
   submit(id: NodeId, client: string, operation: StoreOperation, answer: (how: Answer) => void): void
 }
 
-/** A round trip that is longer than the mean of the slowest network that a seed draws. */
+/** A generous estimate of a round trip: it is longer than the mean of the slowest network that a run can have. */
 const roundTrip = pace / 20
 
 /**
- * The liveness check of a simulated store. When a run's faults have ended, the simulator asks (through `StoreRun`) for
- * a "core": a minimal set of members that must be able to make progress alone. It then polls `settled` until they have.
- * Progress is shown by a "probe", which is one write at each member of the core.
+ * Checks that a simulated store makes progress again once a run's faults have ended. The simulator uses it as follows:
+ *
+ * 1. It asks for a `core`: a minimal set of members that must be able to make progress without the others.
+ * 2. It polls `settled`, for a fixed time plus `catchUpTime`. That sends a "probe", which is one write, to each member
+ *    of the core, and waits until all have succeeded.
+ * 3. If the time runs out, it reports a violation, with the text of `waitsFor` about each member.
  */
 export class StoreLiveness<Message, Durable> {
-  /** The members of the last core that were under repair, and so must finish their repair. */
+  /** The members of the latest core that were under repair when it was chosen. They must finish their repair. */
   demandedRepairs: readonly NodeId[] = []
   private readonly world: World<StoreMember<Message, Durable>>
   private readonly parts: Parts
@@ -52,19 +57,19 @@ export class StoreLiveness<Message, Durable> {
   }
 
   /**
-   * Chooses a quorum of the decided membership, and of every membership that may still take effect. Members under
-   * repair are added to it, because a quorum of the others must be enough to repair them. Returns undefined if the
-   * candidates include no such quorum.
+   * Chooses the core from these candidates. It has a quorum of the decided membership, and of every membership that may
+   * still take effect. The members under repair are added, because that quorum must be enough to repair them. Returns
+   * undefined if the candidates include no such quorum.
    */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const healthy = candidates.filter((id) => this.takesPart(id))
-    if (this.parts.faultModel.isByzantine) return this.honestCore(healthy, candidates)
+    if (this.parts.faultModel.isByzantine) return this.byzantineCore(healthy, candidates)
 
     const { plan, decided } = this.parts
     const hasAdminOperations = plan.errands.length > 0
     const voterSets = hasAdminOperations ? decided.pendingVoterSets(this.liveMemberships()) : [plan.nodes]
 
-    // Use a minimal core, whose nodes depend on the seed.
+    // `quorumOfAll` prefers the nodes that come first, so rotate the list to give different seeds different cores.
     const first = healthy.length === 0 ? 0 : plan.seed % healthy.length
     const quorum = quorumOfAll(rotated(healthy, first), voterSets)
     if (quorum === undefined) return undefined
@@ -74,17 +79,23 @@ export class StoreLiveness<Message, Durable> {
     return [...quorum, ...damaged].toSorted()
   }
 
-  /** A leader ignores a learner until it has published its disk, which it cannot do early in a repair. */
+  /**
+   * Whether this is a learner that nobody will repair. A leader ignores a learner until the membership has the ID of
+   * its disk, and a learner cannot publish that ID early in its repair.
+   */
   private isIgnoredLearner(id: NodeId): boolean {
     const { newest } = this.parts.decided
     return newest !== undefined && newest.learners.includes(id) && readContact(newest.contacts[id]).disk === undefined
   }
 
-  /** Returns the candidates that are under repair, except those that may halt at a bad block (see `takesPart`). */
+  /**
+   * Returns the candidates that are under repair. One whose disk has a bad block that it cannot know about
+   * (`hasMissedBlock`) is left out, because it halts when it writes there.
+   */
   private underRepair(candidates: readonly NodeId[]): NodeId[] {
     return candidates.filter((id) => {
       const { member, disk } = this.world.node(id)
-      // An initial member starts its engine, and with it the repair, only after all the others have accepted its disk.
+      // An initial member is `joining` until all the others have accepted its disk. Only then does its repair begin.
       if (member?.phase === 'joining') return false
 
       return member?.status.repairing === true && !disk.hasMissedBlock
@@ -92,45 +103,44 @@ export class StoreLiveness<Message, Durable> {
   }
 
   /**
-   * Chooses the core in Byzantine mode. The Byzantine members are part of it, so that they stay connected. A quorum of
-   * honest ones must make progress, and repair damaged members, despite them.
+   * Chooses the core in Byzantine mode. It has a quorum of honest members, and the members under repair. The Byzantine
+   * members are included too, so that they stay connected: the others must make progress despite their attacks.
    */
-  private honestCore(healthy: readonly NodeId[], candidates: readonly NodeId[]): readonly NodeId[] | undefined {
+  private byzantineCore(healthy: readonly NodeId[], candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const honest = healthy.filter((id) => !this.parts.liars.has(id))
     const faulty = healthy.filter((id) => this.parts.liars.has(id))
-    const size = this.parts.faultModel.quorum(this.parts.plan.nodes.length)
+    const quorumSize = this.parts.faultModel.quorum(this.parts.plan.nodes.length)
 
-    // With more faulty members than the protocol tolerates, the run shows whether they can stop the others.
-    if (this.parts.plan.nodes.length - this.parts.liars.size < size) return healthy
-    if (honest.length < size) return undefined
+    // With more Byzantine members than the protocol tolerates, no honest quorum exists. Such a run keeps all members
+    // connected, to show whether the Byzantine ones can stop the others.
+    if (this.parts.plan.nodes.length - this.parts.liars.size < quorumSize) return healthy
+    if (honest.length < quorumSize) return undefined
 
     const first = this.parts.plan.seed % honest.length
     const damaged = this.underRepair(candidates)
     this.demandedRepairs = damaged
-    const quorum = rotated(honest, first).slice(0, size)
+    const quorum = rotated(honest, first).slice(0, quorumSize)
     return [...quorum, ...faulty, ...damaged].toSorted()
   }
 
-  /**
-   * Returns the extra time that the core needs to catch up.
-   *
-   * No fixed time is enough for every log. A member must apply its backlog. In Byzantine mode it also verifies each
-   * piece of the log before requesting the next, and a piece can be a single decision per round trip.
-   */
+  /** Returns the extra time that the core needs to catch up. No fixed time would be enough for a log of any length. */
   catchUpTime(core: readonly NodeId[]): Milliseconds {
     const { world } = this
     const honest = core.filter((id) => !this.parts.liars.has(id))
     const members = honest.flatMap((id) => world.node(id).member ?? [])
 
-    const last = Math.max(0, ...members.map(({ status }) => status.lastIndex))
+    // Each member must apply the rest of the longest log. `bottlenecks` knows how slow each store and link is.
+    const lastIndex = Math.max(0, ...members.map(({ status }) => status.lastIndex))
     const applyTimes = members.map(
-      ({ applied, options }) => (last - applied) * world.bottlenecks.applyTime(options.self),
+      ({ applied, options }) => (lastIndex - applied) * world.bottlenecks.applyTime(options.self),
     )
     // Double the time, because some entries take several steps to apply.
     const backlog = 2 * Math.max(0, ...applyTimes)
 
     if (!this.parts.faultModel.isByzantine) return backlog
 
+    // In Byzantine mode, a member verifies each piece of the log before it requests the next. In the worst case, that
+    // takes one round trip per decision.
     const decided = members.map(({ status }) => status.decided)
     const decisionsBehind = Math.max(...decided) - Math.min(...decided)
     return backlog + decisionsBehind * (roundTrip + world.bottlenecks.longestRoundTrip)
@@ -147,8 +157,8 @@ export class StoreLiveness<Message, Durable> {
   }
 
   /**
-   * Whether a node is excused for not taking part. It is if it is Byzantine, if its disk was damaged or replaced, if it
-   * was removed, or if it is an initial member that has not yet met all the others.
+   * Whether a node has a valid excuse for not taking part: it is Byzantine, its disk was damaged or replaced, it was
+   * removed, or it is an initial member that has not yet met all the others.
    */
   mayBeMissing(id: NodeId): boolean {
     const { member, halted, disk } = this.world.node(id)
@@ -163,44 +173,50 @@ export class StoreLiveness<Message, Durable> {
   }
 
   /**
-   * Whether every core node has had a write acknowledged, and all have applied the same entries. There is one
-   * exception: a quorum may follow a leader outside the core that some core nodes cannot reach. The core cannot depose
-   * that leader (Ongaro §9.6), so one acknowledged write is then enough.
+   * Whether the core has made progress: each of its members has had a write acknowledged, and all have applied the same
+   * entries. Each call also sends the probes that are still needed.
    */
   settled(chosenCore: readonly NodeId[]): boolean {
-    const honest = chosenCore.filter((id) => !this.parts.liars.has(id))
-
-    // Since the core was chosen, some of its nodes may have been removed, or may have failed to join.
-    const { newest } = this.parts.decided
-    const currentMembers = newest === undefined ? honest : membersOf(newest)
-
-    // A member under repair may also find more damage, and halt. `StoreRun.mayHalt` has checked that it had a cause.
-    const hasHaltedInRepair = (id: NodeId): boolean =>
-      this.demandedRepairs.includes(id) && this.world.node(id).halted !== undefined
-    const core = honest.filter((id) => currentMembers.includes(id) && !hasHaltedInRepair(id))
+    const core = this.obligedMembers(chosenCore)
     const members = core.map((id) => this.world.node(id).member)
 
     for (const id of core) if (!this.probes.has(id)) this.probe(id)
     const answered = core.filter((id) => this.probes.get(id) === 'ok')
+
+    // A quorum may follow a leader outside the core, which some core members cannot reach. The core cannot depose that
+    // leader (Ongaro §9.6), so one acknowledged write is all that can be demanded. PBFT does replace such a leader.
     const followingOutsider = answered.filter((id) => {
       const leader = this.world.node(id).member?.status.leader
       return leader !== undefined && !core.includes(leader)
     })
-
-    // This is the exception above. It does not apply to PBFT, whose core replaces a leader outside it.
     if (followingOutsider.length > 0 && !this.parts.faultModel.isByzantine) return true
 
     if (members.some((member) => member?.status.repairing === true)) return false
-    // Every lease must have expired by the end.
+    // No client renews a lease after the faults have ended, so every lease must expire.
     if (core.some((id) => this.parts.extraClients?.hasLeases(id) === true)) return false
 
     const appliedIndexes = new Set(members.map((member) => member?.applied))
     return answered.length === core.length && appliedIndexes.size === 1
   }
 
+  /** Returns the honest members of the core of which progress can still be demanded. */
+  private obligedMembers(chosenCore: readonly NodeId[]): NodeId[] {
+    const honest = chosenCore.filter((id) => !this.parts.liars.has(id))
+
+    // Since the core was chosen, some of its nodes may have been removed, or may have failed to join.
+    const { newest } = this.parts.decided
+    const currentMembers = newest === undefined ? honest : membersOf(newest)
+
+    // A member under repair may also find more damage, and halt. The run checks separately that each halt has a cause.
+    const hasHaltedInRepair = (id: NodeId): boolean =>
+      this.demandedRepairs.includes(id) && this.world.node(id).halted !== undefined
+    return honest.filter((id) => currentMembers.includes(id) && !hasHaltedInRepair(id))
+  }
+
   /**
-   * Returns the healthy voters as a service, on which the simulator measures outages. Returns undefined while the
-   * membership may still change.
+   * For a second kind of check, the simulator causes an outage on purpose, and measures how soon writes succeed again.
+   * This returns the healthy voters as a `Service` for that. It returns undefined while the membership may still
+   * change.
    */
   service(): Service | undefined {
     const { world } = this
@@ -218,7 +234,9 @@ export class StoreLiveness<Message, Durable> {
 
     const members = membership.voters.filter(isHealthy)
     const { latency } = this.parts.plan
+    // On a network with `stragglers`, a few messages are delayed by up to `straggle`.
     const hasLongDelays = latency.kind === 'stragglers' && latency.straggle > this.parts.roundTripMax
+    // Priorities and Byzantine members can both move leadership without an outage.
     const isLeaderStable = this.parts.settings.leaderPriorities === undefined && this.parts.liars.size === 0
     const spare = members.length - quorum(membership.voters.length)
     const { commandsPerSync } = this.parts
@@ -232,6 +250,7 @@ export class StoreLiveness<Message, Durable> {
 
     const client = `probe of ${id}`
     const operation: StoreOperation = { type: 'put', key: 'probe', value: id }
+    // Submit the write in an event of its own at that member, which `world.act` runs.
     world.schedule.after(0, () =>
       world.act(id, () =>
         this.parts.submit(id, client, operation, (how) => {

@@ -14,29 +14,34 @@ interface Cluster {
   readonly liars: ReadonlySet<NodeId>
 }
 
-/** The election timeouts within which a member must notice a silent peer, and any other change. */
+/** How many election timeouts a member may take to notice that a peer is silent, and to notice any other change. */
 const timeoutsToNotice = { silence: 6, other: 12 }
-/** How long network faults may delay a report. */
+/** How long network faults may delay the news of a change. */
 const transitMax: Milliseconds = 4000
 
 /**
- * Checks each member's reported "tolerance", the number of further failures that the cluster can survive, against what
- * the simulated machines really do. `StoreRun` starts it, and it then runs once per election timeout.
+ * Each member reports a "tolerance": the number of further failures that the cluster can survive. This class checks
+ * those reports against what the simulated machines really do, once per election timeout:
  *
- * A member must not count a voter that has long exchanged no frames with it, synced nothing or applied nothing. Once
- * there have long been no faults, it must count every voter. "Long" is measured by `Facts`: a fact such as "b has
- * synced 17 times" ages for as long as it stays true.
+ * - The tolerance must not be too high. A member must not count a voter that has, for a long time, exchanged no
+ *   messages with it, stored no entries or applied no entries.
+ * - It must not be too low. Once all voters have been healthy for a long time, a member must count them all.
+ *
+ * To measure "a long time", the check describes what it sees as facts, such as "b has synced 17 times". If the same
+ * fact is seen at many checks in a row, then b has synced nothing for that many election timeouts. `Facts` counts
+ * those.
  */
 export class ToleranceCheck<Simulated extends Checked> {
   private readonly toleranceCheck: Check
   private readonly world: World<Simulated>
   private readonly cluster: Cluster
-  /** For each member, how long it has had to notice each fact. */
+  /** For each member, the facts that held at its latest check. */
   private readonly facts = new Map<NodeId, Facts>()
-  /** For each machine, its number of syncs, and the highest index that they can have stored. */
+  /** For each machine, its number of disk syncs, and the highest log index that those can have stored. */
   private readonly stored = new Map<NodeId, { readonly syncs: number; readonly index: Index }>()
-  /** The highest index that any honest member has appended, and the highest that one has applied. */
+  /** The highest index that any honest member has appended to its log. */
   private appended: Index = 0
+  /** The highest index that any honest member has applied, which is certainly committed. */
   private committed: Index = 0
 
   constructor(stage: RunContext<Simulated>, cluster: Cluster) {
@@ -68,23 +73,28 @@ export class ToleranceCheck<Simulated extends Checked> {
     world.schedule.after(cluster.electionTimeout, () => this.run())
   }
 
-  /** A member that is paused, or has events queued, cannot notice anything yet. */
+  /**
+   * Whether a member is up to date with its events. One that is paused, or has events queued, cannot notice anything.
+   */
   private isIdle(id: NodeId): boolean {
     const { stalled, waiting } = this.world.node(id)
     return !stalled && waiting.length === 0
   }
 
   private check(id: NodeId, member: Simulated): void {
+    // During a change of voters, the old ones (`outgoing`) count too. Only a voter's report is checked.
     const { membership } = member.status
     const voters = [...new Set([...membership.voters, ...membership.outgoing])]
     if (!voters.includes(id)) return
 
     const { tolerance, members } = member.health.view()
-    // The facts start again at age 0 when the member restarts (`life`), or its report or voters change. A voter that
-    // has just recovered is counted again before it has caught up, so each new report gets the full time.
+    // All facts start again at age 0 when the member restarts (which changes `life`), or its voters or its report
+    // change. The report is included because a member counts a recovered voter again before that voter has caught up.
+    // Old facts about the voter would then make the new report look wrong at once.
     const facts = new Facts(`${this.world.node(id).life} ${tolerance} ${voters.join()}`, this.facts.get(id))
     this.facts.set(id, facts)
 
+    // Compute the actual tolerance, from the failures that the member has had time to notice.
     const failures = new Map(voters.map((voter) => [voter, this.failureOf(voter, id, facts)]))
     const actual = this.spareVoters(membership, (voter) => failures.get(voter) === undefined)
     const fail = (reasons: readonly string[]): void =>
@@ -92,15 +102,16 @@ export class ToleranceCheck<Simulated extends Checked> {
         `${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`,
       )
 
-    // The check is only put to the test once a voter has failed. Until then, no report can be too high.
+    // Tell the simulator if the check is put to the test. That needs a failed voter, or no report could be too high.
     if (actual < this.spareVoters(membership, () => true)) this.toleranceCheck.markInForce()
     if (tolerance > Math.max(0, actual)) {
       const reasons = [...failures].flatMap(([voter, failure]) => (failure === undefined ? [] : `${voter} ${failure}`))
       fail(reasons)
     }
 
+    // A report that is too low is a violation only if it stays so for long.
     const isTooLow = tolerance < actual && this.areHealthy(voters)
-    if (isTooLow && facts.age('too low') > this.checksToNotice)
+    if (isTooLow && facts.noteAndAge('too low') > this.checksToNotice)
       fail(members.map((peer) => `it regards ${peer.id} as ${peer.condition}`))
   }
 
@@ -112,19 +123,21 @@ export class ToleranceCheck<Simulated extends Checked> {
   /** Returns why `observer` must not count the voter `id`, or undefined if it cannot have noticed a reason yet. */
   private failureOf(id: NodeId, observer: NodeId, facts: Facts): string | undefined {
     const { member, life, syncs, received } = this.world.node(id)
-    // Each fact includes a counter, so it is the same fact only for as long as that counter stands still.
+    // `received` counts a machine's messages from each peer. If the count stands still, that peer has sent nothing.
     const framesHeard = this.world.node(observer).received.get(id)
-    if (id !== observer && facts.age(`${id} sent ${framesHeard}`) > timeoutsToNotice.silence) return 'is silent'
+    if (id !== observer && facts.noteAndAge(`${id} sent ${framesHeard}`) > timeoutsToNotice.silence) return 'is silent'
+    // The remaining failures are visible only through the voter's own reports. A Byzantine voter may lie in those.
     if (member === undefined || this.cluster.liars.has(id)) return undefined
 
+    // These facts age only while the voter is able to notice and report them.
     const hasLongBeenTrue = (fact: string): boolean =>
-      facts.age(`${id} ${life} ${fact}`, this.isIdle(id)) > this.checksToNotice
+      facts.noteAndAge(`${id} ${life} ${fact}`, this.isIdle(id)) > this.checksToNotice
     if (id !== observer && hasLongBeenTrue(`received ${received.get(observer)}`))
       return `receives nothing from ${observer}`
     if ((this.stored.get(id)?.index ?? 0) < this.committed && hasLongBeenTrue(`synced ${syncs}`))
       return 'stores no entries'
 
-    // A healthy member learns of no commit during an election, which takes many timeouts if all disks are slow.
+    // If all disks are slow, an election takes many timeouts. Even a healthy voter applies nothing during that time.
     if (this.areAllDisksSlow()) return undefined
     if (member.applied < this.committed && hasLongBeenTrue(`applied ${member.applied}`)) return 'applies no entries'
     return undefined
@@ -148,7 +161,10 @@ export class ToleranceCheck<Simulated extends Checked> {
     })
   }
 
-  /** Returns how many working voters there are beyond a quorum. In a joint membership, the weaker half counts. */
+  /**
+   * Returns how many working voters there are beyond a quorum. During a change of voters, both the new and the old ones
+   * need a quorum, so the lower of their two numbers counts.
+   */
   private spareVoters({ voters, outgoing }: Membership, works: (id: NodeId) => boolean): number {
     const halves = [voters, outgoing].filter(({ length }) => length > 0)
     return Math.min(...halves.map((half) => half.filter(works).length - this.cluster.faultModel.quorum(half.length)))
@@ -175,20 +191,21 @@ export function hasFault<Simulated extends SimulatedNode>(
 class Facts {
   private readonly context: string
   private readonly ages = new Map<string, number>()
+  /** The ages at the previous check, or undefined if all facts start again. */
   private readonly earlier: ReadonlyMap<string, number> | undefined
 
-  /** All counts start again when `context` changes. */
+  /** The facts carry on from the `previous` check only if the text `context` is the same as it was then. */
   constructor(context: string, previous: Facts | undefined) {
     this.context = context
     this.earlier = previous?.context === context ? previous.ages : undefined
   }
 
   /**
-   * Records that a fact holds, and returns its age: the number of consecutive checks at which it has held. If `counts`
-   * is false, the fact keeps its age without growing older.
+   * Records that a fact holds, and returns its age: the number of consecutive checks at which it has held. If `isAging`
+   * is false, this check is not counted.
    */
-  age(fact: string, counts = true): number {
-    const age = (this.earlier?.get(fact) ?? 0) + (counts ? 1 : 0)
+  noteAndAge(fact: string, isAging = true): number {
+    const age = (this.earlier?.get(fact) ?? 0) + (isAging ? 1 : 0)
     this.ages.set(fact, age)
     return age
   }

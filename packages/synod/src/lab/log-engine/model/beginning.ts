@@ -9,7 +9,7 @@ import type { RepeatedEvents } from '../../../explorer/index.ts'
 /** Substrings that identify an event. */
 export type Words = readonly string[]
 
-/** One event, or all events of some kind. */
+/** Selects one event, or (as `RepeatedEvents`) runs `each` matching event until none is left, `except` for some. */
 export type Step = Words | RepeatedEvents
 
 /** A fixed prefix of events, which lets a search start close to a distant state. */
@@ -38,6 +38,7 @@ export function asked(node: NodeId, what: string): Words {
 
 /** Delivers all messages between these nodes, and the responses to them, until none has an effect. */
 export function exchange(...nodes: readonly NodeId[]): Step {
+  // A model has at most five nodes, with these names.
   const others = ['a', 'b', 'c', 'd', 'e'].filter((id) => !nodes.includes(id))
   // Repeat every delivery, except those to or from another node.
   return { each: [' receives '], except: others.flatMap((id) => [[`${id} receives `], [`from ${id}`]]) }
@@ -59,6 +60,8 @@ export function starts(node: NodeId): Words {
   return [`${node} starts`]
 }
 
+// The following selections are mostly used for `Beginning.excluded`.
+
 /** The deliveries between a node and each of the others, in both directions. */
 export function links(node: NodeId, ...others: readonly NodeId[]): Words[] {
   return others.flatMap((other) => [
@@ -77,7 +80,7 @@ export function silent(node: NodeId): Words[] {
   return [[`${node} receives `], [`${node}: the timer`], [`${node} is asked`]]
 }
 
-/** The timeouts that would start further elections or rounds. */
+/** The timeouts that would start further elections or rounds of heartbeats. */
 export const noElections: readonly Words[] = [timeouts('election'), timeouts('lease'), timeouts('heartbeat')]
 
 /** The event in which a damaged node restarts without its newest records. */

@@ -7,15 +7,18 @@ import { changes, type ModeledEngine } from './engine-inputs.ts'
  * extends the search. Each is off by default.
  */
 export interface EngineFeatures {
-  /** The number of reads at followers. The leader may confirm them without a round of heartbeats. */
+  /** The number of reads that clients may start at followers. */
   readonly followerReads?: number
-  /** If true, all servers are far apart, so a leader starts a round for each read without waiting for the last one. */
+  /**
+   * A leader confirms reads with a round of heartbeats, and normally has one round in flight. If this is true, the
+   * links are slow, and a leader then starts a round for each read without waiting for the previous one.
+   */
   readonly distant?: boolean
-  /** The server that may lose its newest records, counting from 1, or 0 for none. */
+  /** The server whose disk may lose its newest records: 1 for the first server, 2 for the second, or 0 for none. */
   readonly damaged?: number
   /** If true, that server may instead lose records in the middle of its journal. */
   readonly gaps?: boolean
-  /** How often a server under repair may repeat its requests. */
+  /** How often the damaged server may repeat the requests with which it repairs itself from its peers. */
   readonly retries?: number
   /**
    * The highest index in any log, or 0 for no limit. A search with a repair needs this limit, because the repair's
@@ -24,7 +27,7 @@ export interface EngineFeatures {
   readonly entries?: number
 }
 
-/** One `Bound` for each field of `Values`. */
+/** A command-line flag for each field of `Values`. */
 type Flags<Values> = { readonly [Key in keyof Values]-?: Bound<NonNullable<Values[Key]>> }
 
 /** The flags for `EngineFeatures`. `integer` takes a help text, a default, a minimum and a maximum. */
@@ -39,7 +42,7 @@ export const featureBounds: Flags<EngineFeatures> = {
 
 const changeNames = changes.map(({ what }, i) => `${i + 1}: ${what}`)
 
-/** The flag that selects one of `changes`. */
+/** The flag that selects one membership change from the list `changes`, by its position. */
 export const changeBound: Bound<number> = integer(
   `Membership change. 0: none; ${changeNames.join('; ')}`,
   0,
@@ -62,9 +65,14 @@ export function damageOf(
   return { node, gaps, report: (engine) => engine.lost('records') }
 }
 
-/** Makes the links slow if `distant` is set. The model has no clock, so any positive round trip has the same effect. */
+/**
+ * Returns an engine's environment, changed to report slow links if `distant` is set. The model has no clock, so the
+ * length of the round trip does not matter, as long as it is positive.
+ */
 export function withLinks<Env extends LinkDelays>(env: Env, { distant = false }: EngineFeatures): Env {
   if (!distant) return env
+
+  // `overlay` replaces this one method and keeps all others, so the result is still an `Env`.
   return overlay(env, { roundTrip: () => 50 }) as LinkDelays as Env
 }
 

@@ -2,26 +2,35 @@ import type { AnswersReads, LogEngine, MembershipChange, NodeId, ReadId } from '
 import type { Input } from '../../../explorer/index.ts'
 import { commandNumbered, type AsksReads } from './engine-past.ts'
 
-/** A log engine in a model, whose environment records the outputs for `enginePast`. */
+// The "inputs" of the Raft and Multi-Paxos models: requests from clients and from an administrator. The model checker
+// tries each input at every server and at every point of a search, and uses it at most once per run.
+
+/** A log engine in a model. Calls to its `env` are recorded in the search's history, which the properties read. */
 export type ModeledEngine<State = unknown> = LogEngine<State, never, unknown> & {
   readonly env: AnswersReads & Partial<AsksReads>
 }
 
-/** The requests of clients and of an administrator, each made once, at any server. Each defaults to 0. */
+/** How many requests of each kind a run may have. Each defaults to 0. */
 interface EngineInputs {
   readonly proposals?: number
+  /** Reads at the leader. */
   readonly reads?: number
   readonly followerReads?: number
+  /** Leadership transfers. */
   readonly transfers?: number
   /** The position of a membership change in `changes`, counting from 1, or 0 for none. */
   readonly change?: number
 }
 
-/** The membership changes that a search can include. `steps` returns a change's requests, each a list of changes. */
-export const changes: readonly {
+/** A membership change that a search can include. */
+interface ModeledChange {
+  /** The description in the command's help. */
   readonly what: string
+  /** Returns the requests that make the change. One request is a list of changes that take effect together. */
   readonly steps: (nodes: readonly NodeId[]) => readonly (readonly MembershipChange[])[]
-}[] = [
+}
+
+export const changes: readonly ModeledChange[] = [
   { what: 'remove the last server', steps: (nodes) => [nodes.slice(-1).map(remove)] },
   { what: 'remove the first', steps: (nodes) => [nodes.slice(0, 1).map(remove)] },
   { what: 'remove the last two, one by one', steps: (nodes) => nodes.slice(-2).map((id) => [remove(id)]) },
@@ -38,19 +47,19 @@ function demote(id: NodeId): MembershipChange {
   return { type: 'demote', id }
 }
 
-/** Returns the requests that the model checker may make of a Raft or Multi-Paxos server, at any point of a search. */
+/** Returns the inputs of a search. Each has a name for the trace, and a `call` that makes the request of an engine. */
 export function engineInputs(nodes: readonly NodeId[], inputs: EngineInputs): Input<ModeledEngine>[] {
   const { proposals = 0, reads = 0, followerReads = 0, transfers = 0, change = 0 } = inputs
-  const steps = changes[change - 1]?.steps(nodes) ?? []
+  const changeRequests = changes[change - 1]?.steps(nodes) ?? []
 
   return [
     ...times(proposals, (i) => ({ name: `propose ${i}`, call: (engine) => void engine.propose(commandNumbered(i)) })),
     ...times(reads, (i) => ({ name: `read ${i}`, call: (engine) => read(engine, i) })),
     ...times(followerReads, (i) => ({ name: `send read ${i} to its leader`, call: readAtFollower })),
     ...times(transfers, () => ({ name: 'hand over', call: (engine) => void engine.transfer() })),
-    ...steps.map((step) => ({
-      name: step.map(({ type, id }) => `${type} ${id}`).join(' and '),
-      call: (engine: ModeledEngine) => void engine.change(step),
+    ...changeRequests.map((request) => ({
+      name: request.map(({ type, id }) => `${type} ${id}`).join(' and '),
+      call: (engine: ModeledEngine) => void engine.change(request),
     })),
   ]
 }
@@ -63,26 +72,25 @@ export function times<Engine = ModeledEngine>(
   return Array.from({ length: count }, (_, i) => input(i + 1))
 }
 
-/**
- * Starts a read, and records that in the search's history with `asked`. It does nothing unless the server leads,
- * because other servers reject reads.
- */
+/** Starts a read at a leader. At any other server it does nothing, because that would reject the read. */
 function read(engine: ModeledEngine, id: ReadId): void {
   if (!engine.status.leading) return
 
+  // `asked` records the start of the read in the history, and `unreadable` takes a rejected read out again.
   engine.env.asked?.(id)
   const isAccepted = engine.read(id)
   if (!isAccepted) engine.env.unreadable(id)
 }
 
 /**
- * Records, in the search's history, that a follower asks its leader for a read index. No message is sent: a property
- * checks in every later state what the leader would respond if it confirmed the read at once. A request that the leader
- * cannot confirm at once becomes a read at the leader, which `read` covers.
+ * Models a read at a follower, which asks its leader for a read index.
  *
- * A follower asks under the same conditions as in the member's `Reads.flush`.
+ * The request is not sent as a message, but only recorded in the history. A real leader responds in one of two ways. It
+ * may confirm the read at once, and a property checks in every later state that such a response would be correct. Or it
+ * starts a read of its own, which `read` above covers.
  */
 function readAtFollower({ status, env }: ModeledEngine): void {
+  // A real follower asks under the same conditions (`Reads.flush`).
   if (status.leading || status.leader === undefined || status.repairing) return
   env.askedLeader?.(status.leader, status.term)
 }

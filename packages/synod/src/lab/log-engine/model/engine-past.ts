@@ -1,7 +1,10 @@
 import { present, type Command, type Index, type NodeId, type ReadId, type Term } from '../../../core/index.ts'
 import type { HistoryFold, Output } from '../../../explorer/index.ts'
 
-/** The history that a log engine's safety properties need: each term's leader, all decisions, and each read's index. */
+/**
+ * The history that the model checker keeps with each state of a log engine's model. The safety properties need it,
+ * because a node's own state forgets old leaders, compacted entries and finished reads.
+ */
 export interface EnginePast {
   /** The leader of each term. */
   readonly leaders: Readonly<Record<number, NodeId>>
@@ -11,14 +14,25 @@ export interface EnginePast {
   readonly reads?: Readonly<Record<ReadId, Index>>
   /** The requests that followers have sent for their reads. Each may reach its leader at any later time. */
   readonly followerReads?: readonly FollowerRead[]
-  /**
-   * Set if two nodes led one term, two commands were decided at one index, or a read got a wrong index. `by` lists the
-   * nodes that are the subject of `text`, if it needs one.
-   */
-  readonly broken?: { readonly what: 'safety' | 'reads'; readonly text: string; readonly by: readonly NodeId[] }
+  /** Set once a violation has happened. */
+  readonly broken?: Violation
 }
 
-/** A follower's request for a read index. */
+interface Violation {
+  /**
+   * `safety` if two nodes led one term or two entries were decided at one index. `reads` if a read got a wrong index.
+   */
+  readonly what: 'safety' | 'reads'
+  /** Describes the violation, as in "both lead term 2". */
+  readonly text: string
+  /**
+   * The nodes whose names precede `text`, if any. They are kept out of the text because the model checker renames
+   * nodes, to recognize states that differ in nothing else (symmetry reduction).
+   */
+  readonly by: readonly NodeId[]
+}
+
+/** A follower's request for a read index: the log index that it must apply before it serves a read. */
 export interface FollowerRead {
   readonly follower: NodeId
   readonly leader: NodeId
@@ -27,7 +41,7 @@ export interface FollowerRead {
   readonly least: Index
 }
 
-/** Extra outputs with which the model records the start of a read. */
+/** Calls that a real engine does not have. The model makes them itself, to record the start of a read. */
 export interface AsksReads {
   /** A leader has begun a read. */
   asked(id: ReadId): void
@@ -36,8 +50,9 @@ export interface AsksReads {
 }
 
 /**
- * Builds an `EnginePast` during model checking. The model checker calls `record` for each output, which is a call that
- * an engine makes to its environment. A violation of safety is stored in the history, as `broken`.
+ * Builds the history. The model checker calls `record` for each "output", which is a call that an engine makes to its
+ * environment: `led` reports a leader, `decide` reports a decided entry, `readable` completes a read with its read
+ * index, and `unreadable` fails a read.
  */
 export const enginePast: HistoryFold<EnginePast> = {
   initial: { leaders: {}, decided: {} },
@@ -65,13 +80,14 @@ export const enginePast: HistoryFold<EnginePast> = {
 function recordLeader(history: EnginePast, { node, arguments: [reportedLeader, term] }: Output): EnginePast {
   if (reportedLeader !== node) return history
 
-  const leader = history.leaders[Number(term)] ?? node
-  if (leader !== node) return withViolation(history, 'safety', `both lead term ${String(term)}`, [leader, node])
+  const earlierLeader = history.leaders[Number(term)] ?? node
+  if (earlierLeader !== node)
+    return withViolation(history, 'safety', `both lead term ${String(term)}`, [earlierLeader, node])
   return { ...history, leaders: { ...history.leaders, [Number(term)]: node } }
 }
 
 function recordDecision(history: EnginePast, { arguments: [index, term, command] }: Output): EnginePast {
-  // A no-op has no command, and commands are numbered from 1.
+  // Commands are numbered from 1. An entry without a command is a no-op, and gets the number 0 here.
   const { sequence = 0 } = (command ?? {}) as { sequence?: number }
   const entry = sequence === 0 ? `no-op of term ${String(term)}` : `command ${sequence} of term ${String(term)}`
 
@@ -90,9 +106,7 @@ function recordFollowerRead(history: EnginePast, { node, arguments: [leader, ter
   return { ...history, followerReads: [...(history.followerReads ?? []), read] }
 }
 
-/**
- * ReadIndex (Ongaro §6.4): a read must see everything that was decided when it began, and nothing that is undecided.
- */
+/** A read must see everything that was decided when it began, and nothing that is undecided (Ongaro §6.4). */
 function recordReadIndex(history: EnginePast, { arguments: [id, index] }: Output): EnginePast {
   const decidedAtStart = present(history.reads?.[Number(id)], 'a completed read must have been requested')
   const last = lastDecided(history)
@@ -110,8 +124,8 @@ function withoutRead(history: EnginePast, id: ReadId): EnginePast {
   return { ...rest, reads: others }
 }
 
-function lastDecided({ decided: all }: EnginePast): Index {
-  return Math.max(0, ...Object.keys(all).map(Number))
+function lastDecided({ decided }: EnginePast): Index {
+  return Math.max(0, ...Object.keys(decided).map(Number))
 }
 
 function withViolation(
@@ -123,10 +137,7 @@ function withViolation(
   return { ...history, broken: { what, text, by } }
 }
 
-/**
- * Returns a function that describes the history's violation of this kind, if it has one. Node names are stored
- * separately from the text, so that symmetry reduction can rename them.
- */
+/** Returns a function that describes a history's violation of this kind, or returns undefined if it has none. */
 export function violationOf(what: 'safety' | 'reads'): (history: EnginePast) => string | undefined {
   return ({ broken }) => {
     if (broken?.what !== what) return undefined

@@ -5,20 +5,20 @@ import type { ModeledEngine } from './engine-inputs.ts'
 import type { EnginePast, FollowerRead } from './engine-past.ts'
 
 /** One state of the search: all nodes, and the history that led there. */
-type Seen<State> = Situation<State, EnginePast>
+type SearchState<State> = Situation<State, EnginePast>
 
-/** Returns an engine in the state of this node. It only answers questions, and must not handle an event. */
+/** Returns an engine that has this node's state, so that a property can query it. It must not be given any event. */
 type EngineOf<State> = (node: SituationNode<State>) => ModeledEngine<State>
 
 /** An invariant about the nodes' disks. `broken` describes a violation, or returns undefined. */
 interface DiskInvariant<State> {
   readonly name: string
-  readonly broken: (situation: Seen<State>) => string | undefined
+  readonly broken: (situation: SearchState<State>) => string | undefined
 }
 
 /**
- * Returns the properties that the model checker verifies for followers' reads and for repair, if the bounds allow
- * those. The Raft and Multi-Paxos models share them. `make` creates the model's engine.
+ * Returns the properties that the models of Raft and Multi-Paxos share. They cover reads at followers and the repair of
+ * a damaged disk, and each is included only if the search has that feature. `make` creates the model's engine.
  *
  * An `always` property must hold in every state. A `sometimes` property must be `seen` in at least one, which shows
  * that the search reaches the behavior in question.
@@ -31,8 +31,9 @@ export function engineProperties<State>(
   const properties: SystemProperty<State, unknown, EnginePast>[] = []
 
   if (followerReads > 0) {
-    const broken = (situation: Seen<State>): string | undefined => staleAnswer(immediateAnswers(situation, engineOf))
-    const seen = (situation: Seen<State>): boolean => immediateAnswers(situation, engineOf).length > 0
+    const broken = (situation: SearchState<State>): string | undefined =>
+      staleAnswer(immediateAnswers(situation, engineOf))
+    const seen = (situation: SearchState<State>): boolean => immediateAnswers(situation, engineOf).length > 0
     properties.push({ kind: 'always', name: "followers' reads are linearizable", broken })
     properties.push({ kind: 'sometimes', name: "a follower's read is confirmed at once", seen })
   }
@@ -59,22 +60,25 @@ function enginesFrom<State>(make: (env: never) => ModeledEngine<State>): EngineO
   }
 }
 
-/** A follower's request, and the read index with which its leader responds. */
+/** A follower's request for a read index, and the `index` with which its leader responds. */
 interface Answer extends FollowerRead {
   readonly index: number
 }
 
 /**
- * The responses that leaders would give without a round of heartbeats, if the followers' requests arrived now. The
- * conditions are those of `Reads.handleRequest` in the member. Checking them in every state covers every delay of a
- * request.
+ * To serve a read, a follower asks its leader for a read index. If the leader and that follower together are a quorum,
+ * the leader may respond at once, without a round of heartbeats.
+ *
+ * The model sends no such requests, and only records them in the history. This returns the immediate responses that the
+ * leaders would give if the requests arrived now. Checking those in every state covers every possible delay.
  */
-function immediateAnswers<State>({ nodes, history }: Seen<State>, engineOf: EngineOf<State>): Answer[] {
+function immediateAnswers<State>({ nodes, history }: SearchState<State>, engineOf: EngineOf<State>): Answer[] {
   const answers: Answer[] = []
   for (const read of history.followerReads ?? []) {
     const leader = nodes.find(({ id, up }) => id === read.leader && up)
     if (leader === undefined) continue
 
+    // A real member responds at once under the same conditions (`Reads.handleRequest`).
     const engine = engineOf(leader)
     const isConfirmed = engine.status.term === read.term && engine.isConfirmedBy?.(read.follower) === true
     if (isConfirmed) answers.push({ ...read, index: engine.status.decided })
@@ -84,6 +88,7 @@ function immediateAnswers<State>({ nodes, history }: Seen<State>, engineOf: Engi
 
 /** Describes a response that misses an entry which was decided before its read began, or returns undefined. */
 function staleAnswer(answers: readonly Answer[]): string | undefined {
+  // `least` is the last index that was decided when the read began.
   const stale = answers.find(({ index, least }) => index < least)
   if (stale === undefined) return undefined
 
@@ -92,8 +97,9 @@ function staleAnswer(answers: readonly Answer[]): string | undefined {
 }
 
 /**
- * Adapts an invariant that demands something on the disks of a quorum. A damaged server counts for what its disk holds
- * now, or held just before the damage, because others may rightly have counted it then.
+ * Adapts an invariant about disks, such as "a decided entry is on the disks of a quorum", to a search with disk damage.
+ * The damaged server may have rightly been counted in a quorum, and lost the entry afterwards. So the invariant holds
+ * if it is true either of the disks as they are now, or with that server's disk as it was just before the damage.
  */
 export function onEitherDisk<State>({
   name,

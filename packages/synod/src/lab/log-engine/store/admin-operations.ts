@@ -16,12 +16,17 @@ import {
   type AdminOperation,
 } from '../../../simulator/index.ts'
 
-// The admin operations of simulated Raft and Multi-Paxos runs. `engineAdministration` draws them when a plan is made.
-// During the run, `changesOf` turns each into the membership changes that are valid at that time.
+// The admin operations of simulated Raft and Multi-Paxos runs: membership changes and leadership transfers. They are
+// handled in two stages:
+//
+// 1. Before the run, `engineAdministration` draws them at random, and they become part of the run's plan.
+// 2. During the run, `changesOf` turns each into the membership changes that are valid at that time.
+//
+// Some runs also have "strikes": faults that wait for a particular moment, such as a membership change.
 
 /**
- * An admin operation. Most kinds list candidate nodes in `of`, and apply to the first one that is valid as far as the
- * receiving member knows. An operation can therefore have an effect even if an earlier one failed.
+ * An admin operation. When it is drawn, nobody knows which earlier operations will have succeeded. So most kinds do not
+ * name one node, but list candidates in `of`. The operation applies to the first candidate for which it makes sense.
  */
 export type EngineAdminOperation =
   | { readonly type: 'addVoter' | 'addLearner'; readonly id: NodeId }
@@ -50,7 +55,7 @@ export type EngineAdminOperation =
 
 type Kind = EngineAdminOperation['type']
 
-/** Each kind is drawn as often as it is listed. */
+/** The kinds for runs without strikes. A kind that is listed more often is drawn more often. */
 const kinds: readonly Kind[] = [
   'addVoter',
   'addVoter',
@@ -73,8 +78,8 @@ const kinds: readonly Kind[] = [
 ]
 
 /**
- * The kinds for runs with strikes, which are faults aimed at a moment such as a membership change. They depend on
- * whether the cluster has few voters or can spare one. A learner is usually promoted next.
+ * The kinds for runs with strikes. A strike needs a change that really happens, so these lists suit the cluster's
+ * expected state: it has `few` voters, it has so `many` that it can spare one, or it has a learner to promote.
  */
 const kindsWithStrikes = {
   few: ['addVoter', 'addVoter', 'addLearner', 'addLearner', 'demote', 'replace', 'remove'],
@@ -89,13 +94,14 @@ export const adminOperationTypes: readonly Kind[] = [...new Set(kinds)]
 const addedNodesMax = 12
 /** A cluster of this size skips `addVoter` and `addLearner` operations. */
 const membersMax = 8
-/** The number of nodes that an operation may be sent to. */
+/** An operation lists up to this many nodes to which it may be sent. */
 const contactedMax = 4
 /** The typical time for which a change is still in progress, in milliseconds. */
 const changeDuration = 50
 /** The metadata of an added member: only a format version, and no addresses. */
-const contact = '{"v":1}'
+const newMemberContact = '{"v":1}'
 
+/** Tells the simulator how to draw an operation for each of the given times, and how to describe one. */
 export const engineAdministration: Administration = {
   draw(stream, times, context) {
     const generator = new OperationGenerator(stream, context)
@@ -108,8 +114,9 @@ export const engineAdministration: Administration = {
 class OperationGenerator {
   private readonly stream: RandomState
   private readonly context: AdministrationContext
-  /** All nodes that may exist by now. */
+  /** All nodes that may exist by now: the initial ones, and those that earlier operations add. */
   private readonly known: NodeId[]
+  /** The number in the name of the last added node. They are named n1, n2 and so on. */
   private addedNodes = 0
   /** The time of the latest `replace` operation. */
   private replacedAt = -Infinity
@@ -126,8 +133,8 @@ class OperationGenerator {
   /** Draws the operation for the time `at`, with the nodes to send it to and the new nodes that it needs. */
   adminOperation(at: number): AdminOperation {
     const hasStrikes = this.context.hasStrikes === true
-    const type = hasStrikes ? this.drawEffectiveKind() : this.drawKind(at)
-    // With strikes, only initial nodes are contacted. An added node may not have joined yet, and would reject it.
+    const type = hasStrikes ? this.drawKindWithStrikes() : this.drawKindWithoutStrikes(at)
+    // An added node may not have joined yet, and would reject the operation. With strikes, only initial nodes are used.
     const nodes = this.shuffled(hasStrikes ? this.context.nodes : this.known).slice(0, contactedMax)
 
     // Drawing an operation adds the nodes that it creates to `known`.
@@ -140,8 +147,8 @@ class OperationGenerator {
     return { at, nodes, type, newcomers, operation }
   }
 
-  /** Returns a kind that is likely to take effect, and to keep the cluster near its size. */
-  private drawEffectiveKind(): Kind {
+  /** Draws a kind that is likely to take effect, and to keep the cluster near its size. */
+  private drawKindWithStrikes(): Kind {
     const { stream, expected } = this
     if (expected.learners > 0 && chance(stream, 0.7)) return pick(stream, kindsWithStrikes.withLearner)
     return pick(stream, expected.voters > 3 ? kindsWithStrikes.many : kindsWithStrikes.few)
@@ -157,6 +164,7 @@ class OperationGenerator {
     if (type === 'promote') expected.learners--
     if (type !== 'replace') return
 
+    // A `replace` leaves at least one of the old voters, and promotes either all learners or none.
     const leaving = Math.min(operation.count, expected.voters - 1)
     const promoted = operation.promoted.length === 0 ? 0 : expected.learners
     expected.voters += operation.added.length + promoted - leaving
@@ -164,10 +172,10 @@ class OperationGenerator {
   }
 
   /**
-   * Draws a kind for a run without strikes. Just after a `replace`, it prefers a leadership transfer, so that the next
-   * leader must complete the joint membership that the `replace` began.
+   * Draws a kind from `kinds`. A `replace` goes through a joint membership, in which both the old and the new voters
+   * count. Just after one, a leadership transfer is preferred, so that a new leader has to finish that change.
    */
-  private drawKind(at: number): Kind {
+  private drawKindWithoutStrikes(at: number): Kind {
     const isTransfer = at - this.replacedAt < changeDuration && random(this.stream) < 0.7
     const type = isTransfer
       ? 'transfer'
@@ -176,22 +184,24 @@ class OperationGenerator {
     return type
   }
 
-  /** The delay before a new machine starts: usually short, sometimes long, or null for never. */
+  /** Draws the delay before a new machine starts, or null if it never does. */
   private drawStartDelay(): number | null {
     const draw = random(this.stream)
-    const time = random(this.stream) * this.context.pace
+    // `pace` is the run's time scale. Of all machines, 5% never start, and 15% take five times as long as usual.
+    const usualDelay = random(this.stream) * this.context.pace
     if (draw < 0.05) return null
-    return Math.round(draw < 0.2 ? 5 * time : time)
+    return Math.round(draw < 0.2 ? 5 * usualDelay : usualDelay)
   }
 
   private drawOperation(type: Kind): EngineAdminOperation {
     const { stream, known, context } = this
-    // The `lasting` nodes must stay, so that the disk losses on the others remain within what the protocol tolerates.
+    // The plan lets some nodes lose their disks. To keep those few enough, the `lasting` nodes must not be removed.
     const removable = (): NodeId[] => this.shuffled(known.filter((id) => !context.lasting.includes(id)))
 
     switch (type) {
       case 'addVoter':
       case 'addLearner':
+        // Once the run may create no more nodes, shrink the cluster instead.
         return this.addedNodes >= addedNodesMax ? { type: 'remove', of: removable() } : { type, id: this.newNodeId() }
       case 'promote':
         return { type, of: this.shuffled(known) }
@@ -210,6 +220,7 @@ class OperationGenerator {
         return { type, of, count, demoted, promoted, added }
       }
       case 'update':
+        // The address is made up, and is never contacted.
         return {
           type,
           of: this.shuffled(known),
@@ -222,10 +233,12 @@ class OperationGenerator {
 
   private shuffled(ids: readonly NodeId[]): NodeId[] {
     const remaining = [...ids]
-    return ids.flatMap(() => remaining.splice(choose(this.stream, remaining.length), 1))
+    const result: NodeId[] = []
+    while (remaining.length > 0) result.push(...remaining.splice(choose(this.stream, remaining.length), 1))
+    return result
   }
 
-  /** Returns an unused node ID. */
+  /** Adds a node to `known`, and returns its ID. An ID that an initial node already has is skipped. */
   private newNodeId(): NodeId {
     this.addedNodes++
     const id = `n${this.addedNodes}`
@@ -249,6 +262,7 @@ export function changesOf(
 ): readonly MembershipChange[] {
   const { voters, learners } = membership
   const members = membersOf(membership)
+  // Returns a list with the first valid ID, or an empty list.
   const firstOf = (ids: readonly NodeId[], isValid: (id: NodeId) => boolean): NodeId[] =>
     ids.filter(isValid).slice(0, 1)
   const remove = (id: NodeId): MembershipChange => ({ type: 'remove', id })
@@ -256,7 +270,8 @@ export function changesOf(
   switch (adminOperation.type) {
     case 'addVoter':
     case 'addLearner':
-      return members.length >= membersMax ? [] : [{ type: adminOperation.type, id: adminOperation.id, contact }]
+      if (members.length >= membersMax) return []
+      return [{ type: adminOperation.type, id: adminOperation.id, contact: newMemberContact }]
     case 'promote':
       return firstOf(adminOperation.of, (id) => learners.includes(id)).map((id) => ({ type: 'promote', id }))
     case 'demote':
@@ -275,7 +290,7 @@ export function changesOf(
       return [
         ...leaving.map((id): MembershipChange => ({ type: adminOperation.demoted ? 'demote' : 'remove', id })),
         ...promoted.map((id): MembershipChange => ({ type: 'promote', id })),
-        ...adminOperation.added.map((id): MembershipChange => ({ type: 'addVoter', id, contact })),
+        ...adminOperation.added.map((id): MembershipChange => ({ type: 'addVoter', id, contact: newMemberContact })),
       ]
     }
     case 'update':

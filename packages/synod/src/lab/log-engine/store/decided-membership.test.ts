@@ -20,7 +20,7 @@ function at(index: number, voters: string, more: Partial<Membership> = {}): Plac
 /** Returns a tracker that has seen these members. */
 function decidedBy(...states: RaftState[]): DecidedMembership {
   const decided = new DecidedMembership()
-  for (const member of states) decided.look(member)
+  for (const member of states) decided.learnFrom(member)
   return decided
 }
 

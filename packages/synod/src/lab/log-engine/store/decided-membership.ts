@@ -1,6 +1,6 @@
 import { majority, type Index, type Membership, type NodeId } from '../../../core/index.ts'
 
-/** The parts of a member's memberships that are read here. */
+/** What one member knows about memberships. Those whose entry is at or below `commitIndex` are decided. */
 export interface KnownMemberships {
   /** The memberships in the member's log, oldest first, each with the index of its entry. */
   readonly memberships: readonly { readonly index: Index; readonly membership: Membership }[]
@@ -12,45 +12,48 @@ export interface KnownMemberships {
  * outside the nodes, because a restarted node may have to relearn it.
  */
 export class DecidedMembership {
-  /** That membership, with the index of its log entry. */
-  private logged: KnownMemberships['memberships'][number] | undefined
+  /** The newest decided membership, with the index of its log entry. */
+  private newestEntry: KnownMemberships['memberships'][number] | undefined
 
-  /** Called after each event at a node. Adopts the node's newest committed membership, if it is newer than ours. */
-  look({ memberships, commitIndex }: KnownMemberships): void {
+  /** Called after each event at a node. Adopts that node's newest decided membership, if it is the newest so far. */
+  learnFrom({ memberships, commitIndex }: KnownMemberships): void {
+    // Search backwards for the node's newest decided membership.
     for (let i = memberships.length - 1; i >= 0; i--) {
-      const logged = memberships[i]
-      // A node that is added later begins with an empty membership.
-      if (logged === undefined || logged.index > commitIndex || logged.membership.voters.length === 0) continue
+      const entry = memberships[i]
+      if (entry === undefined || entry.index > commitIndex) continue
+      // A node that is added later begins with an empty membership, which says nothing about the cluster.
+      if (entry.membership.voters.length === 0) continue
 
-      if (this.logged === undefined || logged.index > this.logged.index) this.logged = logged
+      if (this.newestEntry === undefined || entry.index > this.newestEntry.index) this.newestEntry = entry
       return
     }
   }
 
   /** Undefined until some node has committed a membership. */
   get newest(): Membership | undefined {
-    return this.logged?.membership
+    return this.newestEntry?.membership
   }
 
   /**
-   * All voter sets whose majority may still be needed if no further change is requested:
-   *
-   * - that of the decided membership;
-   * - those of later memberships in some node's log, which may still be decided;
-   * - those that result as joining learners become voters, in any order.
+   * Returns every set of voters whose majority may still be needed for progress, if no further change is requested. The
+   * sets come from the decided membership, and from the later ones in these nodes' logs, which may still be decided.
    */
-  pendingVoterSets(states: readonly KnownMemberships[]): (readonly NodeId[])[] {
-    const { logged } = this
-    if (logged === undefined) return []
+  pendingVoterSets(nodes: readonly KnownMemberships[]): (readonly NodeId[])[] {
+    const { newestEntry } = this
+    if (newestEntry === undefined) return []
 
-    const ahead = states.flatMap(({ memberships }) => memberships.filter(({ index }) => index > logged.index))
-    const voterSets = [logged, ...ahead].flatMap(({ membership }) => voterSetsOf(membership))
+    const undecided = nodes.flatMap(({ memberships }) => memberships.filter(({ index }) => index > newestEntry.index))
+    const voterSets = [newestEntry, ...undecided].flatMap(({ membership }) => voterSetsOf(membership))
     const distinct = new Map(voterSets.map((voters) => [voters.join(), voters]))
     return [...distinct.values()]
   }
 }
 
-/** Returns the voters with each subset of the joining members added, and the outgoing voters of a joint membership. */
+/**
+ * Returns the sets of voters that one membership involves. Its `joining` members become voters by themselves as they
+ * catch up, in any order, so the voters may be joined by any subset of them. During a change of voters, the old ones
+ * (`outgoing`) need a majority too.
+ */
 function voterSetsOf({ voters, outgoing, joining }: Membership): (readonly NodeId[])[] {
   let grown: (readonly NodeId[])[] = [voters]
   for (const id of joining) grown = grown.flatMap((before) => [before, [...before, id].toSorted()])
@@ -58,8 +61,8 @@ function voterSetsOf({ voters, outgoing, joining }: Membership): (readonly NodeI
 }
 
 /**
- * Returns a minimal set with a majority of each voter set, or undefined if none exists. Earlier candidates are
- * preferred.
+ * Chooses candidates so that they include a majority of every voter set, and none of them could be left out. Earlier
+ * candidates are preferred. Returns undefined if that is impossible, or if there are no voter sets.
  */
 export function quorumOfAll(
   candidates: readonly NodeId[],

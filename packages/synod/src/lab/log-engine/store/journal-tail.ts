@@ -1,17 +1,19 @@
 import { segmentFileName, type Journal } from '../../../journal/index.ts'
 import type { VirtualDisk } from '../../../simulator/index.ts'
 
-/** The number of syncs that are remembered. */
+/** How many of the latest syncs are remembered. */
 const syncsMax = 16
 
 /**
- * Remembers where the last syncs of one process's journal ended, so that a simulated fault can undo exactly those, as a
- * disk does that loses acknowledged writes. `StruckStore` keeps one for each member.
+ * Simulates a faulty disk that loses writes which it has already acknowledged. To undo exactly the last few syncs of a
+ * member's journal, this class remembers where each of them ended. There is one instance for each process of a member.
  *
- * A position is a byte offset in the whole journal. The journal's `synced` is the position up to which it is synced,
- * and its `durable` is the number of records that this process has made durable.
+ * A "position" is a byte offset in the whole journal, which is stored in several files, called segments.
  */
 export class JournalTail {
+  /**
+   * `synced` is the position up to which the journal is synced. `durable` counts the records that this process synced.
+   */
   readonly journal: Pick<Journal<unknown>, 'synced' | 'durable' | 'segments'>
   /** The positions up to which the journal was synced, the newest last. */
   private readonly positions: number[] = []
@@ -20,7 +22,9 @@ export class JournalTail {
     this.journal = journal
   }
 
-  /** Called after each event. */
+  /**
+   * Called after each event. Notes the synced position, if this process has written anything and the position is new.
+   */
   observe(): void {
     const { synced, durable } = this.journal
     if (durable === 0 || synced === this.positions.at(-1)) return
@@ -29,17 +33,20 @@ export class JournalTail {
     if (this.positions.length > syncsMax) this.positions.shift()
   }
 
-  /** Truncates the newest segment, so that it loses what the last `syncs` syncs wrote, or at most all its records. */
+  /**
+   * Truncates the newest segment, so that it loses what the last `syncs` syncs wrote. Older segments are left alone.
+   */
   lose(disk: VirtualDisk, syncs: number): void {
-    // A segment's file begins with its "head", which is `head.length` bytes long. The records follow, and the first of
-    // them has the position `head.start`.
+    // A segment's file has this layout:   | head | records | free space | copy of the head |
+    // The head and its copy are each `head.length` bytes long. The first record has the position `head.start`.
     const head = this.journal.segments.inUse.at(-1)
+    // If fewer syncs are remembered, go back to the oldest of them.
     const keptUpTo = this.positions.at(-1 - syncs) ?? this.positions[0]
     if (head === undefined || keptUpTo === undefined) return
 
-    // The last `head.length` bytes of a file are reserved for a copy of the head. Make the file one byte too short for
-    // the kept records and that copy. The last record then extends into the reserved place, from which recovery knows
-    // that the file was truncated.
+    // Recovery must be able to tell that the file was truncated. So make the file one byte too short for the kept
+    // records and the copy of the head. Recovery then finds that the last record extends into the place reserved for
+    // that copy.
     const recordsEnd = head.length + Math.max(0, keptUpTo - head.start)
     const length = recordsEnd + head.length - 1
 

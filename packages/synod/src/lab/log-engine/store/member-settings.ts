@@ -4,6 +4,7 @@ import { chance, pick } from '../../../simulator/index.ts'
 
 /** The settings of a simulated run's members that are drawn from its seed. */
 export interface DrawnForMembers {
+  /** The shortest election timeout, in milliseconds. */
   readonly electionTimeoutMin: number
   /** The number of log entries between snapshots. */
   readonly entries: number
@@ -16,8 +17,8 @@ export interface DrawnForMembers {
 }
 
 /**
- * Production's options with smaller sizes, so that a short run takes snapshots, uses several segments and shortens the
- * journal. Timeouts keep their ratio to the election timeout.
+ * Returns the options of a simulated member. They are production's, but with much smaller sizes, so that even a short
+ * run takes snapshots, fills several segments of the journal, and deletes old ones.
  */
 export function memberSettings({
   electionTimeoutMin,
@@ -27,6 +28,7 @@ export function memberSettings({
   chunkBytes,
 }: DrawnForMembers): Partial<MemberOptions> {
   const { electionTimeout, retry, proposals, snapshots } = defaultMemberOptions
+  // Each of production's timeouts keeps its ratio to the election timeout.
   const scaled = (timeout: Milliseconds): Milliseconds => (timeout * electionTimeoutMin) / electionTimeout
   return {
     ...memberTimeouts(electionTimeoutMin),
@@ -46,8 +48,8 @@ export function memberSettings({
 }
 
 /**
- * Draws leader priorities for a third of the runs. There are only three values, so ties are common. `n1`, the first
- * member that a run may add, gets a priority too.
+ * Draws leader priorities for a third of the runs, and nothing for the others. There are only three values, so that
+ * ties are common. The first member that a run adds later is named `n1`, and it gets a priority too.
  */
 export function drawPriorities(
   stream: RandomState,
@@ -59,7 +61,10 @@ export function drawPriorities(
   return { leaderPriorities: Object.fromEntries(entries) }
 }
 
-/** Draws the options that the two hosts of a member, the server and the library's `replicate()`, set differently. */
+/**
+ * A member runs either in the server, or in an application that calls the library's `replicate()`. These two "hosts"
+ * set a few options differently. This draws those options at random, so that the runs cover both.
+ */
 export function withHostOptions(
   stream: RandomState,
   options: Partial<MemberOptions>,
@@ -67,8 +72,12 @@ export function withHostOptions(
 ): Partial<MemberOptions> {
   const { snapshots = defaultMemberOptions.snapshots } = options
 
+  // With this option, a follower acknowledges new entries before it applies earlier ones.
   const acknowledgesFirst = !isByzantine && chance(stream, 0.5)
+
+  // A snapshot is written in pieces, either one per turn of the event loop or the default number.
   const drawnSnapshots = { ...snapshots, piecesPerTurn: pick(stream, [1, snapshots.piecesPerTurn]) }
+  // With this option, a snapshot is also due once replaying the log at a restart would take this long.
   if (chance(stream, 0.5)) drawnSnapshots.replayTime = pick(stream, [50, 500, 5000])
 
   return { ...options, acknowledgesFirst, snapshots: drawnSnapshots }

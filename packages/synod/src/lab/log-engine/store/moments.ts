@@ -8,37 +8,40 @@ export interface WatchedMember {
   readonly journal: { readonly appended: number; readonly durable: number }
 }
 
-/** A member's process as it was after its previous event. */
+/** What one process of a member looked like after its previous event. A moment is a difference from this. */
 interface Previous {
   readonly member: WatchedMember
   term: Term
   leading: boolean
   repairing: boolean
   /** The last index in its log. */
-  accepted: Index
+  lastIndex: Index
   /** The index of its snapshot, or 0 if it has none. */
   snapshot: Index
   membership: Membership | undefined
   committedMembership: Membership | undefined
-  /** The moments that wait for a sync, each with the number of journal records that must be durable first. */
+  /** Moments that will be reported after a sync, each with the number of journal records that must be durable first. */
   readonly onceDurable: Map<Moment, number>
 }
 
 /**
- * Finds the moments at which the simulator can strike. A strike is a fault that is triggered by a moment, such as "a
- * leader was just elected", and is aimed at a role, such as the leader or a voter that is leaving.
+ * A "strike" is a simulated fault that waits for a moment, such as "a leader was just elected", and then hits the
+ * member in some role, such as the leader or a voter that is leaving. This class detects the moments, and tracks the
+ * roles.
  *
- * `StruckStore` calls `observe` after each event. Moments and roles are derived from changes in the members' status
- * alone, so this works with every engine.
+ * It is shown each member after each event, and compares the member's status with the previous one. It needs nothing
+ * but that status, so it works with every log engine.
  */
 export class Moments {
+  /** Called for each moment, with the member at which it happened. */
   listener: ((moment: Moment, id: NodeId) => void) | undefined
-  private readonly seen = new Map<NodeId, Previous>()
-  /** Every membership that any member has logged or committed so far, as `rolesText` describes it. */
-  private readonly logged = new Set<string>()
-  private readonly committed = new Set<string>()
+  private readonly previousByMember = new Map<NodeId, Previous>()
+  /** Every membership that has been in any member's log, as `rolesText` describes it. */
+  private readonly loggedMemberships = new Set<string>()
+  /** Every membership that any member has committed, in the same form. */
+  private readonly committedMemberships = new Set<string>()
   /** The highest index that any member has decided. */
-  private decided: Index = 0
+  private highestDecided: Index = 0
   private highestTerm: Term = 0
   /** The highest term in which any member has known a leader. */
   private leaderTerm: Term = 0
@@ -54,7 +57,7 @@ export class Moments {
 
   /** Called after each event at an honest member whose engine is running. */
   observe(id: NodeId, member: WatchedMember): void {
-    const known = this.seen.get(id)
+    const known = this.previousByMember.get(id)
     // A different object means that the member was restarted.
     const previous = known?.member === member ? known : this.started(id, member)
 
@@ -76,14 +79,14 @@ export class Moments {
       term,
       leading: false,
       repairing: false,
-      accepted: lastIndex,
+      lastIndex,
       snapshot: snapshot?.index ?? 0,
       membership: undefined,
       committedMembership: undefined,
       onceDurable: new Map(),
     }
 
-    this.seen.set(id, previous)
+    this.previousByMember.set(id, previous)
     this.report('started', id)
     return previous
   }
@@ -91,7 +94,8 @@ export class Moments {
   private observeElection(id: NodeId, previous: Previous): void {
     const { term, leader, leading } = previous.member.status
 
-    // The first member to enter a term is its candidate. One that follows it there is taken to vote.
+    // The first member to enter a term is its candidate. A member that follows it into that term presumably votes for
+    // it, and the moment `vote` comes when that vote is on disk.
     if (term > this.highestTerm) {
       this.highestTerm = term
       this.current = { ...this.current, candidate: id }
@@ -101,6 +105,7 @@ export class Moments {
     }
     previous.term = term
 
+    // The leader is the one from the newest term. A member that lags behind may still name an older one.
     if (leader !== undefined && term >= this.leaderTerm) {
       this.leaderTerm = term
       if (leader !== this.current.leader) this.current = { ...this.current, leader }
@@ -114,13 +119,14 @@ export class Moments {
     const { status, journal } = previous.member
     const { lastIndex, decided, leading, repairing } = status
 
-    const hasNewEntries = lastIndex > previous.accepted
+    // The moment `stored` comes when a follower's new entries are on disk. If it is already due, it is not postponed.
+    const hasNewEntries = lastIndex > previous.lastIndex
     if (hasNewEntries && !leading && !previous.onceDurable.has('stored'))
       previous.onceDurable.set('stored', journal.appended)
-    previous.accepted = lastIndex
+    previous.lastIndex = lastIndex
 
-    if (decided > this.decided) this.report('decided', id)
-    this.decided = Math.max(this.decided, decided)
+    if (decided > this.highestDecided) this.report('decided', id)
+    this.highestDecided = Math.max(this.highestDecided, decided)
 
     const snapshot = status.snapshot?.index ?? 0
     if (snapshot > previous.snapshot) this.report('snapshot', id)
@@ -133,7 +139,8 @@ export class Moments {
   private observeMembership(id: NodeId, previous: Previous): void {
     const { membership, committedMembership } = previous.member.status
 
-    if (membership !== previous.membership && this.isNew(membership, previous.membership, this.logged, id)) {
+    const hasLogged = membership !== previous.membership
+    if (hasLogged && this.recordIfNew(id, previous.membership, membership, this.loggedMemberships)) {
       const { voters, learners } = membership
       const leaving = this.current.voters.filter((voter) => !voters.includes(voter))
       this.current = { ...this.current, voters, learners, leaving }
@@ -142,26 +149,33 @@ export class Moments {
     previous.membership = membership
 
     const hasCommitted = committedMembership !== previous.committedMembership
-    if (hasCommitted && this.isNew(committedMembership, previous.committedMembership, this.committed, id))
+    if (
+      hasCommitted &&
+      this.recordIfNew(id, previous.committedMembership, committedMembership, this.committedMemberships)
+    )
       this.report('changeCommitted', id)
     previous.committedMembership = committedMembership
   }
 
   /**
-   * Whether a membership assigns the roles in a new way. It also adds the assignment to `known`.
+   * Called when a member's membership has changed from `before` to `after`. Adds the new one to `known`, and returns
+   * whether this is a moment to report.
    *
-   * An assignment is new at the first member that has it. But an earlier one may return, as when a voter is demoted and
-   * promoted again, so any change at the leader also counts as new.
+   * Every member makes the same change sooner or later, so normally only the first to make it counts. But an earlier
+   * membership can return, as when a voter is demoted and promoted again. So a change at the leader always counts.
    */
-  private isNew(membership: Membership, before: Membership | undefined, known: Set<string>, id: NodeId): boolean {
-    const text = rolesText(membership)
-    const isFirst = !known.has(text) && membership.voters.length > 0
+  private recordIfNew(id: NodeId, before: Membership | undefined, after: Membership, known: Set<string>): boolean {
+    const text = rolesText(after)
+    // A node that is added later begins with an empty membership, which is not a change.
+    const isFirst = !known.has(text) && after.voters.length > 0
     known.add(text)
 
-    return isFirst || (id === this.current.leader && before !== undefined && rolesText(before) !== text)
+    const isChangeAtLeader = id === this.current.leader && before !== undefined && rolesText(before) !== text
+    return isFirst || isChangeAtLeader
   }
 }
 
+/** Describes who has which role. Memberships that differ only in the members' metadata get the same text. */
 function rolesText({ voters, outgoing, learners }: Membership): string {
   return [voters, outgoing, learners].join(' / ')
 }

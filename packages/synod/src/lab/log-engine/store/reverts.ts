@@ -2,17 +2,24 @@ import type { NodeId } from '../../../core/index.ts'
 import type { Member } from '../../../member/index.ts'
 import type { Check } from '../../../simulator/index.ts'
 
+// A "revert" is a fault in which a member's disk is replaced by an older copy, as when a virtual machine is restored.
+// The member cannot tell from its own disk. So each member saves "watermarks", which say how far each peer's journal
+// had got. A peer whose watermark is beyond the copy is a "witness". When the reverted member connects to a witness, it
+// must notice its loss, and record that on its disk.
+
 /** How far a journal has got. Places are ordered by epoch first, and then by byte position. */
 interface JournalPlace {
   readonly epoch: number
   readonly position: number
 }
 
+/** The parts of a member's process that are read here. `journal.durable` counts the records that it has synced. */
 type WatchedMember = Pick<Member<never, never, never>, 'watermarks'> & {
   readonly journal: JournalPlace & { readonly durable: number }
   readonly state: { readonly runsEngine: boolean }
 }
 
+/** The parts of a simulated machine that are read here. */
 interface Machine {
   readonly halted: { readonly code: string } | undefined
   /** The peers that have accepted this machine's handshake since it last started. */
@@ -32,34 +39,33 @@ interface Machines {
 export interface RevertsContext {
   readonly world: Machines
   readonly check: Check
-  /** Whether it takes more than one witness to convince a member. */
+  /** In a Byzantine cluster a witness may lie, so it takes more than one to convince a member. */
   readonly isByzantine: boolean
   /** Returns the number of records that a member's engine has persisted, in all incarnations. */
   persisted(id: NodeId): number
 }
 
-/** A revert that its member has not recorded yet. */
+/** A revert that its member has not noticed and recorded yet. */
 interface Unnoticed {
   readonly id: NodeId
   /** The peers that have saved a watermark beyond the copy. */
   readonly witnesses: readonly NodeId[]
-  /** Whether the engine has lost no record, so that the member can safely work with the other peers. */
+  /** True if the copy lacks none of the engine's records, and so no vote and no log entry. */
   readonly isHarmless: boolean
 }
 
 /**
- * A "revert" is a fault in which a member's disk is replaced by an older copy, as when a virtual machine is restored.
- * Each member saves a watermark of how far each peer's journal had got. A peer whose watermark is beyond the copy is a
- * "witness": when they connect, the reverted member must notice its loss.
+ * Does two jobs for a simulated run:
  *
- * This class keeps the reverts of a simulated run within what Synod promises to survive (docs/concepts/failures.md).
- * Either all other members are witnesses, or the copy lacks no vote and no entry. It also checks that a reverted member
- * never accepts a connection from a witness and carries on.
+ * - It allows only the reverts that Synod promises to survive (docs/concepts/failures.md): either all other members are
+ *   witnesses, or the copy lacks no vote and no entry. The simulator asks through `diskCopied`.
+ * - It checks that a reverted member never accepts a connection from a witness and carries on. See `changed`.
  */
 export class Reverts {
   private readonly context: RevertsContext
   /** The latest process of each node, even if it has ended. */
   private readonly members = new Map<NodeId, WatchedMember>()
+  /** At most one revert may be unnoticed at a time. */
   private unnoticed: Unnoticed | undefined
 
   constructor(context: RevertsContext) {
@@ -70,14 +76,14 @@ export class Reverts {
     this.members.set(id, member)
   }
 
-  /**
-   * Whether this member was reverted, and has not yet recorded that on its disk. If it has recorded it by now, this
-   * call also forgets the revert.
-   */
+  /** Whether this member was reverted, and has not yet recorded that on its disk. */
   isUnnoticed(id: NodeId): boolean {
     if (id !== this.unnoticed?.id) return false
-    if (this.members.get(id)?.watermarks?.saved?.isReverted === true) this.unnoticed = undefined
-    return this.unnoticed !== undefined
+
+    // Bring `unnoticed` up to date first: the member may have recorded the revert since the last call.
+    const hasRecordedIt = this.members.get(id)?.watermarks?.saved?.isReverted === true
+    if (hasRecordedIt) this.unnoticed = undefined
+    return !hasRecordedIt
   }
 
   /** Whether the member's engine has lost records, and does not know it yet. */
@@ -85,7 +91,7 @@ export class Reverts {
     return this.isUnnoticed(id) && this.unnoticed?.isHarmless === false
   }
 
-  /** Called after each event. */
+  /** Called after each event, with the node at which it happened. */
   changed(id: NodeId): void {
     const { unnoticed } = this
     if (unnoticed === undefined || !this.isUnnoticed(unnoticed.id)) return
@@ -104,18 +110,20 @@ export class Reverts {
     // A member that has noticed the revert ignores all messages while it records that, whoever connects to it.
     const handlesMessages = this.members.get(reverted)?.state.runsEngine === true
 
+    // Tell the simulator that this run has put the check to the test.
     check.markInForce()
     if (handlesMessages && machine.welcomedBy.has(reverted))
       check.fail(`${reverted} runs on an older copy of its disk, but accepted ${witness}, which has seen later writes`)
   }
 
   /**
-   * If the copy has also lost the end of its journal, the member begins its repair without halting first. It is
-   * restarted, because the invariants can follow it again only from a start.
+   * A reverted member normally halts once it has noticed. But if its copy has also lost the end of its journal, it goes
+   * straight into a repair. The invariants can resume following it only at a start, so in that case it is restarted.
    */
   private restartIfRepairing(id: NodeId): void {
     const member = this.members.get(id)
-    // The member has written to its journal, and its watermarks list no earlier process (`runs`).
+    // The sign of such a repair: the member has written to its journal, but knows of no earlier process
+    // (`history.runs`).
     const isRepairing = member?.watermarks?.history.runs.length === 0 && member.journal.durable !== 0
     if (!isRepairing) return
 
@@ -138,25 +146,25 @@ export class Reverts {
     const place = this.placeOfCopy(id)
     if (place === undefined) return () => false
 
-    return () => this.areAllWitnesses(id, place) && this.revert(id, place, { isHarmless: false })
+    return () => this.areAllWitnesses(id, place) && this.tryRevert(id, place, { isHarmless: false })
   }
 
   /**
-   * Like `diskCopied`, for a fault that copies the disk of a stopped member. It also allows a revert with only one
-   * witness, if the engine has persisted nothing since the copy and the cluster is not Byzantine.
+   * Like `diskCopied`, for a fault that copies the disk of a stopped member. This also allows a harmless revert, where
+   * the engine has persisted nothing since the copy. One witness is enough for that, unless the cluster is Byzantine.
    */
   diskCopiedWhileDown(id: NodeId): () => boolean {
     const { context } = this
     const place = this.placeOfCopy(id)
-    const persisted = context.persisted(id)
+    const persistedAtCopy = context.persisted(id)
     if (place === undefined) return () => false
 
     return () => {
-      if (this.areAllWitnesses(id, place)) return this.revert(id, place, { isHarmless: false })
+      if (this.areAllWitnesses(id, place)) return this.tryRevert(id, place, { isHarmless: false })
 
-      const isHarmless = context.persisted(id) === persisted
+      const isHarmless = context.persisted(id) === persistedAtCopy
       const willBeNoticed = !context.isByzantine && this.witnessesOf(id, place).length > 0
-      return isHarmless && willBeNoticed && this.revert(id, place, { isHarmless })
+      return isHarmless && willBeNoticed && this.tryRevert(id, place, { isHarmless })
     }
   }
 
@@ -189,12 +197,13 @@ export class Reverts {
     return [...this.members.keys()].every((peer) => peer === id || isRemoved(peer) || witnesses.includes(peer))
   }
 
-  /** Records a revert, and returns true. Returns false if another is still unnoticed, because only one may be. */
-  private revert(id: NodeId, place: JournalPlace, { isHarmless }: Pick<Unnoticed, 'isHarmless'>): boolean {
+  /** Records a revert, and returns true. Returns false instead if another revert is still unnoticed. */
+  private tryRevert(id: NodeId, place: JournalPlace, { isHarmless }: Pick<Unnoticed, 'isHarmless'>): boolean {
     if (this.unnoticed !== undefined) return false
 
     this.unnoticed = { id, witnesses: this.witnessesOf(id, place), isHarmless }
-    // Until the member starts again, a stand-in replaces its last process, whose watermarks are gone with the disk.
+    // The watermarks of the member's last process are gone with its disk, and must not be read any more. So replace
+    // that process by a blank one, until the member starts again.
     this.members.set(id, { watermarks: undefined, journal: { ...place, durable: 0 }, state: { runsEngine: false } })
     return true
   }

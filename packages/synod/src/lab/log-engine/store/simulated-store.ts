@@ -2,23 +2,23 @@ import type { ApplyControl, Index } from '../../../core/index.ts'
 import { ReplicatedStore, type Budget, type StoreContext } from '../../../store/index.ts'
 
 /**
- * The production store as a simulated member runs it: every step of applying a command takes simulated time, and a
- * fault can stall it.
+ * The production store, extended for simulated runs in two ways: applying a command takes simulated time, and a fault
+ * can stall it.
  *
- * The member begins a command with `applyInSteps`. That and `proceed` return true if the command is unfinished, in
- * which case the member calls `proceed` later. They return false once it is finished.
+ * A member applies a command in steps. It calls `applyInSteps` for the first step, and `proceed` for each later one.
+ * Both return true if the command needs a further step, and false once it is finished.
  */
 export class SimulatedStore extends ReplicatedStore {
-  /** Charges the member for one step, in simulated time. */
+  /** Makes the member busy for the time that one step takes. */
   private readonly spendTime: () => void
-  /** The number of faults that currently stall the store. */
+  /** The number of faults that are stalling the store now. Several may overlap. */
   private stalls = 0
   /** The command that arrived during a stall, and the function that tells the member to proceed with it. */
-  private stalled: { readonly command: Parameters<ReplicatedStore['applyInSteps']>; resume(): void } | undefined
+  private heldBack: { readonly command: Parameters<ReplicatedStore['applyInSteps']>; resume(): void } | undefined
 
   /** `budget` limits the work of each command. Only Byzantine mode has one. */
   constructor(spendTime: () => void, budget: Budget | undefined) {
-    // With one key per step, every deletion of several keys runs in steps.
+    // With one key per step, even a small deletion takes several steps, so that short runs exercise that code.
     const keysPerStep = 1
     const defaultChecksum = undefined
     super(defaultChecksum, keysPerStep, budget)
@@ -34,7 +34,7 @@ export class SimulatedStore extends ReplicatedStore {
 
     return () => {
       this.stalls--
-      if (this.stalls === 0) this.stalled?.resume()
+      if (this.stalls === 0) this.heldBack?.resume()
     }
   }
 
@@ -44,10 +44,10 @@ export class SimulatedStore extends ReplicatedStore {
     contexts: readonly StoreContext[] | undefined,
     control?: ApplyControl,
   ): boolean {
-    // `control` lets the store make the member wait. A caller that passes none cannot wait, so it is not stalled.
+    // During a stall, hold the command back and report it as unfinished. `control.block` makes the member wait until
+    // the returned function is called. A caller that passes no `control` cannot wait, so its command is applied anyway.
     if (this.stalls > 0 && control !== undefined) {
-      this.stalled = { command: [index, operations, contexts, control], resume: control.block('storage') }
-      // The command is unfinished. When the stall ends, `resume` makes the member call `proceed`, which begins it.
+      this.heldBack = { command: [index, operations, contexts, control], resume: control.block('storage') }
       return true
     }
 
@@ -56,9 +56,10 @@ export class SimulatedStore extends ReplicatedStore {
   }
 
   override proceed(control?: ApplyControl): boolean {
-    const { stalled } = this
-    this.stalled = undefined
-    if (stalled !== undefined) return this.applyInSteps(...stalled.command)
+    // If a command was held back, its first step is still to come.
+    const { heldBack } = this
+    this.heldBack = undefined
+    if (heldBack !== undefined) return this.applyInSteps(...heldBack.command)
 
     this.spendTime()
     return super.proceed(control)

@@ -32,23 +32,26 @@ import {
   type StoreError,
 } from '../../../store/index.ts'
 
-/** Accepts the operations of clients. */
+/** The two entry points of a member: `submit` for an encoded write, and `read` to wait until a read may be served. */
 interface StoreAccess {
   submit(operation: Uint8Array, context: StoreContext): void
   read(context: StoreContext): void
 }
 
 /**
- * The clients of a simulated store. The linearizability checker has its own model of the store, with string keys and
- * values. This class translates that model's operations for a real member, translates the results back, and records
- * both in the history that is checked at the end of the run.
+ * The clients of a simulated store. Their operations and results are recorded in a history, which the linearizability
+ * checker judges at the end of the run.
+ *
+ * The checker has its own "model" of the store, with strings as keys and values, and the clients use that model's types
+ * (`StoreOperation`, `StoreResult`). The real store uses bytes (`Operation`, `OperationResult`). The functions after
+ * this class translate between the two.
  */
 export class StoreClients {
   readonly recorder: Recorder<StoreOperation, StoreResult> = new Recorder('store')
   private readonly now: () => number
   /** For each client with an operation in flight, the callbacks of that operation. */
   private readonly waiting = new Map<string, StoreContext>()
-  /** The changes of each revision, as the first member that applied it reported them. */
+  /** The changes of each revision as JSON, as the first member that applied it reported them. */
   private readonly revisions = new Map<number, string>()
   /** Called with the changes of each revision, when the first member has applied it. */
   onRevision: ((revision: number, changes: readonly Change[]) => void) | undefined
@@ -58,8 +61,9 @@ export class StoreClients {
   }
 
   /**
-   * Sends an operation to a member (`access`), whose store is `machine`, and calls `answer` at most once. The
-   * operation's puts attach their keys to `lease`, unless that is 0.
+   * Sends an operation to a member (`access`), whose store is `machine`. Calls `answer` at most once, with the outcome
+   * (`ok`, `rejected` or `unknown`), and the result as JSON or an error message. If `lease` is not 0, the operation's
+   * puts attach their keys to that lease.
    */
   submit(
     access: StoreAccess,
@@ -71,8 +75,9 @@ export class StoreClients {
   ): void {
     this.recorder.invoke(client, this.now(), operation)
 
+    // Records the outcome in the history, and passes it on to the client.
     const settle = (outcome: Answer, response: string, record: () => void): void => {
-      // Ignore a late response, for which the client has stopped waiting.
+      // If the client has stopped waiting, this operation's `context` (below) is no longer registered for it.
       if (this.waiting.get(client) !== context) return
       this.waiting.delete(client)
       record()
@@ -86,14 +91,16 @@ export class StoreClients {
     // The member calls one of these: `applied` for a write, `readable` when a read may be served, or `failed`.
     const context: StoreContext = {
       applied: (result) => {
+        // The model has no leases. A put whose lease has expired changes nothing, so record it as rejected.
         if (result === errors.leaseNotFound) rejected(errors.leaseNotFound.message, 'lost-lease')
         else ok(resultOf(result))
       },
       readable: () => {
         assert(operation.type === 'get', 'only a get uses the read path')
-        ok(rangeIn(machine.store, operation))
+        ok(readFromStore(machine.store, operation))
       },
       failed: (error: Failure) => {
+        // Only `Rejected` promises that the operation had no effect.
         if (error instanceof Rejected) rejected(error.message, error.detail.code)
         else settle('unknown', error.message, () => this.recorder.unknown(client, this.now(), error.detail.code))
       },
@@ -110,9 +117,7 @@ export class StoreClients {
     this.recorder.unknown(client, this.now(), 'no answer')
   }
 
-  /**
-   * The history model has no leases, so an expiry is recorded as a deletion at the instant when it is first applied.
-   */
+  /** Records that a key has expired with its lease. The model has no leases, so this becomes an instant deletion. */
   expired(key: string, revision: number): void {
     const client = 'the end of a lease'
     this.recorder.invoke(client, this.now(), { type: 'delete', key })
@@ -120,20 +125,20 @@ export class StoreClients {
   }
 
   /**
-   * Called when a member applies a revision. If an earlier member made other changes in that revision, it returns a
-   * description of the mismatch, and otherwise undefined.
+   * Called when a member applies a revision. The first member's changes are recorded, and each later member's must be
+   * the same. Returns a description of a mismatch, or undefined if there is none.
    */
   changed(id: NodeId, revision: number, changes: readonly KeyValue[]): string | undefined {
-    const all = changes.map(changeOf)
-    const text = JSON.stringify(all)
+    const modelChanges = changes.map(changeOf)
+    const text = JSON.stringify(modelChanges)
 
     const known = this.revisions.get(revision)
     if (known !== undefined)
       return known === text ? undefined : `revision ${revision} is ${text} on ${id}, and was ${known} elsewhere`
 
     this.revisions.set(revision, text)
-    this.onRevision?.(revision, all)
-    this.recorder.observed(this.now(), revision, all)
+    this.onRevision?.(revision, modelChanges)
+    this.recorder.observed(this.now(), revision, modelChanges)
     return undefined
   }
 }
@@ -144,6 +149,9 @@ export function changeOf(kv: KeyValue): Change {
   return kv.version === 0 ? { type: 'delete', key } : { type: 'put', key, value: decodeUtf8(kv.value) }
 }
 
+// From the model to the store
+
+/** The buffer that `encoded` reuses. */
 const out = new Writer()
 
 /** Encodes an operation. The result is valid until the next call, which is enough because the member copies it. */
@@ -178,6 +186,7 @@ function rangeRequest({ key, end, ...options }: Extract<StoreRequest, { type: 'g
   return rangeOf(encodeUtf8(key), { rangeEnd, limit, revision, serializable })
 }
 
+/** Translates an operation that can also be part of a transaction. */
 function requestOf(operation: StoreRequest, lease: bigint): RequestOp {
   switch (operation.type) {
     case 'get':
@@ -231,25 +240,29 @@ function compareOf(compare: StoreCompare): Compare {
   }
 }
 
-function rangeIn(store: Store, operation: Extract<StoreRequest, { type: 'get' }>): StoreResult {
+// From the store to the model
+
+function readFromStore(store: Store, operation: Extract<StoreRequest, { type: 'get' }>): StoreResult {
   return resultOf(store.range(rangeRequest(operation)))
 }
 
 /** Translates a result of the store for the model. */
 function resultOf(result: OperationResult | RangeResult): StoreResult {
-  if (result.type === 'error') return refusalOf(result)
+  if (result.type === 'error') return errorResultOf(result)
   if (result.type === 'compact') return { type: 'compact', revision: result.revision }
   if (result.type === 'range' || result.type === 'put' || result.type === 'deleteRange' || result.type === 'txn')
     return { ...responseOf(result), revision: result.revision }
   throw new TypeError(`unexpected result type: ${result.type}`)
 }
 
-function refusalOf(error: StoreError): StoreResult {
+/** The model knows only the two errors that a valid operation can get, by naming a revision that is not available. */
+function errorResultOf(error: StoreError): StoreResult {
   if (error.message === errors.compacted.message) return { type: 'error', error: 'compacted' }
   if (error.message === errors.futureRevision.message) return { type: 'error', error: 'future-revision' }
   throw new TypeError(`a validated operation failed: ${error.message}`)
 }
 
+/** Translates the result of an operation that can also be part of a transaction. */
 function responseOf(result: ResponseOp): StoreResponse {
   switch (result.type) {
     case 'range':

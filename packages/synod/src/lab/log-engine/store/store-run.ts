@@ -34,8 +34,8 @@ import { StruckStore } from './struck-store.ts'
 const learnersMax = 3
 
 /**
- * Returns the options for runs with admin operations. It limits the learners, and enlarges the journal's segments,
- * because each begins with all uncompacted memberships and their metadata.
+ * Returns the member options for runs with admin operations. Each segment of the journal begins with all uncompacted
+ * memberships and their metadata. Such runs have many of those, so they need larger segments.
  */
 function optionsForAdminOperations({ segmentBytes = 0 }: Partial<MemberOptions>): Partial<MemberOptions> {
   const changes = { ...defaultMemberOptions.changes, learners: learnersMax }
@@ -62,12 +62,17 @@ function amongHonest<Node extends MayRepair>(invariant: Invariant<Node>, liars: 
 }
 
 /**
- * One simulated run of a log engine (Raft, Multi-Paxos or PBFT) inside production members, with the store and its
- * clients. The simulator calls it through `SubjectRun`: to create each member's process, to submit operations, after
- * each event, and for the final checks. This class wires the parts together, and the checks are in `../checks`.
+ * One simulated run of a cluster: production members that replicate the key-value store with a log engine (Raft,
+ * Multi-Paxos or PBFT), and their clients. This class wires those parts to the checks, most of which are in
+ * `../checks`.
  *
- * In a plan, `errands` are the admin operations, and `strikes` are faults that are aimed at a particular moment.
- * `liars` are the Byzantine members.
+ * The simulator drives the run. It calls `member` to create each process, `submit` and `administer` to deliver
+ * requests, `changed` after each event, and `judge` at the end. It provides the `stage`, whose `world` has the machines
+ * and links.
+ *
+ * The run follows a `Plan`, which fixes its settings and faults in advance. There, `errands` are the admin operations,
+ * and `strikes` are faults that wait for a particular moment. `liars` are the Byzantine members. A "revert" is a fault
+ * that replaces a member's disk by an older copy.
  */
 export class StoreRun<Message, Durable, Node extends MayRepair> implements SubjectRun<
   StoreMember<Message, Durable>,
@@ -80,9 +85,9 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   readonly roundTripMax: Milliseconds
   /** How long the run must go on after its faults have ended. Only the check of leader priorities needs any time. */
   readonly calmTime: Milliseconds = 0
-  /** Undefined if the plan has no strikes. */
+  /** The object through which the simulator carries out strikes. Undefined if the plan has none. */
   readonly strikeTarget: StruckStore<Message, Durable> | undefined
-  /** Undefined if the members do not share their health, as in older replay files. */
+  /** Checks that a membership change leaves a working quorum. Undefined if the members do not share their health. */
   protected readonly quorum: QuorumAfterChange<StoreMember<Message, Durable>> | undefined
   private readonly tested: TestedEngine<Message, Durable, Node>
   private readonly plan: Plan
@@ -92,10 +97,12 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   /** Each node's engine as the invariants see it, across restarts. */
   private readonly observed = new Map<NodeId, ObservedEngine<Message, Durable, Node>>()
   /** Each node's store, from its latest start. */
-  private readonly machines = new Map<NodeId, ReplicatedStore>()
+  private readonly stores = new Map<NodeId, ReplicatedStore>()
   private readonly clients: StoreClients
-  private readonly changes = new MembershipChangesCheck()
+  /** Checks the responses to membership changes. */
+  private readonly changesCheck = new MembershipChangesCheck()
   private readonly storesAgree: Check
+  /** Tracks the newest decided membership. */
   private readonly decided = new DecidedMembership()
   /** The clients that use watches, leases and locks. Undefined unless the settings ask for them. */
   private readonly extraClients: WatchesAndLocks | undefined
@@ -104,6 +111,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly readChecks: ReadChecks
   private readonly liveness: StoreLiveness<Message, Durable>
 
+  /** The last two arguments are passed in, and not imported, so that a bundle without them can omit their code. */
   constructor(
     tested: TestedEngine<Message, Durable, Node>,
     plan: Plan,
@@ -136,7 +144,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.settings = settingsOf(plan) as StoreSettings
     const { electionTimeout, watermarks } = { ...defaultMemberOptions, ...this.settings.member }
     this.roundTripMax = roundTripWithProgress(electionTimeout)
-    // These three checks rely on members sharing their health, which they do only with the `watermarks` option.
+    // These three checks rely on members sharing their health, which they do only with the `watermarks` option. Older
+    // replay files have it turned off.
     if (watermarks === true) {
       const { faultModel } = tested.engine
       this.quorum = new QuorumAfterChange(stage.world, faultModel, declareCheck(stage, checkNames.quorumAfterChange))
@@ -165,6 +174,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
   /** Returns the coverage goals: the engine's own, and those that only the run can see. */
   private createSituations(): readonly Situation<Node>[] {
+    // A goal's `watch` returns the function that says, after each event, whether the goal is reached.
     const repairDemanded = {
       name: 'a bare quorum had to finish a repair',
       watch: () => () => this.liveness.demandedRepairs.length > 0,
@@ -173,9 +183,9 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     if (this.plan.errands.length === 0) return situations
 
     const { nodes } = this.stage.world
-    const isStopped = (): boolean => [...nodes.values()].some(({ halted }) => halted?.code === 'removed')
-    const stopped = { name: removedStopped, watch: () => isStopped }
-    return [...situations, ...this.tested.membershipSituations, stopped]
+    const hasRemovedMemberHalted = (): boolean => [...nodes.values()].some(({ halted }) => halted?.code === 'removed')
+    const removedMemberHalts = { name: removedStopped, watch: () => hasRemovedMemberHalted }
+    return [...situations, ...this.tested.membershipSituations, removedMemberHalts]
   }
 
   private createLiveness(): StoreLiveness<Message, Durable> {
@@ -198,11 +208,12 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const { stage, tested, liars } = this
     const { world } = stage
     const { faultModel } = tested.engine
-    // With more Byzantine members than the protocol tolerates, only what the clients see is checked.
+    // `witnesses` is f + 1. With more than f Byzantine members, reads are not safe, so only the clients' history is
+    // judged.
     const isTolerated = liars.size < faultModel.witnesses(this.plan.nodes.length)
 
     return new ReadChecks({
-      // Dropping the violations switches these checks off.
+      // The checks report to the stage. To switch them off, give them a context that ignores violations instead.
       ...(isTolerated ? stage : { violation: () => undefined }),
       faultModel,
       liars,
@@ -223,15 +234,17 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   member(id: NodeId, ports: Ports, diskId: string): StoreMember<Message, Durable> {
     const observed = this.observed.get(id) ?? this.tested.observe(id, this.settings)
     this.observed.set(id, observed)
-    // The invariants would report what a revert itself has removed, so they keep their last view of a reverted member.
-    const running = this.reverts.hasUnnoticedLoss(id) ? this.tested.observe(id, this.settings) : observed
+
+    // A reverted member has forgotten votes or entries, which the invariants would blame on its engine. So until it has
+    // noticed, it runs with a throwaway observer, and the invariants keep their last view of it.
+    const observer = this.reverts.hasUnnoticedLoss(id) ? this.tested.observe(id, this.settings) : observed
 
     const { engine } = this.tested
     const machine = new SimulatedStore(
       () => this.stage.world.spendApplyTime(id),
       engine.faultModel.isByzantine ? new Budget() : undefined,
     )
-    this.machines.set(id, machine)
+    this.stores.set(id, machine)
 
     // Checks that all honest members make the same changes in each revision.
     const agreement: StoreObserver = {
@@ -246,9 +259,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       engine: {
         ...engine,
         create: (env) => {
-          // The engine's environment is wrapped, so that its reads and its durable records can be observed.
-          const watched = this.readChecks.watching(env)
-          return running.engine(...countingDurable(watched, () => member.journal))
+          // Wrap the engine's environment twice: to observe its reads, and to count its durable records. `member` is
+          // assigned below, before the first record is written.
+          const watchedEnv = this.readChecks.watching(env)
+          const [countedEnv, durableCount] = countingDurable(watchedEnv, () => member.journal)
+          return observer.engine(countedEnv, durableCount)
         },
       },
       ports,
@@ -257,6 +272,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       settings: {
         ...options,
         ...(this.plan.errands.length > 0 && optionsForAdminOperations(options)),
+        // Any cluster ID will do, as long as all members have the same.
         cluster: '00000000000000c1',
         self: id,
         ...this.bootstrapOf(id),
@@ -267,13 +283,16 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
     const frameSent = (): number => this.stage.world.node(id).lastFrameSent
     const member: StoreMember<Message, Durable> = new ReadCheckedMember(parts, this.readChecks, frameSent)
-    machine.observe(agreement, ...(this.extraClients?.began(id, member, machine) ?? []))
+    const extraObservers = this.extraClients?.began(id, member, machine) ?? []
+    machine.observe(agreement, ...extraObservers)
     this.reverts.started(id, member)
     this.strikeTarget?.started(id, member, machine)
     return member
   }
 
-  /** Returns the initial membership or, for a node that is added later, the current members as its seed peers. */
+  /**
+   * Says how a node finds its cluster. An initial node knows the membership, and an added one asks the current members.
+   */
   private bootstrapOf(id: NodeId): Pick<MemberIdentity, 'membership' | 'introducers'> {
     const { nodes } = this.plan
     if (nodes.includes(id)) {
@@ -299,7 +318,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private namedDisk(id: NodeId): string | undefined {
     const { world } = this.stage
     const isNamed = this.settings.disksNamed === true && this.plan.nodes.includes(id)
-    return isNamed && !world.node(id).disk.suffered.has('wipe') ? world.diskIdOf(id, 1) : undefined
+    const firstDisk = 1
+    return isNamed && !world.node(id).disk.suffered.has('wipe') ? world.diskIdOf(id, firstDisk) : undefined
   }
 
   /** Returns a node as the invariants see it, or undefined until its engine has started for the first time. */
@@ -313,6 +333,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.reverts.changed(id)
     this.readChecks.observe(id)
     this.strikeTarget?.observe(id)
+
     const observed = this.observed.get(id)
     if (observed?.changed() === false) return false
     if (observed !== undefined && this.plan.errands.length > 0) this.checkMemberships(observed.known)
@@ -321,14 +342,15 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
   private checkMemberships(known: KnownMemberships): void {
     for (const { membership } of known.memberships) this.quorum?.logged(membership, this.decided.newest)
-    this.decided.look(known)
+    this.decided.learnFrom(known)
   }
 
   /** Submits a client's operation at a member. A node without a process does not respond. */
   submit(id: NodeId, client: string, operation: unknown, answer: (how: Answer, response: string) => void): void {
     const { member } = this.stage.world.node(id)
-    const machine = present(this.machines.get(id), `${id} has a store`)
+    const machine = present(this.stores.get(id), `${id} has a store`)
     if (member === undefined) return
+    // Nothing is promised to the clients of a Byzantine member, so its responses are kept out of the history.
     if (this.liars.has(id)) {
       answer('rejected', 'it lies')
       return
@@ -336,6 +358,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
     const request = operation as StoreOperation
     this.clients.submit(member, machine, client, request, (how, response) => {
+      // The acknowledgment of a write is one of the moments for which a strike can wait.
       if (how === 'ok' && request.type !== 'get') this.strikeTarget?.moments.report('acknowledged', id)
       answer(how, response)
     })
@@ -349,6 +372,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const request = operation as EngineAdminOperation
     const { leader, membership } = member.status
     if (request.type === 'transfer') {
+      // `of` lists the candidates for the successor.
       const to = request.of.find((voter) => voter !== leader && membership.voters.includes(voter))
       this.transfer(leader ?? id, to, answer)
       return
@@ -361,16 +385,17 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       return
     }
 
-    this.changes.asked(changes)
+    this.changesCheck.asked(changes)
     const reportToQuorumCheck = this.quorum?.requested(changes)
     member.change(changes, (outcome) => {
+      // The outcome is the new membership, or an error. Only a `Rejected` error means that nothing has changed.
       let how: Answer = outcome instanceof Rejected ? 'rejected' : 'unknown'
       if ('membership' in outcome) {
         how = 'ok'
         checkReleasedVoters(this.stage, changes, outcome.index)
       }
 
-      this.changes.answered(changes, how)
+      this.changesCheck.answered(changes, how)
       reportToQuorumCheck?.(how)
       answer(how)
     })
@@ -387,11 +412,12 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       return
     }
 
-    // The node may crash before it handles the request, so a timeout responds too.
+    // The leader may crash before it handles the request. So a timeout answers too, and the first answer counts.
     world.schedule.after(10 * pace, () => answer('unknown'))
     world.act(leader, () => answer(world.node(leader).member?.transfer(to) === true ? 'ok' : 'rejected'))
   }
 
+  /** Called when a client stops waiting for its operation. */
   abandoned(client: string): void {
     this.clients.abandoned(client)
   }
@@ -406,6 +432,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     // A Byzantine member may halt for any reason but one: if it took its own forgeries for a sign that its disk was
     // reverted, it would stop attacking.
     if (this.liars.has(id) && code !== 'reverted') return true
+
     const node = this.stage.world.node(id)
     const { suffered, isDamaged } = node.disk
     switch (code) {
@@ -414,7 +441,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       case 'lost-disk':
         return suffered.has('wipe')
       case 'removed':
-        return this.changes.isRemoved(id, this.decided.newest)
+        return this.changesCheck.isRemoved(id, this.decided.newest)
       case 'corrupt':
       case 'reverted':
       case 'incompatible':
@@ -424,7 +451,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     }
   }
 
-  // Liveness. `StoreLiveness` documents these methods.
+  // The check that the cluster makes progress once the faults have ended. `StoreLiveness` does the work.
 
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     return this.liveness.core(candidates)
@@ -459,32 +486,41 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   judge(): void {
     this.checkStores()
     this.extraClients?.judge()
-    this.changes.judge(this.decided.newest, this.stage)
+    this.changesCheck.judge(this.decided.newest, this.stage)
     this.judgeHistory(this.clients.recorder.history(), this.stage)
   }
 
-  /** Checks that stores at the same revision have the same hash. */
+  /** Checks that the honest members' stores have the same hash, if they are at the same revision and compaction. */
   private checkStores(): void {
-    const sums = new Map<string, string>()
-    for (const [id, machine] of this.machines) {
+    const hashByProgress = new Map<string, string>()
+
+    for (const [id, { store }] of this.stores) {
       if (this.liars.has(id) || this.stage.world.node(id).member === undefined) continue
 
-      // Revision 0 means the newest one.
-      const hash = machine.store.hashKv(0)
-      const isError = 'type' in hash
-      if (isError) continue
-      // The hash is computed in steps, and the last step returns it.
-      let sum: number | undefined
-      while (sum === undefined) sum = hash.step(1024 * 1024)
+      const hash = hashOf(store)
+      if (hash === undefined) continue
 
-      const at = `${machine.store.revision} compacted ${machine.store.compacted}`
+      // Two stores can be compared only if they have got equally far. Only then is the check put to the test.
+      const progress = `${store.revision} compacted ${store.compacted}`
+      if (hashByProgress.has(progress)) this.storesAgree.markInForce()
 
-      // The check is only put to the test if two stores can be compared.
-      if (sums.has(at)) this.storesAgree.markInForce()
-      const known = sums.get(at) ?? `${sum}`
-      sums.set(at, known)
-      if (known !== `${sum}`)
-        this.storesAgree.fail(`at revision ${at}, the state of ${id} differs from that of other members`)
+      const expected = hashByProgress.get(progress) ?? hash
+      hashByProgress.set(progress, expected)
+      if (hash !== expected)
+        this.storesAgree.fail(`at revision ${progress}, the state of ${id} differs from that of other members`)
     }
   }
+}
+
+/** Returns the hash of a store's contents as text, or undefined if the store responds with an error. */
+function hashOf(store: ReplicatedStore['store']): string | undefined {
+  const newestRevision = 0
+  const hashing = store.hashKv(newestRevision)
+  const isError = 'type' in hashing
+  if (isError) return undefined
+
+  // The hash is computed in steps, and only the last step returns it.
+  let hash: number | undefined
+  while (hash === undefined) hash = hashing.step(1024 * 1024)
+  return `${hash}`
 }

@@ -3,7 +3,10 @@ import type { MemberWithLeases } from '../../../assembly/index.ts'
 import type { Service, World } from '../../../simulator/index.ts'
 import { encodeOperation, type StoreContext } from '../../../store/index.ts'
 
-/** This many large writes use up the journal's prepared and reusable segments. Later writes are small. */
+/**
+ * The first writes are large, so that they use up the segment files that the journal has prepared or can reuse. This
+ * many are enough for that, and later writes are small.
+ */
 const largeWrites = 100
 
 interface ServiceTraits {
@@ -11,15 +14,18 @@ interface ServiceTraits {
   readonly spare: number
   /** False if leadership may move without a fault. */
   readonly isLeaderStable: boolean
-  /** Whether the plan's delays keep deposing the leader. Slow disks then leave no time between two elections. */
+  /**
+   * Whether the network's delays alone keep deposing the leader. With slow disks too, no leader would get anything
+   * done.
+   */
   readonly hasLongDelays: boolean
   /** How many commands the engine can decide with one sync, or Infinity if there is no limit. */
   readonly commandsPerSync: number
 }
 
 /**
- * Presents the members of a simulated store as a `Service`. The simulator writes to it during an outage or a slowdown,
- * and checks how soon the writes succeed.
+ * Presents the healthy voters of a simulated store as a `Service`. The simulator causes an outage, or slows all disks
+ * down, and meanwhile writes to the service and checks how soon those writes succeed.
  */
 export function storeService<Message, Durable>(
   world: World<MemberWithLeases<Message, Durable, StoreContext>>,
@@ -28,7 +34,7 @@ export function storeService<Message, Durable>(
 ): Service {
   const member = (id: NodeId): MemberWithLeases<Message, Durable, StoreContext> =>
     present(world.node(id).member, `${id} runs`)
-  let acknowledged = 0
+  let acknowledgedWrites = 0
 
   // The "first leader" is the one that the members follow now, before the outage begins.
   const leader = members.map((id) => member(id).status.leader).find((known) => known !== undefined)
@@ -38,35 +44,37 @@ export function storeService<Message, Durable>(
     return status.leader === leader && status.term === term
   }
 
-  // PBFT orders only the indexes within a window. If that is too small for one request from each member and a
-  // checkpoint, the members wait for each other's syncs.
+  // The simulator slows the disks down only if the cluster can be expected to cope, which takes two things.
+  //
+  // First, PBFT works only on the log indexes within a window. That must have room for a request from each member and a
+  // checkpoint, or the members wait for each other's syncs. The other engines have no window.
   const hasRoomForAll = members.every((id) => {
     const { window, membership } = member(id).status
     return window === undefined || window.high - window.low >= 2 * membership.voters.length
   })
 
-  // Each member has some commands in flight, and allows a write the time of a few syncs. An engine that cannot decide
-  // that many commands in that time is overloaded.
+  // Second, a write is allowed the time of a few syncs. In that time, the engine must be able to decide all the
+  // commands that the members have in flight.
   const commandsInFlightPerMember = 2
   const syncsPerWrite = 8
   const isFastEnough = commandsInFlightPerMember * members.length <= syncsPerWrite * commandsPerSync
 
   return {
     members,
-    // If this is false, the simulator does not slow the disks down.
     hasTimeToSpare: hasRoomForAll && isFastEnough && !hasLongDelays,
     spare,
     leader,
     followsFirstLeader: isLeaderStable ? followsFirstLeader : undefined,
     // `done` is told whether the write succeeded.
     write: (id, done, isSmall = false) => {
-      const isLarge = !isSmall && acknowledged < largeWrites
+      const isLarge = !isSmall && acknowledgedWrites < largeWrites
       const bytes = isLarge ? Math.min(member(id).options.segmentBytes / 8, 64 * 1024) : 1
       member(id).submit(deletionOfMissingKey(bytes), {
         applied: () => {
-          acknowledged++
+          acknowledgedWrites++
           done(true)
         },
+        // Only a read would get this callback.
         readable: () => done(false),
         failed: () => done(false),
       })

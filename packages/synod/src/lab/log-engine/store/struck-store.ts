@@ -7,21 +7,30 @@ import { Moments } from './moments.ts'
 import type { Reverts } from './reverts.ts'
 import type { SimulatedStore } from './simulated-store.ts'
 
-/** A strike starts no read at a member with this many in flight, because it would only join those that wait. */
+/** If a member has this many reads in flight, a strike starts no further one, because it would only wait with them. */
 const readsInFlightMax = 6
 
+/** The callbacks of a read whose result is not needed. */
+const ignoreResult: StoreContext = { applied: () => undefined, readable: () => undefined, failed: () => undefined }
+
 /**
- * The members of a simulated store as the target of strikes. A strike is a fault that the simulator triggers at a
- * particular moment, such as just after an election. This class reports those moments, and performs the steps of a
- * strike that need access to a member.
+ * A "strike" is a short sequence of faults that the simulator starts at a particular moment, such as just after an
+ * election. This class is the store's side of that. It tells the simulator when such moments come, and performs the
+ * steps of a strike that need access to a member.
+ *
+ * `world.act(id, call)` runs the call as an event of that member's process.
  */
 export class StruckStore<Message, Durable> implements StrikeTarget {
+  /** Detects the moments, and tracks who has which role, such as the leader. */
   readonly moments: Moments = new Moments()
   private readonly world: World<MemberWithLeases<Message, Durable, StoreContext>>
+  /** Decides whether a member's disk may be replaced by an older copy. */
   private readonly reverts: Reverts
   /** The Byzantine members. They report no moments, and get no reads. */
   private readonly liars: ReadonlySet<NodeId>
+  /** For each member, where the last syncs of its journal ended. */
   private readonly tails = new Map<NodeId, JournalTail>()
+  /** The store of each member's latest process. */
   private readonly stores = new Map<NodeId, SimulatedStore>()
 
   constructor(world: StruckStore<Message, Durable>['world'], reverts: Reverts, liars: ReadonlySet<NodeId>) {
@@ -73,6 +82,7 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
     const endStall = store.stall()
 
     return () => {
+      // If the member has restarted meanwhile, its new store is not stalled.
       const isSameProcess = this.stores.get(id) === store
       if (isSameProcess) world.act(id, endStall)
     }
@@ -85,7 +95,7 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
 
     world.act(id, () => {
       const { member } = world.node(id)
-      if (member !== undefined && member.reads.outstanding < readsInFlightMax) member.read(ignored)
+      if (member !== undefined && member.reads.outstanding < readsInFlightMax) member.read(ignoreResult)
     })
   }
 
@@ -99,6 +109,3 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
     return this.reverts.diskCopiedWhileDown(id)
   }
 }
-
-/** The callbacks of a read whose result is not needed. */
-const ignored: StoreContext = { applied: () => undefined, readable: () => undefined, failed: () => undefined }

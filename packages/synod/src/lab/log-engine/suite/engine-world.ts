@@ -26,9 +26,11 @@ import type { EngineEnvironment } from '../../../member/index.ts'
 /** The view of one engine that invariants receive. */
 export interface EngineNode<State> {
   readonly id: NodeId
+  /** The state in memory. */
   readonly state: State
   /** The state that would survive a power failure. */
   readonly durable: State
+  /** The number of times that the engine has started. */
   readonly incarnation: number
 }
 
@@ -58,8 +60,8 @@ export interface EngineWorldOptions {
   /** Messages duplicated per thousand. */
   readonly duplicated: number
   /**
-   * How long deferrable messages ("news") are delayed. They are notifications that no client waits for. Unlike on a
-   * real member, other traffic does not flush them earlier.
+   * The extra delay of "news": a message that an engine marks as deferrable, because no client waits for it. A real
+   * member sends news along with its next other message, but here it always takes this long.
    */
   readonly newsDelay: Milliseconds
 }
@@ -73,7 +75,7 @@ interface Packet<Message> {
   readonly message: Message
 }
 
-/** The events of a world. */
+/** What a test can observe through `EngineWorld.listen`. `readable` completes a read, and `unreadable` fails one. */
 export type Happening<Message> =
   | { type: 'sent'; from: NodeId; to: NodeId; message: Message; lost: boolean }
   // `node` has learned that `by` leads, or that nobody does.
@@ -89,7 +91,7 @@ export function commandOf(origin: NodeId, sequence: number, size = 1): Command {
   return { origin, sequence, checksum: sequence, bytes: new Uint8Array(size) }
 }
 
-/** The state machine of these worlds: the commands in the order of their decision. */
+/** The state machine of each member. It just lists the decided commands, each as origin and sequence, such as "a17". */
 interface Machine {
   applied: Index
   readonly commands: string[]
@@ -109,8 +111,17 @@ export interface EngineMember<State, Message, Durable> extends EngineNode<State>
   /** All records that the engine has persisted. The first `synced` of them are durable. */
   journal: Durable[]
   synced: number
-  /** The sync in progress: when it began (`from`), when it ends (`at`), and how many records are durable then. */
-  syncing: { readonly from: number; readonly at: number; through: number } | undefined
+  /** The disk sync in progress, if any. */
+  syncing:
+    | {
+        /** When it began. */
+        readonly from: number
+        /** When it ends. */
+        readonly at: number
+        /** How many records are durable then. */
+        through: number
+      }
+    | undefined
   /** Outgoing messages that wait until the first `after` records are durable. */
   held: { readonly after: number; readonly to: NodeId; readonly message: Message }[]
   /** The deadline of each timer. */
@@ -139,21 +150,23 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   readonly cut: Set<string> = new Set()
   readonly random: RandomState
   now: number = 0
-  /** The read index of each completed read, by ID. Abandoned reads are in `dropped`. */
+  /** The read index of each completed read, by the read's ID. */
   readonly answered: Map<number, Index> = new Map()
-  /** The receivers of deferrable messages, which are notifications that no client waits for. */
+  /** The receiver of each deferrable message that has been sent. */
   readonly news: NodeId[] = []
   /** The IDs of the reads that an engine has abandoned. */
   readonly dropped: Set<number> = new Set()
   /** The number of snapshots installed. */
   installed: number = 0
-  /** Called for each event. */
+  /** A test may replace this, to observe the run. */
   listen: (happening: Happening<Message>) => void = () => undefined
-  /** The additional delay of a message. */
+  /** A test may replace this, to give chosen messages an additional delay. */
   slow: (sent: { readonly from: NodeId; readonly to: NodeId; readonly message: Message }) => Milliseconds = () => 0
-  /** Per-member overrides of the sync time. */
+  /** A test may give a member its own range of sync times here, in place of `options.sync`. */
   readonly syncOf: Map<NodeId, readonly [number, number]> = new Map()
-  /** The state machines in the snapshots that members took, by index. */
+  /**
+   * The contents of every snapshot that any member has taken, by index. A member that installs one copies it from here.
+   */
   readonly snapshots: Map<Index, Machine> = new Map()
   /** The messages in flight. */
   packets: Packet<Message>[] = []
@@ -161,8 +174,11 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   private order: number = 0
   /** Each member as the invariants see it. */
   private readonly nodes = new Map<NodeId, Node>()
+  /** For each invariant, the function that checks a node, and describes a violation if it finds one. */
   private watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
-  /** For each read in flight, its member, and the index that was decided when it began. */
+  /**
+   * For each read in flight, its member, and its "floor": the index that was decided when it began, which it must see.
+   */
   private readonly readFloors = new Map<number, { readonly id: NodeId; readonly floor: Index }>()
 
   constructor(
@@ -174,7 +190,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.random = seeded(this.options.seed)
     this.watches = parts.invariants.map(({ name, watch }) => ({ name, watch: watch() }))
 
-    for (const id of this.options.members) this.install(id, simpleMembership(this.options.members))
+    for (const id of this.options.members) this.createMember(id, simpleMembership(this.options.members))
   }
 
   /** Disables invariants that the test violates on purpose. */
@@ -185,11 +201,11 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   /** Adds a node with an empty disk and an empty membership. */
   add(id: NodeId): void {
     assert(!this.members.has(id), `node ${id} already exists`)
-    this.install(id, simpleMembership([]))
+    this.createMember(id, simpleMembership([]))
   }
 
   /** Creates a stopped member, whose journal has only the record of this membership. */
-  private install(id: NodeId, membership: Membership): void {
+  private createMember(id: NodeId, membership: Membership): void {
     const create = (): LogEngine<State, Message, Durable> => this.parts.create(this.environment(id))
     const engine = create()
     const bootstrap = engine.bootstrap(membership)
@@ -233,6 +249,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
 
   /** Returns the environment of a member's engine, which connects it to the virtual disk, links and clock. */
   private environment(id: NodeId): EngineEnvironment<Message, Durable> & TakesSnapshots {
+    // The first engine is created before its member, so look the member up only when it is needed.
     const member = (): EngineMember<State, Message, Durable> => this.member(id)
     return {
       self: id,
@@ -265,6 +282,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
         this.listen({ type: 'decided', node: id, index, term, command })
       },
       led: (by, term) => this.listen({ type: 'led', node: id, by, term }),
+      // The engine completes a read with the index that must be applied before it is served.
       readable: (read, index) => {
         const { floor } = present(this.readFloors.get(read), `read ${read} was not requested, or completed twice`)
 
@@ -298,6 +316,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     }
   }
 
+  /** Puts a message on the network, which may lose, delay or duplicate it. */
   private transmit(from: NodeId, to: NodeId, message: Message, extraDelay: Milliseconds = 0): void {
     const deliverAt = (at: number): void => {
       this.packets.push({ at, order: this.order, from, to, message })
@@ -328,7 +347,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   private beginSync(member: EngineMember<State, Message, Durable>): void {
     const { syncing, journal } = member
 
-    // Everything that one tick writes is synced together.
+    // A sync that began at this very instant takes the new records too, as if they had all been written together.
     if (syncing?.from === this.now) syncing.through = journal.length
     if (syncing !== undefined || member.synced === journal.length) return
 
@@ -349,6 +368,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.beginSync(member)
   }
 
+  /** Tells the engine that the oldest snapshot that it requested is complete, so that it compacts its log. */
   private endSnapshot({ engine, taken }: EngineMember<State, Message, Durable>): void {
     const snapshot = present(taken.shift(), 'a snapshot must have been requested')
     engine.compact(snapshot, snapshot.index)
@@ -373,6 +393,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     }
     member.snapshotUnreadable = false
 
+    // The state machine starts from the engine's snapshot, or empty if there is none.
     const { snapshot } = member.engine.status
     member.machine = copyOf(this.snapshots.get(snapshot?.index ?? 0) ?? { applied: 0, commands: [] })
 
@@ -404,14 +425,16 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
    * `until`. If `timers` is false, timers do not fire.
    */
   step(until: number, timers = true): boolean {
-    // Find the earliest event. At equal times packets come first, in the order in which they were sent.
+    // Find the earliest event. At equal times, the lowest `order` wins, and then the one that was considered first.
+    // Only packets have an order, so they come before other events, in the order in which they were sent.
     let at = until
     let event: (() => void) | undefined
-    let bestOrder = Infinity
-    const consider = (when: number, run: () => void, tie = Infinity): void => {
-      if (when > at || (when === at && event !== undefined && tie >= bestOrder)) return
+    let eventOrder = Infinity
+    const consider = (when: number, run: () => void, order = Infinity): void => {
+      const losesTie = when === at && event !== undefined && order >= eventOrder
+      if (when > at || losesTie) return
       at = when
-      bestOrder = tie
+      eventOrder = order
       event = run
     }
 
@@ -435,6 +458,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.packets.splice(this.packets.indexOf(packet), 1)
     const { from, to, message } = packet
     const member = this.member(to)
+    // A message is also lost if its link was cut while it was in flight.
     const isCut = from !== to && this.cut.has(`${from}>${to}`)
     if (member.up && !isCut) member.engine.receive(message, from)
   }
@@ -456,7 +480,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
 
   /** Runs until no message or disk operation is in flight, without firing timers. */
   deliver(): void {
-    while (this.step(Infinity, false));
+    const firesTimers = false
+    while (this.step(Infinity, firesTimers));
   }
 
   /** Drops all messages in flight. */
@@ -474,7 +499,10 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     return true
   }
 
-  /** Proposes a command at a member. Returns whether the member accepted it. */
+  /**
+   * Proposes a command of `size` bytes at a member. `origin` is where its client waits. Returns whether it was
+   * accepted.
+   */
   propose(id: NodeId, sequence: number, size = 1, origin: NodeId = id): boolean {
     const { up, engine } = this.member(id)
     const isAccepted = up && engine.propose(commandOf(origin, sequence, size))
@@ -482,6 +510,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     return isAccepted
   }
 
+  /** Requests a membership change at a member. Returns the index of its log entry, or why it was refused. */
   change(id: NodeId, ...changes: readonly MembershipChange[]): { readonly index: Index } | ChangeRefused {
     const outcome = this.engine(id).change(changes)
     this.check()

@@ -1,48 +1,38 @@
-import {
-  assert,
-  membersOf,
-  isByzantineEngine,
-  present,
-  type MembershipChange,
-  type NodeId,
-} from '../../../core/index.ts'
+import { assert, present } from '../../../core/index.ts'
 import { electionTimeout, EngineWorld, type EngineWorldOptions, type LogEngineParts } from './engine-world.ts'
+import { membershipClaims } from './membership-claims.ts'
+import {
+  allMembersAccept,
+  appliedCommands,
+  awaitApplied,
+  awaitLeader,
+  commit,
+  hasApplied,
+  names,
+  newNodeId,
+  others,
+  proposerOf,
+  range,
+  requestChange,
+  running,
+  type Claim,
+  type LogEngineSuiteOptions,
+  type World,
+} from './suite-world.ts'
+
+export type { Claim, LogEngineSuiteOptions } from './suite-world.ts'
 
 // The conformance suite for log engines. `logEngineClaims` lists the claims, and each has a function below that proves
-// it on a fresh `EngineWorld`. Commands are identified by their sequence numbers. "News" is a deferrable message: one
-// that tells a follower of a decision for which no client is waiting there.
+// it in a fresh `EngineWorld`, which is a small simulated cluster. These terms and calls appear throughout:
 //
-// `world.until(condition)` runs the world until the condition holds, and returns false on timeout. `world.propose` and
-// `world.read` take a member and a sequence number or read ID, and return whether the member accepted the request.
-
-/** A guarantee that every log engine must give, with a test function that throws if the engine breaks it. */
-export interface Claim {
-  readonly name: string
-  readonly prove: () => void
-}
-
-/** Options for `logEngineClaims`. The defaults suit an engine with three members in which only the leader serves. */
-export interface LogEngineSuiteOptions {
-  /** The initial number of members, from 3 to 24. They are named a, b, c and so on. Default: 3. */
-  readonly size?: number
-  /**
-   * Which members accept commands and reads. With `every member`, each must retry until they complete. Default:
-   * `leader`.
-   */
-  readonly takesCommands?: 'leader' | 'every member'
-  /**
-   * For an engine that changes its membership by consent: returns the metadata that a member publishes to approve a
-   * change. By default, the change is requested from the leader.
-   */
-  readonly consentTo?: (change: MembershipChange) => string
-  /** The number of events between crash points. Raise it to speed up an engine that sends many messages. Default: 1. */
-  readonly crashStride?: number
-}
-
-/** An `EngineWorld` without the engine's type parameters, together with the suite's options. */
-type World = Omit<EngineWorld, 'parts' | 'listen' | 'slow'> & { readonly suite: LogEngineSuiteOptions }
-
-const names = 'abcdefghijklmnopqrstuvwxyz'
+// - A command is identified by its sequence number, and a read by a number too. `world.propose(member, number)` and
+//   `world.read(member, number)` return whether the member accepted the request.
+// - `commit(world, number)` proposes a command, and waits until all running members have applied it.
+// - `world.until(condition)` runs the world until the condition holds, and returns false on timeout.
+// - `world.answered` has the reads that completed, and `world.dropped` those that failed. The world itself checks that
+//   no read is stale, and that the engine's invariants hold after every event.
+// - "News" is a message that may be deferred: it tells a follower of a decision for which no client is waiting there.
+//   `world.news` lists the receivers of such messages.
 
 /** Returns the conformance tests for a log engine. Register each `Claim` as a test with any test runner. */
 export function logEngineClaims<State, Message, Durable, Node>(
@@ -117,22 +107,7 @@ export function logEngineClaims<State, Message, Durable, Node>(
   ]
 }
 
-function membershipClaims(startWorld: () => World): readonly Claim[] {
-  return [
-    {
-      name: 'a member is added as a learner, and votes once it has caught up',
-      prove: () => proveAddition(startWorld()),
-    },
-    { name: 'a member is removed, and the others go on without it', prove: () => proveRemoval(startWorld()) },
-    { name: 'a leader that is removed hands over', prove: () => proveLeaderRemoval(startWorld()) },
-    {
-      name: 'changes that make no sense are refused, and say why',
-      prove: () => proveInvalidChangesRejected(startWorld()),
-    },
-  ]
-}
-
-/** Replaces the claims that only a leader serves, and that it steps down when it is cut off. */
+/** The additional claims for an engine in which every member accepts commands and reads. */
 function claimsOfEveryMember(startWorld: () => World): readonly Claim[] {
   return [
     {
@@ -148,72 +123,6 @@ function claimsOfEveryMember(startWorld: () => World): readonly Claim[] {
       prove: () => proveMinorityReturns(startWorld()),
     },
   ]
-}
-
-// Helpers
-
-/** Returns the integers from `from` to `to`, both included. */
-const range = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, i) => from + i)
-
-/** Runs the world until it has a leader, and returns that leader. */
-function awaitLeader(world: World): NodeId {
-  assert(
-    world.until(() => world.leader() !== undefined),
-    'a leader must be elected',
-  )
-  return present(world.leader(), 'a leader')
-}
-
-function allMembersAccept(world: World): boolean {
-  return world.suite.takesCommands === 'every member'
-}
-
-function running(world: World): NodeId[] {
-  return [...world.members.keys()].filter((id) => world.member(id).up)
-}
-
-/** Returns the member to propose at: the leader, or the members in rotation if all accept commands. */
-function proposerOf(world: World, turn: number): NodeId {
-  if (!allMembersAccept(world)) return awaitLeader(world)
-  const ids = running(world)
-  return present(ids[turn % ids.length], 'a running member')
-}
-
-/** Returns a name that no initial member has: the first such name, or a later one if `skipped` is given. */
-function newNodeId(world: World, skipped = 0): NodeId {
-  return names.charAt(world.options.members.length + skipped)
-}
-
-/**
- * Proposes until a member accepts, and waits until all running members have applied the command. Sequence numbers
- * increase as on a real member, with gaps for consent commands.
- */
-function commit(world: World, sequence: number): void {
-  for (let tries = 0; !world.propose(proposerOf(world, sequence + tries), sequence); tries++) {
-    assert(tries < 100, 'a proposal must eventually be accepted')
-    world.run(electionTimeout / 10)
-  }
-  awaitApplied(world, sequence)
-}
-
-function awaitApplied(world: World, sequence: number, ids: readonly NodeId[] = running(world)): void {
-  assert(
-    world.until(() => ids.every((id) => hasApplied(world, id, sequence))),
-    `all members must apply command ${sequence}`,
-  )
-}
-
-/** A machine lists a command as its origin, which is one letter, followed by its sequence number. */
-function hasApplied(world: World, id: NodeId, sequence: number): boolean {
-  return world.member(id).machine.commands.some((command) => command.slice(1) === `${sequence}`)
-}
-
-function others(world: World, id: NodeId): NodeId[] {
-  return [...world.members.keys()].filter((other) => other !== id)
-}
-
-function appliedCommands(world: World, id: NodeId): string {
-  return world.member(id).machine.commands.join()
 }
 
 // The proofs
@@ -242,17 +151,17 @@ function proveAllAccept(world: World): void {
   const ids = running(world)
   for (const [i, id] of ids.entries()) assert(world.propose(id, 1 + i), `${id} must accept a command`)
   // The first commands are numbered from 1, and the second ones from 101.
-  const accepted = ids.map((id, i) => world.propose(id, 101 + i))
+  const secondCommands = ids.map((id, i) => ({ sequence: 101 + i, isAccepted: world.propose(id, 101 + i) }))
 
   for (const sequence of range(1, ids.length)) awaitApplied(world, sequence)
   world.run(5 * electionTimeout)
 
-  for (const [i, isAccepted] of accepted.entries())
-    assert(hasApplied(world, 'a', 101 + i) === isAccepted, 'exactly the accepted commands must be decided')
+  for (const { sequence, isAccepted } of secondCommands)
+    assert(hasApplied(world, 'a', sequence) === isAccepted, 'exactly the accepted commands must be decided')
   for (const id of ids) assert(appliedCommands(world, id) === appliedCommands(world, 'a'), 'log orders must match')
 }
 
-/** The reader has missed the last decision. The world checks each read index. */
+/** Each member in turn misses a decision, and then starts a read, which must include that decision. */
 function proveAllRead(world: World): void {
   for (const [i, reader] of running(world).entries()) {
     const sequence = 1 + i
@@ -310,14 +219,15 @@ function proveDeferredNotifications(world: World): void {
 const newsDelay = 100 * electionTimeout
 
 /**
- * Brings the world into states in which only the leader knows of a decision, at several times between two heartbeats.
- * In each, it yields the sequence number of that command.
+ * Ten times, brings the world into a state in which only the leader knows of the latest decision, and yields that
+ * command's sequence number. Each round waits a little longer, to reach another point between two heartbeats.
  */
 function* unannouncedDecisions(world: World): Generator<number> {
   for (const round of range(1, 10)) {
     commit(world, 100 * round)
     world.run(electionTimeout + (round * electionTimeout) / 50)
     const leader = awaitLeader(world)
+    // The numbers are 101, 202, 303 and so on, so they increase, and are odd and even in turn.
     const unannounced = 100 * round + round
     assert(world.propose(leader, unannounced), 'the leader must accept the command')
     assert(
@@ -344,8 +254,8 @@ function proveTransferIsNotDeferred(world: World): void {
 }
 
 /**
- * The member whose client reads must have applied the leader's index, and the leader does not know which member that
- * is.
+ * A member can serve a read only after it has applied the leader's read index. The leader does not know for which
+ * member it confirms a read, so a read must make it announce its decisions to all members at once, including learners.
  */
 function proveReadsAreNotDeferred(world: World): void {
   const learner = newNodeId(world)
@@ -429,14 +339,16 @@ function proveNoStaleRead(world: World): void {
 
   world.partition([old], others(world, old))
   const isReplaced = (): boolean => world.leader() !== undefined && world.leader() !== old
-  // The old leader still leads, and cannot know of the new one.
+  // The old leader is cut off, but has not noticed yet.
   assert(world.engine(old).status.leading && world.read(old, 1), 'the old leader must accept the read')
 
-  // These engines may replace a leader only when a request is pending.
+  // If every member accepts commands, the engine may replace a leader only when a command is waiting. So provide one.
   if (allMembersAccept(world)) world.propose(present(others(world, old)[0], 'another member'), 2)
   assert(world.until(isReplaced), 'the majority must elect a leader')
   world.run(10 * electionTimeout)
   assert(!world.answered.has(1), 'a deposed leader must not serve a read')
+
+  // If only the leader serves, the read fails when it steps down. Otherwise the member keeps retrying the read.
   if (!allMembersAccept(world)) {
     assert(world.dropped.has(1), 'the read must be reported as failed')
     return
@@ -458,13 +370,18 @@ function proveFreshReads(world: World): void {
       world.until(() => world.answered.has(sequence)),
       'the read must complete',
     )
+    // Some reads thus go to a leader that was just elected.
     if (sequence % 3 === 0) world.engine(leader).resign()
   }
 }
 
-/** Runs a short scenario again and again, and crashes the leader or a follower after each of its events in turn. */
+/** Crashes are tried for at least this many events, and for longer if the scenario takes more. */
+const crashPointsMin = 60
+
+/** Runs a short scenario again and again, and crashes the leader or a follower a little later each time. */
 function proveCrashSafety(startWorld: (options: Partial<EngineWorldOptions>) => World, stride: number): void {
   for (const victim of ['leader', 'follower'] as const) {
+    // A follower's crash is tried at only a third as many points.
     const step = victim === 'leader' ? stride : 3 * stride
 
     // Continue until all members have applied the accepted commands, however many messages the engine needs.
@@ -473,9 +390,6 @@ function proveCrashSafety(startWorld: (options: Partial<EngineWorldOptions>) => 
       wasAllApplied = crashAfter(startWorld({ sync: [1, 3], delay: [1, 4] }), events, victim)
   }
 }
-
-/** Crashes are tried after at least this many events. */
-const crashPointsMin = 60
 
 /**
  * Proposes three commands, crashes the victim after this many events, and checks that nothing decided is lost. Returns
@@ -490,6 +404,7 @@ function crashAfter(world: World, events: number, victim: 'leader' | 'follower')
   // With no time limit, each step runs exactly one event.
   for (let i = 0; i < events; i++) world.step(Infinity)
   const wasAllApplied = running(world).every((id) => accepted.every((sequence) => hasApplied(world, id, sequence)))
+  // The caller goes on until all is applied. This deadline ends its loop if the engine never gets there.
   assert(wasAllApplied || events < crashPointsMin || world.now < deadline, 'accepted commands must be decided')
 
   const logs = [...world.members.values()].map(({ machine }) => machine.commands)
@@ -569,144 +484,6 @@ function proveResignation(world: World): void {
 
   commit(world, 2)
   assert(world.engine(awaitLeader(world)).status.term > term, 'the next leader must have a higher term')
-}
-
-/** Returns the committed voters, or none while a joint membership is in force. */
-function voters(world: World): readonly NodeId[] {
-  const { committedMembership } = world.engine(awaitLeader(world)).status
-  return committedMembership.outgoing.length > 0 ? [] : committedMembership.voters
-}
-
-/** Retries a change until the leader accepts it. With an engine that uses consent, all running members consent. */
-function requestChange(world: World, type: 'addVoter' | 'addLearner' | 'remove' | 'demote', id: NodeId): void {
-  const { consentTo } = world.suite
-  if (consentTo !== undefined) {
-    publish(world, running(world), consentTo({ type, id, contact: '' }))
-    return
-  }
-
-  for (let tries = 0; ; tries++) {
-    const outcome = world.change(awaitLeader(world), { type, id, contact: '' })
-    if ('index' in outcome) return
-    assert(tries < 100, `the change was never accepted: ${outcome.message}`)
-    world.run(electionTimeout)
-  }
-}
-
-/** Publishes the metadata from each of these members, with the sequence number after the last command's. */
-function publish(world: World, ids: readonly NodeId[], contact: string): void {
-  const lastCommand = world.member(awaitLeader(world)).machine.commands.at(-1)
-  const sequence = Number(lastCommand?.slice(1) ?? 0) + 1
-
-  for (const id of ids) {
-    const engine = world.engine(id)
-    assert(isByzantineEngine(engine), 'an engine that uses consent must be able to publish metadata')
-    for (let tries = 0; !engine.publishContact(contact, sequence); tries++) {
-      assert(tries < 100, `${id} must eventually publish its metadata`)
-      world.run(electionTimeout / 10)
-    }
-  }
-}
-
-function proveAddition(world: World): void {
-  for (const sequence of range(1, 10)) commit(world, sequence)
-
-  const joining = newNodeId(world)
-  world.add(joining)
-  requestChange(world, 'addVoter', joining)
-  world.run(5 * electionTimeout)
-  assert(!voters(world).includes(joining), 'a member that has not started must not become a voter')
-
-  commit(world, 20)
-  world.start(joining)
-  // The leader is not trusted to report that the new member has caught up, so the member announces that itself.
-  if (world.suite.consentTo !== undefined) publish(world, [joining], '')
-  assert(
-    world.until(() => voters(world).includes(joining)),
-    `${joining} must become a voter`,
-  )
-
-  commit(world, 30)
-  assert(appliedCommands(world, joining) === appliedCommands(world, 'a'), 'the new member must have all commands')
-
-  // In the smallest cluster, the remaining members need the new one for a quorum.
-  const leader = awaitLeader(world)
-  const other = others(world, leader).find((id) => id !== joining)
-  world.crash(present(other, 'a member'))
-  commit(world, 31)
-}
-
-function hasOneVoterLess(world: World): boolean {
-  return voters(world).length === world.options.members.length - 1
-}
-
-function proveRemoval(world: World): void {
-  commit(world, 1)
-  const leaving = present(others(world, awaitLeader(world))[0], 'a follower')
-
-  requestChange(world, 'remove', leaving)
-  assert(
-    world.until(() => hasOneVoterLess(world)),
-    'the removal must be committed',
-  )
-
-  world.run(5 * electionTimeout)
-  assert(
-    !membersOf(world.engine(leaving).status.committedMembership).includes(leaving),
-    'the member must learn of its removal',
-  )
-
-  world.crash(leaving)
-  commit(world, 10)
-}
-
-function proveLeaderRemoval(world: World): void {
-  commit(world, 1)
-  const leaving = awaitLeader(world)
-
-  requestChange(world, 'remove', leaving)
-  const hasNewLeader = (): boolean =>
-    world.leader() !== undefined && world.leader() !== leaving && hasOneVoterLess(world)
-  assert(world.until(hasNewLeader), 'another member must take over')
-
-  assert(
-    world.until(() => !membersOf(world.engine(leaving).status.committedMembership).includes(leaving)),
-    'the old leader must learn of its removal',
-  )
-
-  world.crash(leaving)
-  commit(world, 10)
-}
-
-function proveInvalidChangesRejected(world: World): void {
-  commit(world, 1)
-  const leader = awaitLeader(world)
-  const follower = present(others(world, leader)[0], 'a follower')
-
-  const rejectionCode = (id: NodeId, ...changes: Parameters<World['change']>[1][]): string | undefined => {
-    const outcome = world.change(id, ...changes)
-    return 'code' in outcome ? outcome.code : undefined
-  }
-  const refusals = [
-    [rejectionCode(follower, { type: 'remove', id: leader }), 'not-leader'],
-    [rejectionCode(leader, { type: 'addVoter', id: follower, contact: '' }), 'exists'],
-    [rejectionCode(leader, { type: 'remove', id: 'z' }), 'unknown-member'],
-    [rejectionCode(leader, { type: 'promote', id: follower }), 'not-learner'],
-    [rejectionCode(leader, ...world.options.members.map((id) => ({ type: 'remove', id }) as const)), 'no-voters'],
-  ] as const
-  for (const [refused, expected] of refusals) assert(refused === expected, `${refused} instead of ${expected}`)
-
-  for (const id of others(world, leader)) world.crash(id)
-  // The leader no longer receives from the other members, but has not stepped down yet.
-  world.run(electionTimeout / 2)
-  assert(
-    rejectionCode(leader, { type: 'addLearner', id: newNodeId(world), contact: '' }) === undefined,
-    'adding a learner must be accepted',
-  )
-  assert(
-    rejectionCode(leader, { type: 'addLearner', id: newNodeId(world, 1), contact: '' }) === 'pending',
-    'a second concurrent change must be rejected',
-  )
 }
 
 function proveRepair(world: World): void {

@@ -7,11 +7,15 @@ import {
   random,
   seeded,
   voteResult,
+  type EngineStatus,
   type MembershipChange,
   type NodeId,
   type RandomState,
 } from '../../../core/index.ts'
 import { electionTimeout, EngineWorld, type EngineWorldOptions, type LogEngineParts } from './engine-world.ts'
+
+// Random tests for a log engine, such as Raft. They run in an `EngineWorld`, a small simulator that checks the engine's
+// invariants after every event. A run has two phases: random requests and faults, and then a recovery without faults.
 
 /** Optional faults and operations for a random run. */
 export interface Dangers {
@@ -25,10 +29,13 @@ export interface Dangers {
   readonly ignored?: readonly string[]
 }
 
-/** How often each coverage goal was reached, by name. Tests use it to show that their runs did something. */
+/**
+ * How often each kind of thing happened in a run, by name, such as `crash`. Tests use it to show that a run did
+ * something.
+ */
 export type Met = Record<string, number>
 
-/** Members, delays and losses for a random run. */
+/** Draws the members and the network of a run. Times are in milliseconds, and `lost` and `duplicated` per thousand. */
 export function randomWorldOptions(seed: number): EngineWorldOptions {
   // The multiplier only keeps this stream apart from the others that derive from the same seed.
   const stream = seeded(seed * 7919 + 1)
@@ -43,7 +50,7 @@ export function randomWorldOptions(seed: number): EngineWorldOptions {
   }
 }
 
-/** Runs one random simulation of a small cluster with this engine. */
+/** Runs one random test of this engine, in a world that is drawn from the seed. */
 export function randomWorld<State, Message, Durable, Node>(
   parts: LogEngineParts<State, Message, Durable, Node>,
   seed: number,
@@ -53,9 +60,8 @@ export function randomWorld<State, Message, Durable, Node>(
 }
 
 /**
- * Runs one random simulation with message loss, duplication and reordering, symmetric and asymmetric partitions, power
- * failures, snapshots, leadership transfers and reads. The faults then end, and the cluster must elect a leader and
- * decide a command.
+ * Runs one random test in the given world. It has partitions in one or both directions, power failures, snapshots,
+ * leadership transfers, proposals and reads. The faults then end, and the cluster must elect a leader and decide.
  */
 export function playRandomly<State, Message, Durable, Node>(
   world: EngineWorld<State, Message, Durable, Node>,
@@ -81,6 +87,7 @@ class RandomRun<State, Message, Durable, Node> {
   private readonly dangers: Dangers
   /** The member whose disk may lose durable records. */
   private readonly damaged: NodeId | undefined
+  /** The number of the last command or read. */
   private sequence = 0
 
   constructor(world: EngineWorld<State, Message, Durable, Node>, dangers: Dangers) {
@@ -110,8 +117,8 @@ class RandomRun<State, Message, Durable, Node> {
   }
 
   /**
-   * Draws a node and an event. If the event needs a running node and the node is down, the next branch that applies is
-   * taken instead.
+   * Draws a node and an event. Some events need the node to be `up`. If it is down, the draw falls through to the next
+   * branch that does not.
    */
   private injectEvent(): void {
     const { world, stream } = this
@@ -198,6 +205,7 @@ class RandomRun<State, Message, Durable, Node> {
     for (let i = 0; i < count; i++) {
       const id = present(nodes[choose(stream, nodes.length)], 'the drawn index is within the nodes')
       const type = present(types[choose(stream, types.length)], 'the drawn index is within the types')
+      // The metadata only has to be different each time.
       changes.push({ type, id, contact: `${this.sequence}` })
       this.sequence++
     }
@@ -207,6 +215,7 @@ class RandomRun<State, Message, Durable, Node> {
     this.countGoal('code' in outcome ? outcome.code : 'changed')
     if ('code' in outcome) return
 
+    // Create the machines that the change adds. They stay down until a later event starts them.
     for (const { type, id } of changes) {
       if (!type.startsWith('add') || machines.includes(id)) continue
       machines.push(id)
@@ -226,8 +235,10 @@ class RandomRun<State, Message, Durable, Node> {
     } else if (choose(stream, 2) === 0) {
       // Lose one to three consecutive records. The journal's first record is spared.
       const first = 1 + choose(stream, Math.max(1, member.journal.length - 1))
-      for (let offset = choose(stream, 3); offset >= 0; offset--)
-        if (first + offset < member.journal.length) member.unreadable.add(first + offset)
+      const last = first + choose(stream, 3)
+      for (let position = last; position >= first; position--) {
+        if (position < member.journal.length) member.unreadable.add(position)
+      }
       this.countGoal('records lost')
     } else if (choose(stream, 3) === 0) {
       // A transient fault ends, and the records become readable again.
@@ -245,46 +256,60 @@ class RandomRun<State, Message, Durable, Node> {
     world.options = { ...world.options, lost: 0, duplicated: 0 }
     this.startSome(() => true)
 
-    const leaderStatus = (): ReturnType<typeof world.engine>['status'] => world.engine(world.leader() ?? 'a').status
-    const currentMembers = (): NodeId[] => membersOf(leaderStatus().membership)
-
-    // Propose a probe command until all members have applied one.
-    let probe = 0
-    const isEverywhere = (): boolean =>
-      probe > 0 &&
-      // An applied command is written as its origin's letter, followed by its number.
-      currentMembers().every((id) =>
-        world.member(id).machine.commands.some((command) => command.slice(1) === `${probe}`),
-      )
-    for (let tries = 0; tries < 100 && !isEverywhere(); tries++) {
-      const leader = world.leader()
-      if (leader !== undefined && world.propose(leader, this.nextSequence())) probe = this.sequence
-      this.runUntil(isEverywhere, 1)
-    }
+    const hasDecided = this.decideProbe()
     if (this.lacksQuorum()) {
       // No progress can be expected.
       this.countGoal('hopeless')
       return
     }
-    assert(isEverywhere(), 'liveness: once healed, the cluster elects a leader and decides')
+    assert(hasDecided, 'liveness: once healed, the cluster elects a leader and decides')
 
-    const isDone = (): boolean => {
-      const { membership, committedMembership, leading } = leaderStatus()
+    const areChangesComplete = (): boolean => {
+      const { membership, committedMembership, leading } = this.leaderStatus()
+      // A joint membership, and a member that is still joining, are both in the middle of a change.
       return leading && membership === committedMembership && !isJoint(membership) && membership.joining.length === 0
     }
-    assert(this.runUntil(isDone), 'liveness: membership changes must complete')
+    assert(this.runUntil(areChangesComplete), 'liveness: membership changes must complete')
 
-    const applied = (): string[] => currentMembers().map((id) => world.member(id).machine.commands.join())
+    const applied = (): string[] => this.currentMembers().map((id) => world.member(id).machine.commands.join())
     assert(
       this.runUntil(() => new Set(applied()).size === 1),
       'agreement: all members have applied the same commands',
     )
 
+    // Add the world's own counts: the reads that completed, the reads that failed, and the snapshots installed.
     this.met['answered'] = world.answered.size
     this.met['dropped'] = world.dropped.size
     this.met['installed'] = world.installed
     // "Whole" means that the damaged member ends the run fully repaired.
     if (this.damaged !== undefined && !world.engine(this.damaged).status.repairing) this.countGoal('whole')
+  }
+
+  /** The leader's status. While there is no leader, that of node a stands in for it. */
+  private leaderStatus(): EngineStatus {
+    return this.world.engine(this.world.leader() ?? 'a').status
+  }
+
+  private currentMembers(): NodeId[] {
+    return membersOf(this.leaderStatus().membership)
+  }
+
+  /** Proposes "probe" commands until all members have applied the latest one. Returns false if that never happens. */
+  private decideProbe(): boolean {
+    const { world } = this
+    let probe: number | undefined
+
+    // A machine lists a command as its origin, which is one letter, followed by its number.
+    const hasAppliedProbe = (id: NodeId): boolean =>
+      world.member(id).machine.commands.some((command) => command.slice(1) === `${probe}`)
+    const isEverywhere = (): boolean => probe !== undefined && this.currentMembers().every(hasAppliedProbe)
+
+    for (let tries = 0; tries < 100 && !isEverywhere(); tries++) {
+      const leader = world.leader()
+      if (leader !== undefined && world.propose(leader, this.nextSequence())) probe = this.sequence
+      this.runUntil(isEverywhere, 1)
+    }
+    return isEverywhere()
   }
 
   /** Runs until `condition` holds. Returns false after `tries` periods of four election timeouts. */
@@ -296,7 +321,9 @@ class RandomRun<State, Message, Durable, Node> {
     return false
   }
 
-  /** Starts the members that the leader knows, and stops all other nodes. */
+  /**
+   * Keeps exactly the leader's members running. While there is no leader, any node may be needed, so all are started.
+   */
   private stopRemoved(): void {
     const { world } = this
     const leader = world.leader()
@@ -311,7 +338,7 @@ class RandomRun<State, Message, Durable, Node> {
     for (const { id, up } of world.members.values()) if (up && !known.has(id)) world.crash(id)
   }
 
-  /** Whether some member's membership has no quorum without the damaged member, which does not vote. */
+  /** Whether the damaged member, which does not vote while under repair, is needed for a quorum of some membership. */
   private lacksQuorum(): boolean {
     const { damaged, world } = this
     if (damaged === undefined || !world.engine(damaged).status.repairing) return false

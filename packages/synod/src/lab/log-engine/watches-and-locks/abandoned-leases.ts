@@ -2,9 +2,18 @@ import type { Milliseconds } from '../../../core/index.ts'
 import type { Check } from '../../../simulator/index.ts'
 import type { LessorMember } from '../../../store/index.ts'
 
-/** How often a leader is probed. */
+// Checks, in a simulated run, that a lease which nobody renews expires even if the leader keeps changing.
+//
+// Only a working leader counts a lease's time down. It writes "checkpoints" of that time to the log, so that the next
+// leader can continue from there. The check therefore cannot use the clock. Instead, each leader submits a "probe", an
+// empty command, at regular intervals. As long as its probes are applied in time, it is evidently working. Once leaders
+// have worked for longer than a lease's TTL, the lease must be gone.
+
+/** The interval between two probes, in milliseconds. */
 export const probeInterval = 500
-/** The first probes of a streak do not count, because a leader change can lose the time since the last checkpoint. */
+/**
+ * A leader change can lose the time since the last checkpoint. To allow for that, a streak's first probes do not count.
+ */
 const uncountedProbes = 3
 
 /** A member's current streak of successful probes, all in one term. */
@@ -12,6 +21,7 @@ interface Streak {
   term: number
   /** The number of consecutive probes that were applied before the next one was due. */
   length: number
+  /** Whether a probe has been submitted, and has not finished yet. */
   isInFlight: boolean
 }
 
@@ -19,77 +29,72 @@ interface Streak {
 interface Abandoned {
   /** The newest term when the lease was abandoned. Its leader may have renewed the lease, so only later ones count. */
   readonly term: number
-  /** The working time of leaders after which the lease must be gone. */
+  /** The lease must be gone once leaders have worked for this long. */
   readonly limit: Milliseconds
-  /** Their working time so far. */
+  /** The time for which they have worked so far. */
   counted: Milliseconds
 }
 
-/**
- * Checks that leases expire despite leader changes, in a simulated run. It adds up the time for which successive
- * leaders have demonstrably been able to commit. Once this exceeds the TTL of a lease that nobody renews, the lease
- * must be gone.
- *
- * That time is measured with probes, which are empty commands that each leader submits periodically. The store records
- * the passing of lease time in "checkpoints", so that a new leader can continue where the old one stopped.
- */
+/** Probes the leaders, and adds up their working time for each abandoned lease. */
 export class AbandonedLeases {
   private readonly check: Check
   private readonly abandoned = new Map<bigint, Abandoned>()
   private readonly streaks = new WeakMap<LessorMember, Streak>()
-  /** The newest checkpoint that a probed leader has had. */
-  private newest = { term: 0, time: 0 }
+  /**
+   * The newest checkpoint that any probed leader has had: the term that wrote it, and the lease time that had passed.
+   */
+  private newestCheckpoint = { term: 0, time: 0 }
 
   constructor(check: Check) {
     this.check = check
   }
 
-  /**
-   * Adds a lease whose holder has no request in flight, and will send no more. `term` and `limit` are as in
-   * `Abandoned`.
-   */
+  /** Starts checking a lease whose holder has no request in flight, and will send no more. */
   add(id: bigint, term: number, limit: Milliseconds): void {
     this.abandoned.set(id, { term, limit, counted: 0 })
   }
 
-  /** Call it for each member after every `probeInterval`. */
+  /** Call this for every member, once per `probeInterval`. If the member is a working leader, it submits a probe. */
   probe(member: LessorMember): void {
     const { leading, term } = member.replica.status
     const streak = this.streaks.get(member) ?? { term, length: 0, isInFlight: false }
     this.streaks.set(member, streak)
 
-    // Lease time passes once the store keeps checkpoints, and this term's leader has written its first one.
-    const isCounting = (): boolean => member.store.hasRule('lease-checkpoints') && member.store.leases.term === term
-    const isLeading = leading && isCounting()
-    // The streak ends if the member no longer leads, or if its last probe is still not applied.
-    if (!isLeading || streak.isInFlight || streak.term !== term) streak.length = 0
-    if (!isLeading || streak.isInFlight) return
+    // The leases' time runs only if the store has been upgraded to keep checkpoints, and this leader has written one.
+    const isTimeRunning = (): boolean => member.store.hasRule('lease-checkpoints') && member.store.leases.term === term
+    const mayProbe = leading && isTimeRunning() && !streak.isInFlight
+
+    // The streak ends if a probe has to be skipped, or if a new term has begun.
+    if (!mayProbe || streak.term !== term) streak.length = 0
+    if (!mayProbe) return
 
     streak.term = term
     streak.isInFlight = true
 
     const finish = (isApplied: boolean): void => {
       streak.isInFlight = false
-      streak.length = isApplied && isCounting() ? streak.length + 1 : 0
-      if (streak.length > 0) this.noteReset(member)
-      if (streak.length > uncountedProbes) this.count(member, term)
+      streak.length = isApplied && isTimeRunning() ? streak.length + 1 : 0
+      if (streak.length > 0) this.noteCheckpoint(member)
+      if (streak.length > uncountedProbes) this.countInterval(member, term)
     }
 
     member.submit({ type: 'nothing' }, { applied: () => finish(true), readable: () => {}, failed: () => finish(false) })
   }
 
   /**
-   * Notes the leader's checkpoint, and starts all counts again if the lease time has gone back. That happens if a
-   * leader is replaced before its first checkpoint.
+   * Notes a leader's checkpoint. If the previous leader was replaced before its first checkpoint, the leases' time has
+   * gone back. In that case, the counts here start again.
    */
-  private noteReset({ store: { leases } }: LessorMember): void {
-    if (leases.term < this.newest.term) return
-    if (leases.time < this.newest.time) for (const lease of this.abandoned.values()) lease.counted = 0
-    this.newest = { term: leases.term, time: leases.time }
+  private noteCheckpoint({ store: { leases } }: LessorMember): void {
+    if (leases.term < this.newestCheckpoint.term) return
+
+    const hasTimeGoneBack = leases.time < this.newestCheckpoint.time
+    if (hasTimeGoneBack) for (const lease of this.abandoned.values()) lease.counted = 0
+    this.newestCheckpoint = { term: leases.term, time: leases.time }
   }
 
-  /** Adds one probe interval to each lease that was abandoned before this leader's term. */
-  private count({ store }: LessorMember, term: number): void {
+  /** Adds one probe interval to each lease that was abandoned before this leader's term, and checks its limit. */
+  private countInterval({ store }: LessorMember, term: number): void {
     for (const [id, lease] of this.abandoned) {
       if (term <= lease.term) continue
 

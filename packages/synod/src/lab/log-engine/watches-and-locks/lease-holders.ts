@@ -15,23 +15,28 @@ export interface LeasedWorld {
   after(delay: Milliseconds, run: () => void): void
   grant(id: bigint, ttlSeconds: number, promised: Promised): void
   renew(id: bigint, promised: Promised): void
-  /** The lease was just promised for this long, and will never be renewed again. */
+  /**
+   * Reports that a lease was just promised for this long and will never be renewed. Another check watches it expire.
+   */
   abandoned(id: bigint, seconds: number): void
   /** Whether the clients should stop sending requests. */
   isOver(): boolean
+  /** The check that fails if a lease ends early. */
   readonly check: Check
 }
 
 const ttlSeconds = 3
-/** The longest pause between two renewals: some come just in time, and some too late. */
+/** The longest pause between two renewals, in milliseconds. It exceeds the TTL, so that some renewals come too late. */
 const pauseMax = 3300
 /** The TTL of the leases that are abandoned. It is longer than many leaders last, so it spans leader changes. */
 const abandonedTtlSeconds = 5
 
 /**
- * Simulated clients that check that no lease ends early. Each keeps one lease alive, and takes a new one when its lease
- * is lost. A client counts a granted TTL from the time of its request, and the lease must not expire earlier, whichever
- * member leads. One further client abandons each of its leases, immediately or after a renewal.
+ * Simulated clients that check that no lease ends early. When a member grants or renews a lease, it promises a TTL,
+ * which counts from the time of the client's request. The lease must not expire before that, whichever member leads.
+ *
+ * Each of the named clients tries to keep one lease alive, and takes a new one whenever it loses its lease. One
+ * further, unnamed client keeps taking leases and abandoning them.
  */
 export class LeaseHolders {
   private readonly world: LeasedWorld
@@ -46,7 +51,7 @@ export class LeaseHolders {
   constructor(clients: readonly string[], world: LeasedWorld) {
     this.world = world
     for (const client of clients) this.grantOrRenewLater(client)
-    this.afterPause(() => this.abandonOne())
+    this.afterPause(() => this.stepOfAbandoningClient())
   }
 
   /** The lease that the client believes it holds. */
@@ -72,8 +77,9 @@ export class LeaseHolders {
     const askedAt = world.now()
 
     const promised: Promised = (seconds) => {
-      if (seconds === lostLease) this.held.delete(client)
-      else if (seconds !== undefined) {
+      if (seconds === lostLease) {
+        this.held.delete(client)
+      } else if (seconds !== undefined) {
         this.held.set(client, id)
         this.recordPromise(id, askedAt + seconds * 1000)
       }
@@ -84,15 +90,16 @@ export class LeaseHolders {
     else world.renew(id, promised)
   }
 
-  /** The abandoning client's next step: it asks for a new lease, or renews the lease `held` for the last time. */
-  private abandonOne(held?: bigint): void {
+  /** Asks for a new lease, or renews the lease `held` for the last time. Then schedules the next such step. */
+  private stepOfAbandoningClient(held?: bigint): void {
     const { world } = this
     const id = held ?? this.newLeaseId()
     const askedAt = world.now()
 
     const promised: Promised = (seconds) => {
+      // Without a promise there is nothing to check, so start again with a new lease.
       if (seconds === undefined || seconds === lostLease) {
-        this.afterPause(() => this.abandonOne())
+        this.afterPause(() => this.stepOfAbandoningClient())
         return
       }
 
@@ -101,7 +108,7 @@ export class LeaseHolders {
       // Half of the new leases are renewed once before they are abandoned.
       const willRenew = held === undefined && choose(world.random, 2) === 0
       if (!willRenew) world.abandoned(id, seconds)
-      this.afterPause(() => this.abandonOne(willRenew ? id : undefined))
+      this.afterPause(() => this.stepOfAbandoningClient(willRenew ? id : undefined))
     }
 
     if (held === undefined) world.grant(id, abandonedTtlSeconds, promised)
@@ -114,22 +121,25 @@ export class LeaseHolders {
   }
 
   private recordPromise(id: bigint, until: Milliseconds): void {
+    // Tell the simulator that this run has put the check to the test.
     this.world.check.markInForce()
     this.promisedUntil.set(id, until)
-    this.check(id)
+    this.checkNotEarly(id)
   }
 
-  /** Called when a member applies a lease's expiry. */
+  /** Called when a member applies a lease's expiry. Every member does, and the first one counts. */
   ended(id: bigint): void {
     if (this.endedAt.has(id)) return
     this.endedAt.set(id, this.world.now())
-    this.check(id)
+    this.checkNotEarly(id)
   }
 
-  /** Fails if the lease has expired before its promised time. The promise and the expiry may be seen in any order. */
-  private check(id: bigint): void {
-    const until = this.promisedUntil.get(id) ?? 0
-    const end = this.endedAt.get(id) ?? Infinity
+  /** Fails if the lease has expired before its promised time. A promise may reach its client after the expiry. */
+  private checkNotEarly(id: bigint): void {
+    const until = this.promisedUntil.get(id)
+    const end = this.endedAt.get(id)
+    if (until === undefined || end === undefined) return
+
     if (end < until)
       this.world.check.fail(
         `lease ${id} expired at ${Math.floor(end)} ms, but was promised until ${Math.ceil(until)} ms`,

@@ -2,17 +2,25 @@ import { choose, type Milliseconds, type RandomState } from '../../../core/index
 import type { Change, StoreOperation, StoreResult } from '../../../history/index.ts'
 import type { Answer, Check } from '../../../simulator/index.ts'
 
+// Simulated clients that check a lock with fencing.
+//
+// A client takes the lock by creating the key `lock`, attached to its lease. It never releases the lock: the key
+// disappears when the lease expires. The revision at which the client created the key is its "fence". It makes each of
+// its writes conditional on the key still having that creation revision. So if the client pauses, loses the lock, and
+// writes much later, that write must fail.
+
 /** The lock clients' view of the world. */
 export interface LockedWorld {
   readonly random: RandomState
   after(delay: Milliseconds, run: () => void): void
-  /** Sends a client's operation to a running member. `answer` is called within the client's timeout. */
+  /** Sends an operation to a running member. `answer` is called within a timeout, with any result as JSON. */
   ask(
     client: string,
     operation: StoreOperation,
     lease: bigint,
     answer: (outcome: Answer, response: string) => void,
   ): void
+  /** The lease that the client believes it holds, if any. */
   leaseOf(client: string): bigint | undefined
   /** Reports that this key was deleted because its lease expired. */
   expired(key: string, revision: number): void
@@ -22,14 +30,12 @@ export interface LockedWorld {
 }
 
 const lockKey = 'lock'
-/** The key that the lock protects. Its value is the writer's fence: the revision at which it acquired the lock. */
+/** The key that the lock protects. Each client writes its own fence there, which shows who made the write. */
 const fencedKey = 'fenced'
-/** A holder's longest pause, which exceeds the lease's TTL. */
+/** The longest pause between a client's steps, in milliseconds. It exceeds a lease's TTL. */
 const pauseMax = 4000
 
-/**
- * A transaction that puts a key only if the lock's key was created at this revision. Revision 0 means that it is free.
- */
+/** A transaction that makes a put only if the lock's key was created at this revision. 0 means that there is no key. */
 const ifCreatedAt = (revision: number, success: Extract<StoreOperation, { type: 'put' }>): StoreOperation => ({
   type: 'txn',
   compare: [{ key: lockKey, target: 'create', is: '=', operand: revision }],
@@ -37,14 +43,10 @@ const ifCreatedAt = (revision: number, success: Extract<StoreOperation, { type: 
   failure: [],
 })
 
-/**
- * Simulated clients that check a lock with fencing. They take the lock in turn and make fenced writes, which succeed
- * only if the lock's key still has the creation revision that they know. The key expires with its holder's lease. A
- * holder may pause meanwhile, and write much later. Such a write must fail.
- */
+/** Runs the clients, and checks that only the current holder of the lock ever writes the protected key. */
 export class LockHolders {
   private readonly world: LockedWorld
-  /** The creation revision of the lock's key, or 0 if the key does not exist. */
+  /** The true creation revision of the lock's key, as the members have applied it. It is 0 while the lock is free. */
   private createdAt = 0
 
   constructor(clients: readonly string[], world: LockedWorld) {
@@ -76,7 +78,7 @@ export class LockHolders {
 
   /** Writes until the lock is lost. `fence` is the revision at which this client acquired it. */
   private write(client: string, fence: number): void {
-    // The check is only put to the test by a former holder, whose write must be stopped.
+    // Tell the simulator if this write puts the check to the test, which it does if the client has lost the lock.
     if (fence < this.createdAt || this.createdAt === 0) this.world.check.markInForce()
 
     const fencedWrite = ifCreatedAt(fence, { type: 'put', key: fencedKey, value: String(fence) })
@@ -102,6 +104,7 @@ export class LockHolders {
     }
   }
 
+  /** Checks that a write to the protected key came from the current holder. */
   private checkFencedWrite(fence: string, revision: number): void {
     if (fence === String(this.createdAt)) return
 

@@ -12,14 +12,16 @@ import {
 } from '../../../store/index.ts'
 import type { Promised } from './lease-holders.ts'
 
-/** One incarnation of a simulated member. */
+/** One "incarnation" of a simulated member: its process from a start until the next crash. */
 export interface LeasingMember {
   readonly status: LessorMember['replica']['status']
+  /** The link for "lease queries": requests about leases that go directly to the leader, and not through the log. */
   readonly leaseQueries: LeaseQueryLink
   submit(operation: Uint8Array, context: StoreContext): void
   read(context: StoreContext): void
 }
 
+/** What the simulation provides. `newQuestion` returns a unique ID for a request to the leader. */
 interface SimulatedPorts extends Pick<LessorPorts, 'now' | 'newQuestion'> {
   /** Runs a function after a delay, unless the incarnation has ended. */
   readonly after: (delay: Milliseconds, run: () => void) => void
@@ -27,26 +29,27 @@ interface SimulatedPorts extends Pick<LessorPorts, 'now' | 'newQuestion'> {
   readonly upgradeAt: Milliseconds
 }
 
-/** The delay in milliseconds after which the other members expire a lease that a Byzantine leader has not. */
+/** If a Byzantine leader does not expire a lease, the other members do it after this many further milliseconds. */
 const overdue = 2000
 /**
  * How long the lessor waits beyond a lease's TTL, in milliseconds. It is much shorter than in production, because a
  * long one would hide a lease that expires slightly early.
  */
 export const gracePeriod = 100
-/** How often a leader checks whether to propose the upgrade. */
+/** How often a leader checks whether to propose the upgrade, in milliseconds. */
 const upgradeInterval = 700
 
 const ignore = (): void => {}
 
 /**
- * Runs the production lessor, which renews and expires leases, for one incarnation of a simulated member. It provides
- * the lessor's timers, and the two calls that `LeaseHolders` make: `grant` and `renew`.
+ * The "lessor" is the part of a member that renews and expires leases. This class runs the production lessor for one
+ * incarnation of a simulated member, on simulated timers. Simulated clients call `grant` and `renew`.
  */
 export class SimulatedLessor {
   readonly lessor: Lessor
   /** Repeats a call until the incarnation ends. */
   readonly every: LessorPorts['every']
+  /** The member in the form that the lessor needs, which takes operations that are not encoded yet. */
   readonly member: LessorMember
 
   constructor(incarnation: LeasingMember, machine: ReplicatedStore, isByzantine: boolean, simulated: SimulatedPorts) {
@@ -59,6 +62,7 @@ export class SimulatedLessor {
       submit: (operation, context) => {
         const out = new Writer()
         encodeOperation(out, operation)
+        // The writer's `control` buffer holds the encoded bytes.
         incarnation.submit(out.control.subarray(0, out.length), context)
       },
     }
@@ -68,11 +72,13 @@ export class SimulatedLessor {
         every(interval, run)
         run()
       })
-      // The timer needs no cancelling, because it ends with the incarnation.
+      // The lessor expects a function that cancels the timer. That is not needed, as the timer ends with the
+      // incarnation.
       return ignore
     }
 
     const ports: LessorPorts = { ...sharedPorts, every, later: (run) => after(0, run) }
+    // A `WatchedLessor` also watches that the leader really expires the leases.
     this.lessor = isByzantine
       ? new WatchedLessor(this.member, ports, overdue, gracePeriod)
       : new Lessor(this.member, ports, gracePeriod)
@@ -87,6 +93,7 @@ export class SimulatedLessor {
     })
   }
 
+  /** Asks for a new lease. `promised` receives its TTL in seconds, or undefined if the request failed. */
   grant(id: bigint, ttlSeconds: number, promised: Promised): void {
     this.member.submit(
       { type: 'leaseGrant', id, ttlSeconds },
@@ -99,31 +106,41 @@ export class SimulatedLessor {
   }
 
   /**
-   * Renews a lease as a keep-alive stream does, but without retrying the request to the leader. Most leases use lease
-   * queries, which go directly to the leader. Every fourth is renewed through the log instead, as it would be under a
-   * leader whose release has no such queries.
+   * Renews a lease as the server's keep-alive stream does, but without retries. `promised` receives the new TTL in
+   * seconds, `lostLease` if the lease is gone, or undefined if the request failed.
+   *
+   * The fast way is a lease query to the leader. If that is not possible, or gives no result, the slow way follows.
    */
   renew(id: bigint, promised: Promised): void {
-    const { lessor, member } = this
-    const usesQueries = id % 4n !== 0n
+    // The response has a TTL for each lease in the request, or is undefined if the slow way is needed.
+    const onResponse = (ttls: readonly number[] | undefined): void => {
+      if (ttls === undefined) this.renewWithRead(id, promised)
+      else promised(ttls[0])
+    }
 
-    const renewAfterRead = (): void => {
-      // `renewHere` returns undefined if this member cannot renew the lease itself, and must ask the leader.
+    const isSent = usesQueries(id) && this.lessor.renewWithoutRead([id], onResponse)
+    if (!isSent) this.renewWithRead(id, promised)
+  }
+
+  /** The slow way begins with a linearizable read, after which this member's store shows whether the lease exists. */
+  private renewWithRead(id: bigint, promised: Promised): void {
+    const { lessor, member } = this
+
+    const afterRead = (): void => {
+      // `renewHere` returns undefined if this member cannot renew the lease itself. It must then ask the leader, by a
+      // query (`askAfterRead`) or through the log (`ask`).
       const seconds = member.store.leases.get(id) === undefined ? lostLease : lessor.renewHere(id)
       if (seconds !== undefined) promised(seconds)
-      else if (usesQueries) lessor.askAfterRead('leaseRenew', id, promised)
+      else if (usesQueries(id)) lessor.askAfterRead('leaseRenew', id, promised)
       else lessor.ask('leaseRenew', id, promised)
     }
-    const readAndRenew = (): void => {
-      member.replica.read({ readable: renewAfterRead, applied: ignore, failed: () => promised(undefined) })
-    }
-
-    // Try without a linearizable read first. The response is the lease's TTL, or undefined if a read is needed.
-    const onResponse = (seconds: readonly number[] | undefined): void => {
-      if (seconds === undefined) readAndRenew()
-      else promised(seconds[0])
-    }
-    const isSent = usesQueries && lessor.renewWithoutRead([id], onResponse)
-    if (!isSent) readAndRenew()
+    member.replica.read({ readable: afterRead, applied: ignore, failed: () => promised(undefined) })
   }
+}
+
+/**
+ * A leader from an older release supports no lease queries. To cover that case, every fourth lease does without them.
+ */
+function usesQueries(id: bigint): boolean {
+  return id % 4n !== 0n
 }

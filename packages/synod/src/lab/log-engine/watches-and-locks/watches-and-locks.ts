@@ -10,11 +10,13 @@ import { LockHolders } from './lock-holders.ts'
 import { gracePeriod, SimulatedLessor, type LeasingMember } from './simulated-lessor.ts'
 import { WatchingClients } from './watching-clients.ts'
 
-/** The key that each watching client watches. Undefined means all keys. */
-const watched = [undefined, undefined, 'a', 'fenced']
+/**
+ * The key that each watching client watches. Undefined means all keys, and `fenced` is the key that the lock protects.
+ */
+const watchedKeys = [undefined, undefined, 'a', 'fenced']
 /** The clients that hold leases, and use them to compete for the lock. */
 const holders = ['holder 1', 'holder 2', 'holder 3']
-/** A client's timeout. */
+/** How long a client waits for a response, in milliseconds. */
 const clientTimeout = 5000
 
 /** The parts of a run that these clients use. */
@@ -23,16 +25,19 @@ interface ClientContext extends CheckContext {
     readonly nodes: ReadonlyMap<NodeId, unknown>
     readonly schedule: { after(delay: Milliseconds, run: () => void): void }
     isUp(id: NodeId): boolean
+    /** Runs a call as an event of this member's process. */
     act(id: NodeId, call: () => void): void
   }
   readonly now: () => Milliseconds
 }
 
-/** One process of a member, with its store and its lessor. */
+/** One process of a member, from a start until the next crash. */
 interface Incarnation {
   readonly member: LeasingMember
+  /** The member's store. */
   readonly machine: ReplicatedStore
-  readonly leases: SimulatedLessor
+  /** The part of the member that renews and expires leases. */
+  readonly leasing: SimulatedLessor
 }
 
 /**
@@ -41,36 +46,38 @@ interface Incarnation {
  *
  * - `WatchingClients`: watches miss nothing and repeat nothing.
  * - `LeaseHolders` and `AbandonedLeases`: a lease expires neither too early nor too late.
- * - `LockHolders`: only the current holder of a lock passes the fence.
+ * - `LockHolders`: only the current holder of a lock can write the key that it protects.
  */
 export class WatchesAndLocks {
   private readonly watching: WatchingClients
-  private readonly leases: LeaseHolders
+  private readonly leaseHolders: LeaseHolders
   /** Undefined in Byzantine mode, where this check does not apply. */
   private readonly abandoned: AbandonedLeases | undefined
   /** The time from which a leader upgrades the store, so that it keeps checkpoints of the lease time. */
   private readonly upgradeAt: Milliseconds
   private readonly stage: ClientContext
+  /** The Byzantine members, which the clients avoid. Undefined unless the engine is one that tolerates such members. */
   private readonly liars: readonly NodeId[] | undefined
   private readonly random: RandomState
   private readonly incarnations = new Map<NodeId, Incarnation>()
-  /** The last ID that was given to a lessor's request to its leader. */
-  private questions = 0n
+  /** The last ID that was given to a member's request to its leader about a lease. */
+  private lastQuestionId = 0n
 
-  /** `liars` is undefined unless the engine tolerates Byzantine members. Clients avoid those members. */
   constructor(plan: Plan, stage: ClientContext, clients: StoreClients, liars: readonly NodeId[] | undefined) {
     const { world, now } = stage
     this.stage = stage
     this.liars = liars
 
+    // The changes of each revision. They are filled in below, and the watching clients compare their events with them.
     const revisions = new Map<number, readonly Change[]>()
+    // `draws.for` gives each group of clients its own random numbers.
     const draws = new Draws(plan.seed)
     const after = (delay: Milliseconds, run: () => void): void => world.schedule.after(delay, run)
-    this.watching = new WatchingClients(watched, {
+    this.watching = new WatchingClients(watchedKeys, {
       random: draws.for('watching clients'),
       now,
       after,
-      up: () => this.up(),
+      up: () => this.runningMembers(),
       revisions,
       check: declareCheck(stage, checkNames.watches),
     })
@@ -80,24 +87,24 @@ export class WatchesAndLocks {
     // One run in four begins without lease checkpoints, like a cluster from before they existed, and upgrades later.
     this.upgradeAt = choose(this.random, 4) === 0 ? plan.duration / 3 : 0
 
-    // The check of timely expiry does not apply to PBFT. There each member counts a lease's time by its own clock, so a
-    // new primary that was cut off earlier has counted less of that time.
+    // The check of timely expiry does not apply to the Byzantine engine. There each member counts a lease's time by its
+    // own clock, so a new leader that was cut off earlier has counted less of that time.
     if (liars === undefined) this.abandoned = new AbandonedLeases(declareCheck(stage, checkNames.leaseExpiry))
-    this.leases = new LeaseHolders(holders, {
+    this.leaseHolders = new LeaseHolders(holders, {
       ...common,
       abandoned: (id, seconds) => {
-        const term = Math.max(...[...this.incarnations.values()].map(({ member }) => member.status.term))
-        this.abandoned?.add(id, term, seconds * 1000 + gracePeriod)
+        const newestTerm = Math.max(...[...this.incarnations.values()].map(({ member }) => member.status.term))
+        this.abandoned?.add(id, newestTerm, seconds * 1000 + gracePeriod)
       },
       check: declareCheck(stage, checkNames.leaseEnd),
       grant: (id, ttl, promised: Promised) =>
-        this.ask(({ leases }, respond) => leases.grant(id, ttl, respond), promised),
-      renew: (id, promised: Promised) => this.ask(({ leases }, respond) => leases.renew(id, respond), promised),
+        this.ask(({ leasing }, respond) => leasing.grant(id, ttl, respond), promised),
+      renew: (id, promised: Promised) => this.ask(({ leasing }, respond) => leasing.renew(id, respond), promised),
     })
 
     const locks = new LockHolders(holders, {
       ...common,
-      leaseOf: (client) => this.leases.leaseOf(client),
+      leaseOf: (client) => this.leaseHolders.leaseOf(client),
       expired: (key, revision) => clients.expired(key, revision),
       check: declareCheck(stage, checkNames.fence),
       ask: (client, operation, lease, answer) => this.submit(clients, client, operation, lease, answer),
@@ -133,18 +140,22 @@ export class WatchesAndLocks {
   }
 
   /** Returns the honest members that are running. */
-  private up(): readonly NodeId[] {
+  private runningMembers(): readonly NodeId[] {
     const { world } = this.stage
     return [...world.nodes.keys()].filter((id) => world.isUp(id) && this.liars?.includes(id) !== true)
   }
 
-  /** Sends a request to a random running member. `answer` is called once, with undefined if there is no response. */
+  /**
+   * Chooses a random running member, and calls `request` there. `request` passes its result to `respond`. `answer` is
+   * called exactly once: with that result, or with undefined if no member is running or the request times out.
+   */
   private ask<Result>(
     request: (incarnation: Incarnation, respond: (result: Result | undefined) => void) => void,
     answer: (result: Result | undefined) => void,
   ): void {
     const { world } = this.stage
-    const running = this.up()
+    const running = this.runningMembers()
+    // `choose` needs at least one alternative. If no member is running, `id` is undefined.
     const id = running[choose(this.random, Math.max(1, running.length))]
     if (id === undefined) {
       answer(undefined)
@@ -158,35 +169,36 @@ export class WatchesAndLocks {
     }
 
     world.act(id, () => {
+      // A paused member may get to the request only after the client has given up.
       if (!isAnswered) request(present(this.incarnations.get(id), 'a running member must be registered'), answerOnce)
     })
     world.schedule.after(clientTimeout, () => answerOnce(undefined))
   }
 
-  /**
-   * Called when a member starts. Returns the observers for its store. Its lessor uses the world's clock, and not the
-   * member's, because a fast clock really does expire leases early.
-   */
+  /** Called when a member starts. Returns the observers that must be told of the changes in its store. */
   began(id: NodeId, member: LeasingMember, machine: ReplicatedStore): readonly StoreObserver[] {
     const { world, now } = this.stage
 
-    const leases = new SimulatedLessor(member, machine, this.liars !== undefined, {
+    const isByzantine = this.liars !== undefined
+    const leasing = new SimulatedLessor(member, machine, isByzantine, {
+      // This is the world's clock. The member's own may run fast, and then its leases really would expire early.
       now,
       upgradeAt: this.upgradeAt,
-      newQuestion: () => ++this.questions,
+      newQuestion: () => ++this.lastQuestionId,
+      // A timer fires only if the member has not restarted meanwhile.
       after: (delay, run) =>
         world.schedule.after(delay, () => {
           if (this.incarnations.get(id)?.member === member) world.act(id, run)
         }),
     })
-    this.incarnations.set(id, { member, machine, leases })
+    this.incarnations.set(id, { member, machine, leasing })
 
     const { abandoned } = this
-    if (abandoned !== undefined) leases.every(probeInterval, () => abandoned.probe(leases.member))
+    if (abandoned !== undefined) leasing.every(probeInterval, () => abandoned.probe(leasing.member))
 
-    // What a Byzantine member's store does is not checked.
-    if (this.liars?.includes(id) === true) return [leases.lessor]
-    return [this.watching.began(id, machine), leases.lessor, { ended: (lease) => this.leases.ended(lease.id) }]
+    // The lessor always follows its store. The clients' checks do so only at an honest member.
+    if (this.liars?.includes(id) === true) return [leasing.lessor]
+    return [this.watching.began(id, machine), leasing.lessor, { ended: (lease) => this.leaseHolders.ended(lease.id) }]
   }
 
   /** Whether a member's store still has leases. No client renews one after the faults end, so all must expire. */

@@ -5,17 +5,22 @@ import { Watches, type Watch, type WatchEvent, type WatchReader } from '../../..
 import type { ReplicatedStore, StoreObserver } from '../../../store/index.ts'
 import { changeOf } from '../store/store-client.ts'
 
-// Simulated clients that check that watches miss nothing and repeat nothing. `WatchingClients`, at the end of this
-// file, runs several `WatchingClient`s. Each has a `Connection` to the production `Watches` of some member, and moves
-// to another member now and then.
+// Simulated clients that check that watches miss nothing and repeat nothing. The file has four classes:
+//
+// - `MemberWatches` runs the production `Watches` for one process of a member.
+// - `WatchingClient` is one client. It checks what it receives, and moves to another member now and then.
+// - `Connection` links a client to a member's `Watches`, and delays the responses.
+// - `WatchingClients` creates the clients, and is what a run uses.
 
-/**
- * A watch response. `through` is the last revision that it covers, and `changes` are by revision. `oldest` is the
- * oldest revision that is still available after a compaction.
- */
+/** A member's response to a watch. */
 type Response =
+  /** The events up to the revision `through`, grouped by revision. */
   | { readonly type: 'events'; readonly through: number; readonly changes: ReadonlyMap<number, readonly Change[]> }
+  /** There are no further events up to the revision `through`. */
   | { readonly type: 'progress'; readonly through: number }
+  /**
+   * The next events were compacted, and `oldest` is the oldest revision that is still available. This ends the watch.
+   */
   | { readonly type: 'compacted'; readonly oldest: number }
 
 /** The watching clients' view of the world. */
@@ -31,7 +36,7 @@ export interface WatchedWorld {
   readonly check: Check
 }
 
-/** The maximum response latency for a normal client and for a slow one. */
+/** The longest delay of a response in milliseconds. The clients take these in turn, so every other one is slow. */
 const latencies = [20, 4000] as const
 /** The maximum number of responses in flight. Beyond it, the member waits for the client. */
 const inFlightMax = 3
@@ -102,6 +107,7 @@ class WatchingClient {
 
     this.connection?.close()
     const up = world.up()
+    // `choose` needs at least one alternative. If no member is running, the client stays without a connection.
     const id = up[choose(world.random, Math.max(1, up.length))]
     const member = id === undefined ? undefined : members.get(id)
     this.connection = member === undefined ? undefined : this.connect(member)
@@ -110,12 +116,17 @@ class WatchingClient {
   /** At the end of a run, reconnects to this store without latency, and checks that all missed events arrive. */
   catchUp(machine: ReplicatedStore): void {
     this.connection?.close()
+    // A client that never received anything has no revision to resume from.
     if (this.next === 0) return
 
-    const atOnce = { ...this.world, after: (_: Milliseconds, run: () => void): void => run() }
-    const member = new MemberWatches(machine, () => {})
-    const connection = this.connect(member, atOnce)
-    while (member.watches.work());
+    // No more simulated time passes, so deliver the responses at once, and do the member's work right here.
+    const worldWithoutDelays = { ...this.world, after: (_: Milliseconds, run: () => void): void => run() }
+    const neverSchedule = (): void => {}
+    const member = new MemberWatches(machine, neverSchedule)
+    const connection = this.connect(member, worldWithoutDelays)
+
+    let hasWork = true
+    while (hasWork) hasWork = member.watches.work()
     connection.sendProgress()
 
     // A closed connection means that the missed events were compacted, which is allowed.
@@ -134,6 +145,7 @@ class WatchingClient {
     )
   }
 
+  /** Checks a response against the revision that the client expects, and against what the members applied. */
   private receive(response: Response): void {
     if (response.type === 'compacted') {
       if (response.oldest <= this.next)
@@ -184,8 +196,9 @@ class Connection implements WatchReader {
   private readonly receive: (response: Response) => void
   /** Undefined if the request could match nothing, so that no watch was added. */
   private readonly watch: Watch | undefined
-  /** A queue keeps the responses in order, even if rounding swaps the times of two simultaneous arrivals. */
+  /** The responses on their way. They arrive from this queue, so that rounding errors in times cannot reorder them. */
   private readonly inFlight: Response[] = []
+  /** The time at which the newest response arrives. */
   private lastArrival = 0
   private isClosed = false
 
@@ -239,6 +252,7 @@ class Connection implements WatchReader {
   private send(response: Response): void {
     const { world } = this
     this.inFlight.push(response)
+    // Each response gets a random delay, but never overtakes the previous one.
     const delay = (this.latency * choose(world.random, 100)) / 100
     this.lastArrival = Math.max(this.lastArrival, world.now() + delay)
     world.after(this.lastArrival - world.now(), () => this.arrive())
@@ -250,6 +264,7 @@ class Connection implements WatchReader {
     if (response === undefined || !this.isOpen) return
 
     this.receive(response)
+    // A compaction ends the watch. After any other response, there is room for the next, so let the member go on.
     if (response.type === 'compacted') this.close()
     else if (this.watch !== undefined) this.member.watches.resume(this.watch)
   }
@@ -281,17 +296,15 @@ export class WatchingClients {
     this.world.after(pollInterval, () => this.poll())
   }
 
-  /** Called when a member starts. The previous incarnation's connections are closed. */
+  /** Called when a member starts. Returns the observer that must be told of the changes in its store. */
   began(id: NodeId, machine: ReplicatedStore): StoreObserver {
-    this.ended(id)
+    // A restart ends the connections to the member's previous process.
+    const previous = this.members.get(id)
+    if (previous !== undefined) previous.isOver = true
+
     const member = new MemberWatches(machine, (delay, run) => this.world.after(delay, run))
     this.members.set(id, member)
     return member.watches
-  }
-
-  private ended(id: NodeId): void {
-    const before = this.members.get(id)
-    if (before !== undefined) before.isOver = true
   }
 
   /** Checks at the end of a run that every client can receive all remaining events. */

@@ -1,0 +1,142 @@
+// The part of the conformance suite for log engines that covers membership changes. Each claim is proved in a fresh
+// `World`, which is a small simulated cluster. `commit(world, n)` has all running members apply the command number n.
+// `world.until(condition)` runs the world until the condition holds, and returns false on timeout.
+
+import { assert, membersOf, present, type NodeId } from '../../../core/index.ts'
+import { electionTimeout } from './engine-world.ts'
+import {
+  appliedCommands,
+  awaitLeader,
+  commit,
+  newNodeId,
+  others,
+  publish,
+  range,
+  requestChange,
+  type Claim,
+  type World,
+} from './suite-world.ts'
+
+/** Returns the claims about membership changes. `startWorld` creates a running cluster. */
+export function membershipClaims(startWorld: () => World): readonly Claim[] {
+  return [
+    {
+      name: 'a member is added as a learner, and votes once it has caught up',
+      prove: () => proveAddition(startWorld()),
+    },
+    { name: 'a member is removed, and the others go on without it', prove: () => proveRemoval(startWorld()) },
+    { name: 'a leader that is removed hands over', prove: () => proveLeaderRemoval(startWorld()) },
+    {
+      name: 'changes that make no sense are refused, and say why',
+      prove: () => proveInvalidChangesRejected(startWorld()),
+    },
+  ]
+}
+
+/** Returns the committed voters. While a change of voters is in transition (a joint membership), it returns none. */
+function voters(world: World): readonly NodeId[] {
+  const { committedMembership } = world.engine(awaitLeader(world)).status
+  return committedMembership.outgoing.length > 0 ? [] : committedMembership.voters
+}
+
+function proveAddition(world: World): void {
+  for (const sequence of range(1, 10)) commit(world, sequence)
+
+  const joining = newNodeId(world)
+  world.add(joining)
+  requestChange(world, 'addVoter', joining)
+  world.run(5 * electionTimeout)
+  assert(!voters(world).includes(joining), 'a member that has not started must not become a voter')
+
+  commit(world, 20)
+  world.start(joining)
+  // In an engine that uses consent, the leader is not trusted to report that the new member has caught up. The member
+  // announces that itself, by publishing its metadata.
+  if (world.suite.consentTo !== undefined) publish(world, [joining], '')
+  assert(
+    world.until(() => voters(world).includes(joining)),
+    `${joining} must become a voter`,
+  )
+
+  commit(world, 30)
+  assert(appliedCommands(world, joining) === appliedCommands(world, 'a'), 'the new member must have all commands')
+
+  // In the smallest cluster, the remaining members need the new one for a quorum.
+  const leader = awaitLeader(world)
+  const other = others(world, leader).find((id) => id !== joining)
+  world.crash(present(other, 'a member'))
+  commit(world, 31)
+}
+
+function hasOneVoterLess(world: World): boolean {
+  return voters(world).length === world.options.members.length - 1
+}
+
+function proveRemoval(world: World): void {
+  commit(world, 1)
+  const leaving = present(others(world, awaitLeader(world))[0], 'a follower')
+
+  requestChange(world, 'remove', leaving)
+  assert(
+    world.until(() => hasOneVoterLess(world)),
+    'the removal must be committed',
+  )
+
+  world.run(5 * electionTimeout)
+  assert(
+    !membersOf(world.engine(leaving).status.committedMembership).includes(leaving),
+    'the member must learn of its removal',
+  )
+
+  world.crash(leaving)
+  commit(world, 10)
+}
+
+function proveLeaderRemoval(world: World): void {
+  commit(world, 1)
+  const leaving = awaitLeader(world)
+
+  requestChange(world, 'remove', leaving)
+  const hasNewLeader = (): boolean =>
+    world.leader() !== undefined && world.leader() !== leaving && hasOneVoterLess(world)
+  assert(world.until(hasNewLeader), 'another member must take over')
+
+  assert(
+    world.until(() => !membersOf(world.engine(leaving).status.committedMembership).includes(leaving)),
+    'the old leader must learn of its removal',
+  )
+
+  world.crash(leaving)
+  commit(world, 10)
+}
+
+function proveInvalidChangesRejected(world: World): void {
+  commit(world, 1)
+  const leader = awaitLeader(world)
+  const follower = present(others(world, leader)[0], 'a follower')
+
+  const rejectionCode = (id: NodeId, ...changes: Parameters<World['change']>[1][]): string | undefined => {
+    const outcome = world.change(id, ...changes)
+    return 'code' in outcome ? outcome.code : undefined
+  }
+  const refusals = [
+    [rejectionCode(follower, { type: 'remove', id: leader }), 'not-leader'],
+    [rejectionCode(leader, { type: 'addVoter', id: follower, contact: '' }), 'exists'],
+    [rejectionCode(leader, { type: 'remove', id: 'z' }), 'unknown-member'],
+    [rejectionCode(leader, { type: 'promote', id: follower }), 'not-learner'],
+    [rejectionCode(leader, ...world.options.members.map((id) => ({ type: 'remove', id }) as const)), 'no-voters'],
+  ] as const
+  for (const [refused, expected] of refusals) assert(refused === expected, `${refused} instead of ${expected}`)
+
+  for (const id of others(world, leader)) world.crash(id)
+  // The leader no longer receives from the other members, but has not stepped down yet.
+  world.run(electionTimeout / 2)
+  assert(
+    rejectionCode(leader, { type: 'addLearner', id: newNodeId(world), contact: '' }) === undefined,
+    'adding a learner must be accepted',
+  )
+  assert(
+    rejectionCode(leader, { type: 'addLearner', id: newNodeId(world, 1), contact: '' }) === 'pending',
+    'a second concurrent change must be rejected',
+  )
+}
