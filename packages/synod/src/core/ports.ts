@@ -12,7 +12,7 @@ export interface Ports {
   readonly clock: Clock
   readonly disk: Disk
   readonly links: Links
-  /** Schedules one call of `Host.flush` for the end of the current tick of the event loop. */
+  /** Schedules one call of `Host.flush` for the end of the current _tick_, which is one turn of the event loop. */
   endOfTurn(): void
   /** Returns a random number in [0, 1). */
   random(): number

@@ -7,8 +7,9 @@ import { formatVersions, Malformed, Reader, type Checksum, type Codec, type Writ
 //
 // - The _head_ holds a _checkpoint_: the state of the consensus engine, apart from its log. The copy protects it
 //   against a bad sector.
-// - Each record holds one _flush_: everything that the engine appended for one write. It has a header, a _control_ part
-//   with the encoded fields, and a _payload_ with the clients' commands, which carry their own checksums.
+// - A _record_ holds all the items that the engine has appended since the previous write. (The engine's codec calls
+//   each item a record too. In this file, they are _items_.) A record has a _header_ of fixed size, a _control_ part
+//   with the items' encoded fields, and a _payload_ with the clients' commands, which carry their own checksums.
 // - Files are reused without being erased, so the unused part may hold records of an earlier segment. Those are never
 //   mistaken for current ones, because each segment starts its checksums from a different _seed_.
 //
@@ -36,8 +37,8 @@ const headOffsets = {
   seed: 48,
   epoch: 52,
 } as const
-/** The checkpoint begins at this offset. */
-const headHeaderLength = 56
+/** In a head, the checkpoint begins at this offset, after the fields above. */
+const checkpointOffset = 56
 /** A head's length is a multiple of this, so that no sector holds parts of both a head and a record. */
 export const headAlignment = 4096
 
@@ -152,7 +153,7 @@ export function recordLength(control: number, payload: number): number {
  * must fill the space up to the first record.
  */
 export function encodeHead(head: Omit<SegmentHead, 'length'> & { length?: number }, checksum: Checksum): Uint8Array {
-  const length = head.length ?? Math.ceil((headHeaderLength + head.checkpoint.length) / headAlignment) * headAlignment
+  const length = head.length ?? Math.ceil((checkpointOffset + head.checkpoint.length) / headAlignment) * headAlignment
   const bytes = new Uint8Array(length)
   const view = new DataView(bytes.buffer)
 
@@ -165,7 +166,7 @@ export function encodeHead(head: Omit<SegmentHead, 'length'> & { length?: number
   setU53(view, headOffsets.index, head.index)
   view.setUint32(headOffsets.seed, head.seed, true)
   view.setUint32(headOffsets.epoch, head.epoch, true)
-  bytes.set(head.checkpoint, headHeaderLength)
+  bytes.set(head.checkpoint, checkpointOffset)
 
   const sum = checksum(bytes.subarray(headOffsets.length), head.version - baseVersion)
   view.setUint32(headOffsets.checksum, sum, true)
@@ -203,24 +204,28 @@ export function hasBothHeads(file: Uint8Array, head: SegmentHead, checksum: Chec
 }
 
 /**
- * Whether the file has lost records because its end was cut off. `at` is the offset after the last record that was
- * read.
+ * Whether the file has lost records because its end was cut off. `readEnd` is the offset after the last record that
+ * could be read.
  *
- * In a complete file, the last `head.length` bytes are reserved for the copy of the head. If a record reaches into
- * them, the file must once have been longer.
+ * In a complete file, the last `head.length` bytes are reserved for the copy of the head. If a record reaches into the
+ * last `head.length` bytes, the file must therefore once have been longer.
  */
-export function isCutShort(file: Uint8Array, head: SegmentHead, at: number, checksum: Checksum): boolean {
+export function isCutShort(file: Uint8Array, head: SegmentHead, readEnd: number, checksum: Checksum): boolean {
   const reservedFrom = file.length - head.length
-  if (at > reservedFrom) return true
-  // The copy of the head is in place, so the file is complete.
-  if (decodeHead(file.subarray(reservedFrom), checksum)?.id === head.id) return false
+  if (readEnd > reservedFrom) return true
 
+  const endsWithHeadCopy = decodeHead(file.subarray(reservedFrom), checksum)?.id === head.id
+  if (endsWithHeadCopy) return false
+
+  // The record that reaches into those bytes may be unreadable, because its own end is gone. So search for its header.
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
-  // Look for a further record that reaches into the reserved bytes. Its checksum may be impossible to verify, since its
-  // end may be gone. But a leftover from an earlier segment would not have the right position.
-  for (; at + recordHeaderLength <= file.length; at += recordAlignment) {
+  for (let at = readEnd; at + recordHeaderLength <= file.length; at += recordAlignment) {
     if (view.getUint32(at, true) !== recordMagic) continue
-    if (getU53(view, at + recordOffsets.position) !== head.start + at - head.length) continue
+
+    // The checksum of such a record may be impossible to verify. To tell the record from a leftover of an earlier
+    // segment, check that it states the journal position that belongs to its offset.
+    const expectedPosition = head.start + at - head.length
+    if (getU53(view, at + recordOffsets.position) !== expectedPosition) continue
 
     const control = view.getUint32(at + recordOffsets.control, true)
     const payload = view.getUint32(at + recordOffsets.payload, true)
@@ -249,7 +254,7 @@ export function isHeadOf(file: Uint8Array, id: number): boolean {
 
 /** Returns the version in a head, or undefined if the bytes do not begin like one. */
 function versionIn(bytes: Uint8Array): number | undefined {
-  if (bytes.length < headHeaderLength || !segmentMagic.every((byte, i) => bytes[i] === byte)) return undefined
+  if (bytes.length < checkpointOffset || !segmentMagic.every((byte, i) => bytes[i] === byte)) return undefined
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(headOffsets.version, true)
 }
 
@@ -261,7 +266,7 @@ function decodeHead(bytes: Uint8Array, checksum: Checksum): SegmentHead | undefi
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const length = view.getUint32(headOffsets.length, true)
   const checkpointLength = view.getUint32(headOffsets.checkpointLength, true)
-  const fitsCheckpoint = headHeaderLength + checkpointLength <= length
+  const fitsCheckpoint = checkpointOffset + checkpointLength <= length
   if (length > bytes.length || length % headAlignment !== 0 || !fitsCheckpoint) return undefined
 
   const sum = checksum(bytes.subarray(headOffsets.length, length), version - baseVersion)
@@ -276,7 +281,7 @@ function decodeHead(bytes: Uint8Array, checksum: Checksum): SegmentHead | undefi
     epoch: view.getUint32(headOffsets.epoch, true),
     length,
     // A copy, because the head stays in memory, and a view would keep the whole segment there.
-    checkpoint: bytes.slice(headHeaderLength, headHeaderLength + checkpointLength),
+    checkpoint: bytes.slice(checkpointOffset, checkpointOffset + checkpointLength),
   }
 }
 
@@ -353,7 +358,7 @@ export function decodeRecordHeader(
 const copyBodiesBeforeOffset = 1024 * 1024
 
 /**
- * Decodes the engine's records from the flush at offset `at`. Returns undefined if they are damaged, for example if a
+ * Decodes the engine's items in the record at offset `at`. Returns undefined if they are damaged, for example if a
  * command's checksum does not match. Throws `UnknownFormat` for an unsupported version.
  */
 export function decodeBody<Durable>(
@@ -372,10 +377,10 @@ export function decodeBody<Durable>(
   const input = new Reader(body.subarray(0, header.control), body.subarray(header.control), checksum, version)
 
   try {
-    const records: Durable[] = []
-    while (input.at < input.end) records.push(codec.readRecord(input))
+    const items: Durable[] = []
+    while (input.at < input.end) items.push(codec.readRecord(input))
     input.done()
-    return records
+    return items
   } catch (error) {
     if (error instanceof Malformed) return undefined
     throw error

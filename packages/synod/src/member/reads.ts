@@ -46,7 +46,7 @@ interface Waiting<Context> {
 interface Round {
   /** The number of the last read that this round covers. */
   readonly lastRead: number
-  /** The member that was asked. */
+  /** The member that was asked. In a Byzantine cluster, that is always this member, whether or not it leads. */
   readonly leader: NodeId
   readonly term: number
   readonly sentAt: Milliseconds
@@ -54,7 +54,10 @@ interface Round {
   readonly dueAt: Milliseconds
 }
 
-/** The reads of one round, whose read index is confirmed but may not be applied yet. */
+/**
+ * The reads of one round, whose read index is confirmed but may not be applied yet. The fields of `ReadTimings` serve
+ * only the log of slow requests.
+ */
 interface Confirmed<Context> extends ReadTimings {
   readonly index: Index
   readonly waiting: readonly Waiting<Context>[]
@@ -69,17 +72,20 @@ const spreadOverRoundTrips = 1.1
  * Serves linearizable reads without writing to the log (Ongaro's thesis, §6.4).
  *
  * A read must see every write that was committed before it arrived. The member therefore asks the leader for a _read
- * index_: the leader's commit index, once a quorum has confirmed that it still leads. Each such request is called a
- * round, and is shared by all reads that are waiting. When the response arrives, the reads move from `waiting` to
- * `confirmed`. They are served as soon as the state machine has applied the log up to the read index.
+ * index_: the leader's commit index, once a quorum has confirmed that it still leads. A read goes through three steps:
  *
- * The leader asks its own consensus engine, and also does so for the rounds of its followers. In a Byzantine cluster,
- * no leader is trusted, so every member asks its own engine.
+ * 1. `read` adds it to `waiting`.
+ * 2. `flush` asks for a read index. Such a request is called a _round_, and is shared by all reads that are waiting.
+ *    When the response arrives, `readable` moves those reads to `confirmed`.
+ * 3. `applied` serves the read, as soon as the state machine has applied the log up to the read index.
+ *
+ * A follower sends its rounds to the leader. The leader passes them, and its own rounds, to its consensus engine. In a
+ * Byzantine cluster, no leader is trusted, so every member asks its own engine.
  */
 export class Reads<Context> implements RequestTracker {
   private readonly core: Core<Context>
   private readonly proposals: Pick<Proposals<Context>, 'proposeNothing'>
-  /** The request timeout. */
+  /** How long after its arrival a read times out. */
   readonly patience: Milliseconds
   /** How long to wait for the leader's response before asking again. */
   readonly retry: Milliseconds
@@ -99,12 +105,15 @@ export class Reads<Context> implements RequestTracker {
 
   /** The rounds in flight, oldest first. */
   private readonly rounds = new Map<ReadId, Round>()
-  /** Rounds that new ones have replaced. On a slow link, their responses may still come first, and are then used. */
+  /**
+   * Rounds that got no response in time, and that new rounds have replaced. On a slow link, the response to an overdue
+   * round may still arrive first, and then serves that round's reads.
+   */
   private readonly overdueRounds = new Map<ReadId, Round>()
   /** On the leader: the followers' rounds, by the ID under which they were passed to the engine. */
   private readonly followerRounds = new Map<ReadId, { readonly from: NodeId; readonly id: ReadId }>()
   private usedIdCount = 0
-  /** The latest round that was counted as slow, so that none is counted twice. */
+  /** The highest ID of a round that the metrics have counted as slow, so that no round is counted twice. */
   private lastSlowId: ReadId = 0
   /** Set by `probe`, until a round has begun. */
   private wantsProbe = false
@@ -167,8 +176,10 @@ export class Reads<Context> implements RequestTracker {
   }
 
   /**
-   * Whether to begin a round while others are in flight. Between nearby members, whose round trip counts as 0, new
-   * reads simply wait for the current round to end. Between distant members, rounds overlap, at regular intervals.
+   * Whether to begin a round while others are in flight.
+   *
+   * Between nearby members, new reads simply wait for the current round to end. Between distant members, that would add
+   * up to a whole round trip to each read, so rounds overlap, and begin at regular intervals.
    */
   private mayBeginAnotherRound(): boolean {
     let newest: Round | undefined
@@ -179,6 +190,7 @@ export class Reads<Context> implements RequestTracker {
     if (coversAllReads || this.rounds.size >= roundsMax) return false
 
     const roundTrips = roundTripsVia(this.core, newest.leader)
+    // The round trips between nearby members are reported as 0.
     if (roundTrips === 0) return false
 
     const spacing = Math.max(spacingMin, (spreadOverRoundTrips * roundTrips) / roundsMax)
@@ -281,6 +293,7 @@ export class Reads<Context> implements RequestTracker {
     const oldest = covered[0]
     if (oldest === undefined) return
 
+    // A read stores only its deadline, from which its arrival follows.
     const oldestArrival = oldest.deadline - this.patience
     this.confirmed.push({
       opened: oldestArrival,
@@ -348,7 +361,8 @@ export class Reads<Context> implements RequestTracker {
 
   /**
    * Called by the retry timer. Handles overdue rounds, and fails the reads whose deadline is at or before the time
-   * `expired`. Returns true if it needs to be called again.
+   * `expired`. That time is normally `now`, but is earlier while the disks are slow, so that reads get more time.
+   * Returns true if it needs to be called again.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     for (const [id, round] of this.rounds) {
@@ -361,8 +375,10 @@ export class Reads<Context> implements RequestTracker {
       if (sentAt + this.patience <= now) this.overdueRounds.delete(id)
     }
 
-    // A round without reads, as for a probe, needs the timer only if it may have to be sent to the leader again.
-    return this.unansweredCount > 0 || (!this.core.faultModel.isByzantine && this.rounds.size > 0)
+    // Even without reads, a probe's round may be lost on its way to the leader, and have to be repeated. That cannot
+    // happen in a Byzantine cluster, where rounds go to this member's own engine.
+    const mayHaveToResend = !this.core.faultModel.isByzantine && this.rounds.size > 0
+    return this.unansweredCount > 0 || mayHaveToResend
   }
 
   private handleOverdueRound(id: ReadId, round: Round): void {
@@ -371,8 +387,9 @@ export class Reads<Context> implements RequestTracker {
     this.lastSlowId = Math.max(this.lastSlowId, id)
 
     if (faultModel.isByzantine) {
-      // The engine may not know where the log ends, and a new decision shows it. That is worth a write only if a client
-      // is waiting, and not for a health probe.
+      // The engine may be waiting for a read index that a faulty peer has invented. A write of this member's own gets
+      // around that: it is ordered after everything that was decided before, so its index can serve as the read index.
+      // That is worth a write only if a client is waiting, and not for a health probe.
       if (this.unansweredCount > 0) this.proposals.proposeNothing()
     } else if (round.leader !== options.self) {
       // The request or its response may be lost. With this round out of the way, the next `flush` begins a new one.

@@ -17,10 +17,13 @@ type Finding =
   | { readonly type: 'forked'; readonly peer: NodeId }
 
 const checksPerElectionTimeout = 4
-/**
- * A report expires after this many checks. A finding that lasts longer is confirmed: newer reports have repeated it.
- */
+/** A report expires after this many checks. */
 const reportLifetimeChecks = 4
+/**
+ * A finding is _confirmed_ once this many checks in a row have made it. The reports behind the first of those checks
+ * have expired by then, so a second set of reports has led to the same finding.
+ */
+const checksToConfirm = reportLifetimeChecks + 1
 /** For this many election timeouts after a start or a sign of lost records, elections wait for missing reports. */
 const reportWaitTimeouts = 10
 
@@ -32,12 +35,13 @@ const reportWaitTimeouts = 10
  * `check` draws a `Finding` from these reports, and sets the consensus engine's `RecoveryStage` accordingly:
  *
  * - `waiting` holds back all elections.
- * - `allowed` permits an ordinary election.
- * - `due` starts a recovery election, which picks the best log that is left.
- * - With undefined, the engine takes no part in a recovery.
+ * - `allowed` lets the engine start an ordinary election, and vote in a peer's recovery election.
+ * - `due` starts a _recovery election_, which needs every voter, and picks the best log that is left.
+ * - With undefined, the engine holds only ordinary elections, and takes no part in a recovery.
  *
- * A recovery election begins a new _generation_: a range of terms above all earlier ones. "A reverted majority" in
- * Raft's README explains why this is safe.
+ * Terms are divided into large ranges, called _generations_, and a recovery election uses the first term of the next
+ * one. So the term of an entry shows whether it was written before or after the recovery. "A reverted majority" in
+ * Raft's README explains why all this is safe.
  */
 export class Recovery {
   private readonly core: Core
@@ -51,7 +55,7 @@ export class Recovery {
   private streak: { readonly type: Finding['type']; checks: number } | undefined
   /** Until this time, ordinary elections wait for missing reports. */
   private waitForReportsUntil: Milliseconds = 0
-  /** The generation of this member's last committed entry, as last computed by `isInUnfinishedRecovery`. */
+  /** The generation of this member's last committed entry. `isInUnfinishedRecovery` updates it when necessary. */
   private decidedGeneration = 0
 
   constructor(core: Core) {
@@ -84,13 +88,13 @@ export class Recovery {
   }
 
   /**
-   * Whether this member is in a generation in which it has not committed anything yet. It may then lack entries that
-   * only the winner of the recovery election has, and an ordinary election without that winner would discard them.
+   * Whether a recovery election has taken place, but this member has committed no entry of the new generation yet. The
+   * member may then lack entries that only the winner has, and an ordinary election without the winner would lose them.
    */
   private isInUnfinishedRecovery(): boolean {
     const { status } = this.core
     const generation = generationOf(status.term)
-    // A generation never decreases, so the log is consulted only while the remembered value is behind.
+    // The remembered generation can only be too low. If it has already reached the current one, skip the lookup.
     if (this.decidedGeneration < generation) {
       this.decidedGeneration = generationOf(this.termAt(status.decided))
     }
@@ -113,14 +117,16 @@ export class Recovery {
     this.sendReport()
 
     const finding = this.examineReports()
+    // If a voter falls silent after this sign of lost records, the others should not rush into an ordinary election.
     if (finding.type === 'reverted') this.restartWaitForReports()
+
     if (this.streak?.type !== finding.type) this.streak = { type: finding.type, checks: 0 }
     this.streak.checks++
 
-    const isConfirmed = this.streak.checks > reportLifetimeChecks
+    const isConfirmed = this.streak.checks >= checksToConfirm
     this.setStage(this.stageFor(finding, isConfirmed))
 
-    const isNewlyConfirmed = this.streak.checks === reportLifetimeChecks + 1
+    const isNewlyConfirmed = this.streak.checks === checksToConfirm
     if (isNewlyConfirmed) this.log(finding)
   }
 
@@ -157,13 +163,15 @@ export class Recovery {
     if (missing.length > 0) return { type: 'incomplete', missing }
 
     const canElect = this.hasIntactQuorum(logs) && this.hasQuorumInGeneration(logs)
-    return canElect && !this.doMostLackCommittedEntry(logs) ? { type: 'intact' } : { type: 'reverted', logs }
+    const isIntact = canElect && !this.doMostLackCommittedEntry(logs)
+    return isIntact ? { type: 'intact' } : { type: 'reverted', logs }
   }
 
   /** Whether the reporting peer has committed entries that differ from this member's. */
   private contradictsOwnLog({ decided, decidedTerm }: LogReport): boolean {
     const { status } = this.core
-    // The peer is ahead. Terms never decrease along a log, so its last term must be at least this member's.
+    // If the peer has committed further, its last committed entry comes after this member's. Terms never decrease along
+    // one log, so a lower term there means that the two logs differ.
     if (decided > status.decided) return decidedTerm < this.termAt(status.decided)
 
     // This member has committed the same index, so the terms must match, unless a snapshot has replaced that entry.
@@ -182,7 +190,7 @@ export class Recovery {
    */
   private doMostLackCommittedEntry(logs: ReadonlyMap<NodeId, LogReport>): boolean {
     const { voters, outgoing } = this.core.status.membership
-    // Unlike `logs`, these include the reports of learners.
+    // `logs` has only the voters' reports. A learner may also know that an entry is committed, so use all reports.
     const allReports = [...this.reports.values()].map(({ report }) => report)
 
     // Counting voters proves nothing while the membership is changing, or the members disagree about it.
@@ -191,7 +199,8 @@ export class Recovery {
 
     const committed = Math.max(...allReports.map(({ decided }) => decided))
     const holders = [...logs.values()].filter(({ lastIndex }) => lastIndex >= committed)
-    // Exactly half is no proof, because a voter that has since been removed may have helped to commit the entry.
+    // Exactly half is no proof. Three of five voters may have committed the entry, and one of the three may have been
+    // removed since, which leaves two of four.
     return holders.length < voters.length / 2
   }
 
@@ -220,7 +229,8 @@ export class Recovery {
         if (this.isInUnfinishedRecovery()) return 'waiting'
         return this.core.ports.clock.now() < this.waitForReportsUntil ? 'waiting' : 'allowed'
       case 'intact':
-        // The engine stays ready for a recovery, because a peer with a later membership may find that one is needed.
+        // A peer may have a later membership, and find among its own voters that a recovery is needed. With `allowed`,
+        // this member can still vote in that peer's recovery election.
         return 'allowed'
       case 'reverted':
         return isConfirmed ? 'due' : 'waiting'

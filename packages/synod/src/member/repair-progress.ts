@@ -85,6 +85,7 @@ export class RepairProgress {
     const { health } = this.parts
     if (status.leader !== undefined || options.acceptRevertedMajority === true) return undefined
 
+    // `spare` counts the voters that meet the condition, and subtracts the size of a quorum.
     const intactBeyondQuorum = health.spare(status.membership, (id) => health.conditionOf(id) !== 'repairing')
     if (intactBeyondQuorum >= 0) return undefined
 

@@ -32,11 +32,11 @@ export class Sequences {
   private limit = numbersPerEpoch
   /** When this number is used, it is time to reserve the next epoch. */
   private reserveAt = numbersPerEpoch - reserveMargin
-  private readonly reserveEpoch: (epoch: number, done: () => void) => void
+  private readonly reserve: (epoch: number, done: () => void) => void
 
   /** `reserve` must record on disk that an epoch is in use. It is called when a long run needs a further epoch. */
   constructor(reserve: (epoch: number, done: () => void) => void) {
-    this.reserveEpoch = reserve
+    this.reserve = reserve
   }
 
   /** Starts a run in an epoch that is already recorded. `random`, in [0, 1), picks the starting point. */
@@ -68,7 +68,7 @@ export class Sequences {
   private ensureReserved(number: number): void {
     if (number === this.reserveAt) {
       this.reserveAt += numbersPerEpoch
-      this.reserveEpoch(epochOf(this.limit), () => {
+      this.reserve(epochOf(this.limit), () => {
         this.limit += numbersPerEpoch
       })
     }
@@ -81,6 +81,7 @@ export class Sequences {
    * such a number, it comes from a run that the data directory has forgotten.
    */
   isForeign(sequence: number): boolean {
+    // A forged command says nothing about the data directory, and must not make it look like an older copy.
     const isForged = sequence >= firstForgedNumber && this.next < firstForgedNumber
     if (isForged) return false
 

@@ -86,8 +86,9 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
    */
   hasCaughtUp = false
   /**
-   * The index of the latest recovery from reverted disks. It asks the member to replace the log up to there with a
-   * snapshot soon, because an earlier release would replay those entries without skipping any revisions.
+   * The index of the latest recovery from reverted disks (see `recovered`). The member reads this field, and soon
+   * replaces the log up to that index with a snapshot. Otherwise, after a downgrade, an earlier release could replay
+   * the recovery without skipping any revisions.
    *
    * @internal
    */
@@ -133,7 +134,8 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     const isPaused = this.applyInSteps(index, operations, contexts)
     if (!isPaused) return
 
-    // This overrides a pause for memory too. Only a reader that closes could free more, and none can during this call.
+    // `resume` continues even a command that waits for memory. Waiting would be useless here: the memory is held by
+    // reads of old revisions, and none of those can end during this call.
     while (this.unfinished !== undefined) this.resume(this.unfinished)
   }
 
@@ -167,8 +169,8 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
 
   /**
    * Resets the budget for a command, and returns true if the command must wait for memory. In that case, the store has
-   * already freed all it can, and the rest is held by readers of old revisions. So `control` is told to stop calling
-   * `proceed` until one of them lets go.
+   * already freed all it can. The rest is held by unfinished reads of old revisions, such as a snapshot in progress. So
+   * `control` is told to stop calling `proceed` until one of those reads ends.
    */
   private waitsForMemory(control: ApplyControl | undefined): boolean {
     const mayBegin = this.budget?.beginCommand(this.current) ?? true
@@ -186,8 +188,8 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
       return this.applyFrom(remaining, contexts, completed, stepEnd)
     }
 
+    // The store remembers the long operation, and returns its result after the last step.
     const result = this.current.proceed(this.keysPerStep)
-    // No result means that the long operation is still in progress.
     if (result === undefined) return true
 
     this.unfinished = undefined
@@ -211,7 +213,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     stepEnd: number,
   ): boolean {
     let completed = from
-    // Without a budget, a command may have any number of operations.
+    // A budget limits the number of operations in a command, and any further ones are dropped.
     while (!remaining.done && this.budget?.takesMore() !== false) {
       const context = contexts?.[completed]
       const keysLeft = stepEnd - this.current.deletedKeys
@@ -245,8 +247,8 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   ): OperationResult | undefined {
     if (operation instanceof Malformed) return malformedOperation(operation.message)
 
-    // The level is checked before the budget. A member with an earlier release cannot decode an operation of a higher
-    // level, and so charges no work for it. This member must not charge any either, or their budgets would differ.
+    // The level must be checked before the budget, because all members must charge the same work to their budgets. A
+    // member with an earlier release cannot even decode an operation of a higher level, and charges no work for it.
     // A put, the most common operation, is allowed at every level and skips the check.
     const refused = operation.type === 'put' ? undefined : this.checkLevel(operation)
     if (refused !== undefined) return refused
@@ -262,7 +264,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
    */
   private checkLevel(operation: Operation): StoreError | undefined {
     if (operation.type === 'raiseLevel') {
-      // Only Byzantine mode has a budget.
+      // Proposers are distrusted only in Byzantine mode, which is also the only mode with a budget.
       const isProposerTrusted = this.budget === undefined
       const isAdmitted = isProposerTrusted || this.admitsRaise(this.appliedIndex, operation.level)
       return isAdmitted ? undefined : raiseRefused(operation.level)

@@ -14,7 +14,7 @@ import type { MemberCore } from '../member-core.ts'
 import { removedHalt } from '../membership/removal.ts'
 import type { MemberOptions } from '../options.ts'
 import { fetchingFile } from '../snapshots/snapshot-fetcher.ts'
-import { isSnapshot } from '../snapshots/snapshot-files.ts'
+import { isFullFile } from '../snapshots/snapshot-files.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
 import { runOpening, writeIdentityFiles } from './directory.ts'
 import type { Directory, Identity, Openings, Peers, Removed } from './directory.ts'
@@ -195,7 +195,7 @@ function* reformatIfNeverUsed(parts: StartupParts, names: readonly string[]): Ta
   // A member takes part only once the others have confirmed its disk. So an intact `peers` file without that
   // confirmation proves that it never did. A missing or damaged file proves nothing.
   const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
-  if (!isUnused || names.some(isSnapshot)) return undefined
+  if (!isUnused || names.some(isFullFile)) return undefined
 
   log.info('the settings were corrected before this member took part: reformatting its data directory')
   // These segments were preallocated but never used.
@@ -214,7 +214,7 @@ function isLaterSegment(name: string): boolean {
  * `Halt`.
  */
 function* checkUnused({ snapshots, journal }: StartupParts, names: readonly string[]): Task<Halt | undefined> {
-  if (names.some(isSnapshot) || names.some(isLaterSegment)) return lacksIdentity('data')
+  if (names.some(isFullFile) || names.some(isLaterSegment)) return lacksIdentity('data')
   // A state machine that keeps its own files, such as a SQLite database, has applied entries.
   if (snapshots.storedIndex > 0) return lacksIdentity('the state machine’s files', 'the other files')
   if (!names.some(isSegmentFileName)) return undefined

@@ -38,8 +38,9 @@ export class Replay {
   /** Called when the consensus engine has started. `decided` is the commit index that it has restored. */
   started({ decided, remembersDecided, membership }: EngineStatus): void {
     this.settledAt = decided
-    // If the engine stores its commit index, the replay need only reach that. The exception is a cluster with one
-    // voter. It is about to commit its whole log, so it waits for that instead of serving a stale read.
+    // If the engine stores its commit index, the replay need only reach that, and not the end of the log. The exception
+    // is a cluster with one voter. That voter is about to commit its whole log, so the goal stays at the end of the
+    // log, and no stale read is served in the meantime.
     if (remembersDecided === true && membership.voters.length > 1) this.completeAt = decided
   }
 

@@ -7,10 +7,17 @@ type Core = Pick<MemberCore, 'state' | 'status' | 'hooks' | 'options' | 'syncTim
 
 /** What a member's other parts know about its health. */
 export interface OwnFacts {
-  /** `confirmations` has how many read indexes the leader has confirmed, and the highest of them. */
+  /**
+   * `probe` asks the leader for a read index (see `OwnHealth`). `confirmations` has how many read indexes have arrived,
+   * and the highest of them.
+   */
   readonly reads: Pick<Reads<never>, 'probe' | 'confirmations'>
+  /** Whether this member's own disk has room. */
   readonly space: { readonly hasSpaceHere: boolean }
-  /** Returns the number of durable records while the journal waits for the disk, and undefined while it is idle. */
+  /**
+   * While a sync is in progress, returns how many records earlier syncs have made durable. So the result stays the same
+   * for as long as one sync hangs. Returns undefined while the disk is idle.
+   */
   syncingAfter(): number | undefined
 }
 
@@ -26,12 +33,16 @@ const problems = {
 /** A member is far behind if it has not yet applied what was already committed this many checks ago. */
 const checksBehindMax = 6
 
-/** A record may have to wait for the sync in progress, and then for its own. So may a read index that depends on it. */
+/**
+ * The most syncs that one wait can span: a record may have to wait for the sync in progress, and then for its own sync.
+ */
 const waitSyncsMax = 2
 
 /**
- * Detects that the member is stuck waiting for something. The caller describes the wait by a `progress` counter, which
- * changes whenever anything advances. It passes undefined if the member is not waiting at all.
+ * Detects that the member is stuck waiting for something: `checksMax` checks in a row have found no progress.
+ *
+ * The caller describes the wait by a `progress` counter, which changes whenever anything advances. The caller passes
+ * undefined if the member is not waiting at all, which resets the count of checks.
  */
 class StallDetector {
   private lastProgress: number | undefined
@@ -65,15 +76,15 @@ export class OwnHealth {
   private readonly facts: OwnFacts
   /** Watches whether the journal's syncs complete. */
   private readonly diskWait = new StallDetector()
-  /** Watches whether read indexes arrive, but only while a leader is known. */
+  /** Watches whether read indexes arrive while a leader is known. If none do, this member is `isolated`. */
   private readonly leaderWait = new StallDetector()
-  /** Watches whether read indexes arrive, whether or not a leader is known. */
+  /** Watches whether read indexes arrive at all, even without a leader. It serves only `isQuorumLost`. */
   private readonly quorumWait = new StallDetector()
   /** Watches whether the state machine applies the committed entries. */
   private readonly applyWait = new StallDetector()
   /** The applied and the committed index at each of the latest checks, oldest first. */
   private samples: { readonly applied: Index; readonly committed: Index }[] = []
-  /** The member counts as lagging until it has applied this index. */
+  /** The member counts as lagging until it has applied this index. See `checkLag`. */
   private catchUpIndex: Index = 0
 
   constructor(core: Core, facts: OwnFacts) {
@@ -124,24 +135,29 @@ export class OwnHealth {
   check(): void {
     const { facts } = this
     const { syncTimes, options } = this.core
-    // If a whole quorum has slow disks, every member waits that long, and clients would gain nothing by moving to
-    // another. So that part of a wait does not count.
+    // If a whole quorum has slow disks, then every member waits, and clients would gain nothing by moving to another
+    // member. So allow extra checks for the time that a quorum's syncs usually take.
     const extraChecks = Math.floor((waitSyncsMax * syncTimes.usualOfQuorum) / options.electionTimeout)
 
     this.diskWait.check(facts.syncingAfter(), extraChecks)
     this.quorumWait.check(facts.reads.confirmations.count, extraChecks)
-    // During an election, this count is paused and not reset. Only a response shows that this member's messages arrive.
+    // Without a leader, `leaderProgress` is undefined and would reset the count. Skip the check instead: an election
+    // does not show that this member's messages arrive, so an isolated member must not get a fresh start from one.
     if (this.core.status.leader !== undefined) this.leaderWait.check(this.leaderProgress, extraChecks)
     this.applyWait.check(this.applyProgress, extraChecks)
     this.checkLag(this.core.state.applied, this.committed)
   }
 
   /**
-   * Detects a member that does apply entries, but too slowly. It begins to count as lagging when it is far behind and
-   * its lag has grown. It then stays so, even while its lag shrinks, until it is no longer far behind.
+   * Detects a member that does apply entries, but too slowly. Its _lag_ is the committed index minus the applied index.
+   *
+   * If the lag has grown over the last `checksBehindMax` checks, the member gets a goal, `catchUpIndex`: the index that
+   * was committed at the first of those checks. A member that has already applied that index is fine. Any other is far
+   * behind, and counts as lagging. Its goal then moves on with every check, even while its lag shrinks, until the
+   * member reaches the goal.
    */
   private checkLag(applied: Index, committed: Index): void {
-    // One long entry or snapshot is no sign of lag, so it counts as a single check. A series of them does add up.
+    // One long entry or snapshot is no sign of lag, so take only one sample during it. A series of them does add up.
     if (this.isBusy && applied === this.samples.at(-1)?.applied) return
 
     // Keep the new sample and the `checksBehindMax` before it. Nothing is concluded until there are that many.

@@ -1,9 +1,9 @@
 /**
  * The names of snapshot files, and how the files combine.
  *
- * A full (or whole) file holds an entire state, and its name has the log index and term of that state. An incremental
- * file holds only the changes since an earlier state. Its name has the index and term of the state that it produces,
- * followed by those of the state that it starts from. So the files form a chain:
+ * A full file, also called a whole one, holds an entire state, and its name has the log index and term of that state.
+ * An incremental file holds only the changes since an earlier state, its _base_. Its name has the index and term of the
+ * state that it produces, followed by those of its base. So the files form a chain:
  *
  *     snapshot-100-2, increment-180-2-100-2, increment-250-3-180-2
  *
@@ -21,17 +21,17 @@ export function snapshotName({ index, term }: Position): string {
   return `snapshot-${index}-${term}`
 }
 
-/** An incremental snapshot holds the changes from the state at `before` to the state at its own position. */
-export function incrementName({ index, term }: Position, before: Position): string {
-  return `increment-${index}-${term}-${before.index}-${before.term}`
+/** An incremental snapshot holds the changes from the state at `base` to the state at its own position. */
+export function incrementName({ index, term }: Position, base: Position): string {
+  return `increment-${index}-${term}-${base.index}-${base.term}`
 }
 
-const wholeFilePattern = /^snapshot-(\d+)-(\d+)$/
+const fullFilePattern = /^snapshot-(\d+)-(\d+)$/
 const incrementFilePattern = /^increment-(\d+-\d+)-(\d+-\d+)$/
 
 /** Whether this is the name of a full snapshot's file, as opposed to an incremental one or any other file. */
-export function isSnapshot(name: string): boolean {
-  return wholeFilePattern.test(name)
+export function isFullFile(name: string): boolean {
+  return fullFilePattern.test(name)
 }
 
 /**
@@ -43,18 +43,18 @@ interface Increment {
   /** The state that the file produces: `snapshot-180-2`. */
   readonly state: string
   /** The state that the file starts from: `snapshot-100-2`. */
-  readonly before: string
+  readonly base: string
 }
 
 function incrementIn(name: string): Increment | undefined {
-  const [, state, before] = incrementFilePattern.exec(name) ?? []
-  if (state === undefined || before === undefined) return undefined
-  return { name, state: `snapshot-${state}`, before: `snapshot-${before}` }
+  const [, state, base] = incrementFilePattern.exec(name) ?? []
+  if (state === undefined || base === undefined) return undefined
+  return { name, state: `snapshot-${state}`, base: `snapshot-${base}` }
 }
 
 /**
- * An index of the snapshot files on this disk, which does no I/O itself. A snapshot is either one full (whole) file, or
- * an earlier snapshot's files followed by an incremental one.
+ * An index of the snapshot files on this disk, which does no I/O itself. A snapshot is either one full file, or an
+ * earlier snapshot's files followed by an incremental one.
  */
 export class SnapshotFiles {
   private readonly fileNames = new Set<string>()
@@ -72,7 +72,7 @@ export class SnapshotFiles {
       if (this.fileNames.has(name)) continue
 
       const increment = incrementIn(name)
-      if (increment !== undefined || wholeFilePattern.test(name)) this.fileNames.add(name)
+      if (increment !== undefined || fullFilePattern.test(name)) this.fileNames.add(name)
       if (increment === undefined) continue
 
       const others = this.increments.get(increment.state) ?? []
@@ -122,7 +122,7 @@ export class SnapshotFiles {
   private gapBefore(state: string): string | undefined {
     const [increment] = this.increments.get(state) ?? []
     if (increment === undefined) return undefined
-    return this.gapBefore(increment.before) ?? `the file that precedes ${increment.name} is missing`
+    return this.gapBefore(increment.base) ?? `the file that precedes ${increment.name} is missing`
   }
 
   /**
@@ -130,8 +130,8 @@ export class SnapshotFiles {
    */
   private filesOf(state: string): string[] | undefined {
     if (this.names.has(state)) return [state]
-    for (const { name, before } of this.increments.get(state) ?? []) {
-      const files = this.filesOf(before)
+    for (const { name, base } of this.increments.get(state) ?? []) {
+      const files = this.filesOf(base)
       if (files === undefined) continue
 
       files.push(name)
@@ -143,7 +143,7 @@ export class SnapshotFiles {
   /** Returns the full snapshots strictly between two indexes, oldest first. */
   between(after: Index, before: Index): Position[] {
     return [...this.names]
-      .filter((name) => isSnapshot(name) && after < indexOf(name) && indexOf(name) < before)
+      .filter((name) => isFullFile(name) && after < indexOf(name) && indexOf(name) < before)
       .map((name) => positionOf(name))
       .toSorted((a, b) => a.index - b.index)
   }

@@ -59,9 +59,9 @@ export class FinalSave {
   /** The end of the log when the stop began. */
   private readonly lastIndexAtStop: Index
   /**
-   * A follower asks the leader for its commit index, as it would for a linearizable read. The response is called a read
-   * index. This is how many of those had arrived when the stop began, so a higher count means that a fresh one is here.
-   * It is undefined on the leader, which knows the commit index.
+   * A follower does not know how far the cluster has committed, so it asks the leader for a _read index_, as it would
+   * for a linearizable read. This field is the number of read indexes that had arrived when the stop began. Once the
+   * count is higher, a fresh one has arrived. The field is undefined on the leader, which need not ask.
    */
   private readonly confirmationsBefore: number | undefined
   /** The stage and the progress counters at the last check, as one text. Any difference from it is progress. */
@@ -104,28 +104,42 @@ export class FinalSave {
    * needs no successor. Returns true once there is nothing more to save.
    */
   advance(isDrained: boolean): boolean {
-    const { state } = this.core
-    const { taker } = this.parts.snapshots
-
-    if (this.stage === 'draining' && (this.isGraceOver || (isDrained && !this.isCatchingUp))) {
-      this.stage = 'ending'
-      this.parts.applyLoop.end()
-      this.watchProgress()
-    }
-
-    if (this.stage === 'ending') {
-      // `state.stage` belongs to the loop that applies entries. While it is `inEntry`, the next tick tries again.
-      if (state.stage.type === 'blocked') this.skipSave('the state machine is blocked in the middle of a log entry')
-      else if (state.stage.type !== 'inEntry') this.beginSnapshot()
-    }
-
-    if (this.stage === 'writing' && !taker.busy) {
-      if (this.needsSnapshot) this.skipSave('the snapshot could not be written')
-      else if (!this.parts.space.hasSpaceHere) this.skipSave('the disk is full')
-      else this.stage = 'recording'
-    }
-
+    // One call may pass through several stages.
+    if (this.stage === 'draining') this.endDrainingIfDue(isDrained)
+    if (this.stage === 'ending') this.saveIfBetweenEntries()
+    if (this.stage === 'writing') this.checkWriting()
     return this.stage === 'recording'
+  }
+
+  private endDrainingIfDue(isDrained: boolean): void {
+    const isDue = this.isGraceOver || (isDrained && !this.isCatchingUp)
+    if (!isDue) return
+
+    this.stage = 'ending'
+    this.parts.applyLoop.end()
+    this.watchProgress()
+  }
+
+  /** A snapshot cannot begin in the middle of an entry. While the entry makes progress, the next tick tries again. */
+  private saveIfBetweenEntries(): void {
+    const applyLoopState = this.core.state.stage.type
+    if (applyLoopState === 'blocked') this.skipSave('the state machine is blocked in the middle of a log entry')
+    else if (applyLoopState !== 'inEntry') this.beginSnapshot()
+  }
+
+  /** Moves on once the attempt to write the snapshot is over, and warns if the attempt has not saved the state. */
+  private checkWriting(): void {
+    const { snapshots, space } = this.parts
+    if (snapshots.taker.busy) return
+
+    if (this.needsSnapshot) {
+      this.skipSave('the snapshot could not be written')
+    } else if (space.hasSpaceHere) {
+      this.stage = 'recording'
+    } else {
+      // The file is written, but the journal may be unable to record the snapshot.
+      this.skipSave('the disk is full')
+    }
   }
 
   private endGrace(): void {
@@ -136,9 +150,11 @@ export class FinalSave {
   // Catching up
 
   /**
-   * Whether the member should wait for more entries before it saves. When all members stop together, a follower may not
-   * have heard of the last commit. It would apply that entry only after its next start, perhaps with other code than
-   * the code that has responded to the caller. Without a quorum, nothing more can be learned, so there is no waiting.
+   * Whether the member should wait for more entries before it saves.
+   *
+   * When all members stop together, the leader may have committed a command and responded to its caller, while this
+   * follower has not heard of the commit. The follower would apply the command only after its next start, perhaps with
+   * new code and another result. Without a quorum, however, nothing more can be learned, so there is no waiting.
    */
   private get isCatchingUp(): boolean {
     const { state, status, faultModel } = this.core
@@ -185,7 +201,7 @@ export class FinalSave {
 
   private beginSnapshot(): void {
     const { taker, compaction } = this.parts.snapshots
-    // The application may put off saving, for a state that it wants the next start to compute again.
+    // An application that is unsure of its state defers saving, so that the next start computes it again from the log.
     if (!this.needsSnapshot || this.core.hooks.defersSaving?.() === true) {
       this.stage = 'recording'
       return
@@ -225,6 +241,7 @@ export class FinalSave {
     const { applyTime, syncTimes } = this.core
     if (this.stage === 'finished') return
 
+    // `steps` grows while a snapshot is being written, and `applyTime.total` while entries are being applied.
     const progress = `${this.stage} ${this.parts.snapshots.taker.steps} ${applyTime.total}`
     this.stalledFor = progress === this.lastProgress ? this.stalledFor + checkInterval : 0
     this.lastProgress = progress

@@ -28,15 +28,23 @@ import { endRepairAsWinner, isRepairing } from './repair.ts'
 //
 // The canvass is like Raft's Pre-Vote: it asks who would promise, and binds nobody.
 //
-// - A _ballot_ is a _round_ number and the ID of its candidate. `state.promised` is the highest one promised here.
+// Terms that the rules use:
+//
+// - A _ballot_ is a _round_ number and the ID of its candidate. `state.promised` is the highest ballot promised here.
+//   A member campaigns in `nextRound`, which is above both that ballot's round and `state.highestRoundSeen`.
 // - An _electorate_ is the set of voters for a slot. The slots that are not decided yet normally share one electorate,
 //   but have two during a membership change. `openElectorates` lists them, and a candidate needs a majority of each.
 //   The _electors_ are the members of any of them.
 // - A member is _under repair_ if it has lost journal records, and so may have forgotten a promise. It takes no part in
 //   ordinary elections. If most members are under repair, the operator may allow a _recovery election_, in which they
 //   do take part, and in which the candidate needs the promise of every voter.
-// - `awaitElection` restarts the election timer. `awaitPromises` does the same with extra time for slow disks.
-//   `becomeFollower(paxos, undefined)` makes this member a follower that knows no leader.
+//
+// One rule exists only for the sake of repairs: no candidate campaigns more than `roundStepMax` rounds above a round
+// that a quorum has on disk. A member under repair can therefore ask a quorum for their rounds, and work out how high
+// its forgotten promise can have been.
+//
+// `awaitElection` restarts the election timer, and `awaitPromises` does the same with extra time for slow disks.
+// `becomeFollower(paxos, undefined)` makes this member a follower that knows no leader.
 
 /**
  * On a leader, checks that a quorum is still reachable. On any other member, restarts the election from its first step,
@@ -121,11 +129,11 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
   // be a voter.
   const granted = round > state.promised.round && decided >= state.compacted && !isFormerVoter(paxos, from, decided)
 
-  // No candidate may get more than `roundStepMax` rounds ahead of what a quorum has on disk, because a member under
-  // repair relies on that limit to bound its forgotten promise. So before supporting a larger step, record a promise
-  // for the round just below. A recovery election is exempt: its candidate hears every voter, so a forgotten promise
-  // cannot hide a value from it.
-  if (granted && round > state.promised.round + roundStepMax && !isRecoveryTerm(round)) {
+  // Suppose that this member has promised round 5, and is asked to support round 2,000. The candidate may take such a
+  // large step only if a quorum has a nearby round on disk, so first record a promise for round 1,999. A recovery
+  // election is exempt: its candidate hears from every voter, so a forgotten promise cannot hide a value from it.
+  const isLargeStep = round > state.promised.round + roundStepMax
+  if (granted && isLargeStep && !isRecoveryTerm(round)) {
     becomeFollower(paxos, undefined)
     promise(paxos, startOfRound(round - 1))
   }
@@ -145,7 +153,7 @@ function isFormerVoter({ state, options }: MultiPaxosContext, candidate: NodeId,
   return candidateDecided < state.decided && !electorsOf(openElectorates(state, options.alpha)).includes(candidate)
 }
 
-/** Whether the next campaign would be too far beyond `supported`, a round that a quorum knows of. */
+/** Whether a campaign in `nextRound` would be more than `roundStepMax` above `supported`, a round that a quorum has. */
 function isTooFarBeyond(paxos: MultiPaxosContext, supported: Term): boolean {
   return nextRound(paxos) > supported + roundStepMax
 }
@@ -163,7 +171,8 @@ export function onSupport(paxos: MultiPaxosContext, message: Support, from: Node
 
   // A member that refuses may do so because this one is behind, so catch up from it.
   if (!message.granted && message.decided > state.decided) learnFrom(paxos, from)
-  // Ignore a response to an earlier canvass, if its round is used up or far below the one that would now be tried.
+  // The response may be to an earlier canvass. It still counts, unless this member has promised that round since, or
+  // would now campaign in a round so much higher that the response does not justify the step.
   if (message.round <= state.promised.round || isTooFarBeyond(paxos, message.round)) return
 
   state.votes[from] ??= message.granted
@@ -186,7 +195,7 @@ export function onHandOver(paxos: MultiPaxosContext, { ballot }: HandOver, from:
 export function campaign(paxos: MultiPaxosContext, { transfer }: Pick<Prepare, 'transfer'>): void {
   const { state, env, options } = paxos
   assert(state.role !== 'leader', 'a leader does not campaign')
-  // The exception, `due`, means that this is a recovery election.
+  // A member under repair may campaign only in a recovery election, which is when `state.recovery` is `due`.
   assert(
     !isRepairing(paxos) || state.recovery === 'due',
     'a member that has forgotten what it accepted does not campaign',
@@ -206,26 +215,28 @@ export function campaign(paxos: MultiPaxosContext, { transfer }: Pick<Prepare, '
 }
 
 /** Phase 1b: promises the candidate's ballot, and reports the accepted values from the slot that it asks for. */
-export function onPrepare(paxos: MultiPaxosContext, message: Prepare, from: NodeId): void {
+export function onPrepare(paxos: MultiPaxosContext, message: Prepare, candidate: NodeId): void {
   const { state } = paxos
   const { ballot } = message
-  assert(ballot.id === from, 'only its own member prepares a ballot')
+  assert(ballot.id === candidate, 'only its own member prepares a ballot')
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
 
-  // `mayPromiseIn` refuses the round of a recovery election unless the operator has allowed one on this member. The
-  // established leader is exempt: if it won a recovery election, it still needs promises from members added since.
-  const isFromLeader = state.leader === from && isSame(ballot, state.promised) && !isRepairing(paxos)
+  // `mayPromiseIn` is false for an ordinary election while this member is under repair, and for a recovery election
+  // unless the operator has allowed one here. The second restriction must not apply to the established leader. If that
+  // leader has won a recovery election, it still needs promises from the members that were added since.
+  const isFromLeader = state.leader === candidate && isSame(ballot, state.promised) && !isRepairing(paxos)
   if (!isFromLeader && !mayPromiseIn(state, ballot.round)) return
 
-  if (isSame(ballot, state.promised)) repeatPromise(paxos, message, from)
-  else promiseNewBallot(paxos, message, from)
+  if (isSame(ballot, state.promised)) repeatPromise(paxos, message, candidate)
+  else promiseNewBallot(paxos, message, candidate)
 }
 
 /** Handles a `prepare` for the ballot that is already promised. The candidate is asking again, or for the next part. */
 function repeatPromise(paxos: MultiPaxosContext, { ballot, from: firstSlot }: Prepare, candidate: NodeId): void {
   const { state } = paxos
-  // A repair may have copied this ballot from a peer, while the forgotten promise went to a rival in the same round. So
-  // respond only if this process made the promise itself (`promisedRound`), or if the candidate has already won.
+  // `state.promised` does not prove that the promise went to this candidate. A member that has lost its records copies
+  // the ballot from a peer, and its forgotten promise may have gone to a rival in the same round. So respond only if
+  // the promise was made since this member started (`promisedRound`), or if the candidate has already won.
   if (state.promisedRound !== ballot.round && state.leader !== candidate) return
 
   respondToPrepare(paxos, candidate, firstSlot)
@@ -261,18 +272,18 @@ function respondToPrepare(paxos: MultiPaxosContext, candidate: NodeId, firstSlot
  * the final part, `through` is undefined. A promise that arrives after the election is won still counts, for the slots
  * in which nothing has been proposed yet.
  */
-export function onPromise(paxos: MultiPaxosContext, message: Promise, from: NodeId): void {
+export function onPromise(paxos: MultiPaxosContext, message: Promise, promiser: NodeId): void {
   const { state, env } = paxos
   const isCurrentBallot =
     (state.role === 'candidate' || state.role === 'leader') && isSame(message.ballot, state.promised)
   if (!isCurrentBallot || message.ballot.id !== env.self) return
 
-  if (!isUsefulPart(paxos, message, from)) return
+  if (!isUsefulPart(paxos, message, promiser)) return
 
   if (message.decided > state.decided) {
     // The promise omits the slots that its sender has decided, so those must be fetched. A candidate notes that it may
     // not lead before it has them. A leader is proposing already, so it must not count this promise yet.
-    learnFrom(paxos, from)
+    learnFrom(paxos, promiser)
     if (state.role === 'leader') return
     state.mustLearnThrough = Math.max(state.mustLearnThrough, message.decided)
   }
@@ -283,8 +294,8 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, from: Node
   }
 
   const { through } = message
-  state.promises[from] = { through: through ?? 0, complete: through === undefined }
-  if (through !== undefined) requestNextPart(paxos, from, message.ballot, through + 1)
+  state.promises[promiser] = { through: through ?? 0, complete: through === undefined }
+  if (through !== undefined) requestNextPart(paxos, promiser, message.ballot, through + 1)
 
   // With this promise, a leader may be able to propose in further slots, and a candidate may have won.
   if (state.role === 'leader') proposeRequiredValues(paxos)
@@ -292,16 +303,17 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, from: Node
 }
 
 /** Whether this part of a promise continues what has arrived from the same member so far. */
-function isUsefulPart({ state }: MultiPaxosContext, message: Promise, from: NodeId): boolean {
-  const received = state.promises[from]
+function isUsefulPart({ state }: MultiPaxosContext, message: Promise, promiser: NodeId): boolean {
+  const received = state.promises[promiser]
   if (received?.complete === true) return false
 
   // The part must leave no gap. Slots that have been decided meanwhile need no report.
   const reported = Math.max(received?.through ?? 0, state.decided)
   if (message.from > reported + 1) return false
 
-  // An empty part says that a large one is on its way, and only serves to keep a candidate from timing out. It is of no
-  // use to a leader, or once the large part has arrived.
+  // A large part may take longer than an election timeout to arrive. Meanwhile its sender sends empty parts, which end
+  // just before they begin, and whose only purpose is to restart the candidate's timer. An empty part is therefore of
+  // no use to a leader, or once the large part has arrived.
   const isEmpty = message.through === message.from - 1
   if (!isEmpty) return true
   return state.role !== 'leader' && message.from > (received?.through ?? 0)
@@ -338,8 +350,9 @@ export function onRefused(paxos: MultiPaxosContext, promised: Ballot): void {
   const wasLeader = state.role === 'leader'
   if (state.role !== 'follower') becomeFollower(paxos, undefined)
 
-  // A round far beyond the leader's does not come from a rival. It comes from a member under repair, which demands a
-  // new election in order to get past its forgotten promise. No other leader will appear, so canvass at once.
+  // A rival would be only a few rounds ahead. If the refusal has pushed `nextRound` far beyond the leader's own round,
+  // it comes from a member under repair, which has skipped many rounds to get past its forgotten promise. That member
+  // does not campaign, so no other leader will appear. Canvass at once, instead of waiting for a timeout.
   if (wasLeader && isTooFarBeyond(paxos, state.promised.round) && mayCampaign(paxos)) canvass(paxos)
 }
 

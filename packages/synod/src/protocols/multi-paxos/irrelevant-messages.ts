@@ -58,7 +58,10 @@ function isOver(ballot: Ballot, { promised, role }: MultiPaxosState): boolean {
   return role !== 'candidate' && role !== 'leader'
 }
 
-/** The last decided slot, in memory (`decided`) or according to the journal (`claimed`), where a restart begins. */
+/**
+ * The last decided slot. That is normally `decided`. But a restarted member has yet to decide again the slots that its
+ * journal lists as decided, which go up to `claimed`.
+ */
 function lastDecided({ decided, claimed }: MultiPaxosState): Index {
   return Math.max(decided, claimed)
 }

@@ -43,7 +43,7 @@ export function mayPromiseIn({ recovery, repair }: MultiPaxosState, round: Term)
   return isRecoveryTerm(round) ? recovery !== undefined : repair === undefined
 }
 
-/** If this member's latest promise since it started was made in a recovery election, returns the round of that. */
+/** Returns the round of the latest promise since this member started, but only if that round is a recovery election. */
 export function promisedRecoveryRound({ promisedRound }: MultiPaxosState): Term | undefined {
   return promisedRound !== undefined && isRecoveryTerm(promisedRound) ? promisedRound : undefined
 }

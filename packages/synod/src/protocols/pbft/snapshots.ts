@@ -12,8 +12,8 @@ import { digestOfSnapshot, matchingVouchers, validVouchers, vouchFor } from './v
 // PBFT paper, every checkpoint is a full copy of the state. Here a checkpoint is only a digest, and some checkpoints
 // also have a snapshot. The snapshot's file is handled by the "member", the code around this replica.
 //
-// Up to f replicas may be faulty, so a snapshot is trusted only if f + 1 replicas attest to it. All replicas take their
-// snapshots at the same sequence numbers, and each signs an attestation, called a "voucher".
+// Up to f replicas may be faulty, so a snapshot is trusted only if f + 1 replicas (a "weak quorum") vouch for it. All
+// replicas take their snapshots at the same sequence numbers, and each signs a "voucher" for the snapshot that it got.
 //
 // A replica's own snapshot moves through three fields:
 // 1. `state.taking`, while the member writes it.
@@ -27,6 +27,7 @@ import { digestOfSnapshot, matchingVouchers, validVouchers, vouchFor } from './v
  * which may have interrupted the snapshot.
  */
 export function takeSnapshotIfDue({ state, env }: PbftContext, sequence: Sequence): void {
+  // `due` describes the latest snapshot that has become due. Its index is a sequence number.
   const { due } = state
   if (due?.id.index !== sequence) return
 
@@ -52,9 +53,12 @@ export function compact(pbft: PbftContext, id: SnapshotId, through: Index): void
 }
 
 /**
- * Discards the requests that a written snapshot covers, once its checkpoint is stable. Until then, a view change may
- * have to report them, and a lagging replica may need them to vote for the checkpoint. The snapshot also needs f + 1
- * attestations, because this replica may be the only one that can supply it.
+ * Adopts each written snapshot that meets two conditions, and discards the requests that the snapshot covers.
+ *
+ * - Its checkpoint is stable. Until then, a view change may have to report those requests, and a lagging replica may
+ *   need them to vote for the checkpoint.
+ * - It has f + 1 vouchers. This replica may be the only one that can supply the snapshot to a lagging replica, which
+ *   would not trust it otherwise.
  */
 export function adoptSnapshot(pbft: PbftContext): void {
   const { state } = pbft
@@ -89,10 +93,12 @@ export function offerSnapshot({ state, env }: PbftContext, { decided, view }: St
 }
 
 /**
- * Handles a peer's offer of a snapshot, in two stages. A single offer may be forged, so at first offers are only
- * counted. Once f + 1 replicas have offered or attested to the same snapshot, it is "confirmed", and the member
- * downloads it. The member delivers the next offer of a confirmed snapshot only when the file is on disk, so that offer
- * installs it.
+ * Handles a peer's offer of a snapshot. Peers repeat their offers, and it takes at least two to install a snapshot:
+ *
+ * 1. A single offer may be forged, so at first offers are only counted. Once f + 1 replicas have offered or vouched for
+ *    the same snapshot, it is "confirmed".
+ * 2. The member holds back the next offer of a confirmed snapshot (see `expectsSnapshot`), and downloads the file. So
+ *    when that offer arrives here, the file is on disk, and the snapshot can be installed.
  */
 export function onOffer(pbft: PbftContext, { snapshot }: Offer, from: NodeId): void {
   const { state } = pbft
@@ -110,32 +116,34 @@ export function onOffer(pbft: PbftContext, { snapshot }: Offer, from: NodeId): v
   else installIfSafe(pbft, offered, digest)
 }
 
-/** The first stage: notes the offer, and confirms the snapshot once f + 1 replicas support it. */
+/** Step 1: notes the offer, and confirms the snapshot once f + 1 replicas support it. */
 function countOffer({ state, env }: PbftContext, snapshot: Snapshot, digest: Digest, from: NodeId): void {
   state.offers[from] = digest
 
-  const hasAttested = (id: NodeId): boolean => snapshot.vouchers.some(({ signer }) => signer === id)
+  const hasVouched = (id: NodeId): boolean => snapshot.vouchers.some(({ signer }) => signer === id)
   // Count only current voters. An offer from a removed faulty replica would otherwise add to those from f current ones.
-  const supporters = state.replicas.filter((id) => hasAttested(id) || (id !== env.self && state.offers[id] === digest))
+  const supporters = state.replicas.filter((id) => hasVouched(id) || (id !== env.self && state.offers[id] === digest))
   if (supporters.length >= weakQuorumOf(state)) state.confirmed[digest] = snapshot
 }
 
-/** The second stage: installs a confirmed snapshot, unless a view change may still need what that would discard. */
+/** Step 2: installs a confirmed snapshot, unless a view change may still need what that would discard. */
 function installIfSafe(pbft: PbftContext, snapshot: Snapshot, digest: Digest): void {
   const { state } = pbft
   // This copy may have more vouchers than the stored one.
   state.confirmed[digest] = snapshot
 
-  // A view change must report the requests that we have prepared above the stable checkpoint, so wait until that has
-  // reached the snapshot. There is no need to wait if the snapshot is from a later configuration: our own configuration
-  // is then over, and has no more view changes.
-  const isLater = isJoining(state) || snapshot.executed.configuration > state.configuration
-  if (isLater || snapshot.id.index <= state.stable.sequence) install(pbft, snapshot)
+  // Installing discards the requests up to the snapshot. But a view change must report those that this replica has
+  // prepared above the stable checkpoint, so normally wait until that checkpoint has reached the snapshot.
+  //
+  // A joining replica has prepared nothing. And if the snapshot is from a later configuration, this replica's own
+  // configuration is over, and has no more view changes.
+  const hasNothingToReport = isJoining(state) || snapshot.executed.configuration > state.configuration
+  if (hasNothingToReport || snapshot.id.index <= state.stable.sequence) install(pbft, snapshot)
 }
 
 /**
- * Collects attestations across offers. Faulty replicas may offer a genuine snapshot without its attestations, which the
- * next lagging replica needs.
+ * Adds an offer's valid vouchers to the `known` ones from earlier offers. A faulty replica may offer a genuine snapshot
+ * without its vouchers, but this replica needs them in order to pass the snapshot on to the next lagging replica.
  */
 function mergeVouchers(
   pbft: PbftContext,
@@ -167,7 +175,8 @@ function install(pbft: PbftContext, snapshot: Snapshot): void {
   forgetExecuted(pbft)
   env.reconfigured(state.membership, id.index)
   env.install(id)
-  // A replica limits the total size of its undecided requests, and may have put off the next pre-prepare for that
-  // reason.
+
+  // To save memory, a replica may put off accepting a large request until that request is the next to be decided. The
+  // request after the snapshot is now the next one, so accept it if it has been waiting.
   acceptProposed(pbft, id.index + 1)
 }

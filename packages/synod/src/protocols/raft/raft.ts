@@ -137,7 +137,8 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     const { voters, outgoing } = membershipOf(state)
     const isOnlyVoter = voters.length === 1 && outgoing.length === 0 && isVoter(state, env.self)
     // If no other member could lead, there is no reason to wait for a timeout.
-    if (isOnlyVoter && !isRepairing(this)) this.runHandler(() => campaign(this, false))
+    const isTransfer = false
+    if (isOnlyVoter && !isRepairing(this)) this.runHandler(() => campaign(this, isTransfer))
     else awaitElection(this)
   }
 
@@ -247,6 +248,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
         if (!(message.preVote && message.granted)) this.adoptTerm(message.term)
         return onVote(this, message, from)
       case 'appendEntries':
+        // A member under repair uses the leader's messages to find out how much it has lost, and to get that back.
         learnLossFromLeader(this, message, from)
         if (this.tryFollowLeader(message, from)) onAppendEntries(this, message, from)
         return endRepairIfComplete(this)
@@ -303,7 +305,8 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     if (state.ineligible === true) return
 
     const invited = state.role === 'follower' && term === state.currentTerm && state.leader === from
-    if (invited && mayCampaign(state, env.self) && !isRepairing(this)) campaign(this, true)
+    const isTransfer = true
+    if (invited && mayCampaign(state, env.self) && !isRepairing(this)) campaign(this, isTransfer)
   }
 
   /** Runs a handler, checks its postconditions, and reports a new leader, term or membership to the host. */

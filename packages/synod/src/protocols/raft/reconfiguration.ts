@@ -96,7 +96,8 @@ function isCaughtUp(raft: RaftContext, id: NodeId): boolean {
   const progress = state.progress[id]
   if (progress === undefined || progress.mode !== 'replicate' || !isActive(progress)) return false
 
-  // A distant learner cannot respond that fast, so it is compared with the commit index of a round trip earlier.
+  // A distant learner needs several heartbeats to respond, so it is compared with the commit index of one round trip
+  // ago. For a nearby learner, `commitBeforeRoundTrip` is undefined, and the index at the latest heartbeat applies.
   const committedEarlier = commitBeforeRoundTrip(raft, id) ?? state.heartbeatRounds.commitIndex
   return progress.matchIndex >= Math.max(state.termStart, committedEarlier)
 }

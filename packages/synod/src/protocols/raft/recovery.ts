@@ -28,9 +28,9 @@ export function mustNotCampaign(state: RaftState): boolean {
   if (recovery === 'waiting') return true
   if (repair === undefined) return false
 
-  // A member under repair may start only a recovery election, and only if its disk is just an older copy. If it knows
-  // that its log once reached further (`repair.through`), its journal is damaged instead. A recovery among damaged
-  // members could discard far more than the operator expects.
+  // A member under repair may start only a recovery election, which is meant for disks that are merely older copies.
+  // `repair.through` is the last index that the member knows to have been used. If its log ends before that, its
+  // journal is damaged rather than old, and a recovery from that log could discard far more than the operator expects.
   return recovery !== 'due' || repair.through > lastIndex(state)
 }
 

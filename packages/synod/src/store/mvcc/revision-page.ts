@@ -20,7 +20,7 @@ const columns = {
   valueLength: 5,
   /** The key's ID, or 0 once the change has been _reclaimed_: freed, because a compaction has made it obsolete. */
   key: 6,
-  /** The position of the change within its revision. */
+  /** Orders the changes of one revision: 0 for its first change, 1 for the second, and so on. */
   position: 7,
 } as const
 const columnCount = 8
@@ -47,13 +47,16 @@ export interface Links {
   readonly jump: Place
 }
 
-/** Which changes one pass over the log reclaims. */
+/** Which changes one pass over the log reclaims: the obsolete ones, with two exceptions. */
 export interface ReclaimBounds {
-  /** The revision of the compaction, which decides what is obsolete. */
+  /** The revision of the compaction, which decides what is obsolete (see `Page.obsolete`). */
   readonly compacted: number
-  /** All changes after this revision are kept, because a watch may start there. */
+  /**
+   * Changes after this revision are kept even if they are obsolete. It is usually `compacted - 1`, because a watch may
+   * start at the compacted revision, and must then see all of its changes.
+   */
   readonly wholeAfter: number
-  /** Deletions after this revision are kept, because the next incremental snapshot needs them. */
+  /** Deletions after this revision are kept too, because the next incremental snapshot needs them. */
   keptFrom: number
 }
 
@@ -63,7 +66,7 @@ export interface ReclaimBounds {
  *
  * Each change is a row of numbers in one typed array (see `columns`). The code refers to a change in three ways:
  *
- * - `place` is its position in the whole log, which never changes.
+ * - `place` numbers the changes of the whole log, and stays the same for as long as the change exists.
  * - `index` is the number of its row. This is `place - first`, until `shrink` drops the reclaimed rows.
  * - `row` is the array offset at which the row starts, which is `index * columnCount`.
  */

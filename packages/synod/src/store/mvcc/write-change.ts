@@ -16,8 +16,10 @@ export function writeId(out: Writer, id: bigint): void {
 
 /**
  * Encodes the change (a put or a deletion) at which the reader stands. Snapshots and the state hash both use this
- * encoding. The change is the one at position `place` in the revision log, and `page` is the part of the log that has
- * it.
+ * encoding.
+ *
+ * `place` identifies the change in the revision log, and `page` is the part of the log that has it. The change's
+ * `position` orders it among the changes of the same revision.
  */
 export function writeChange(out: Writer, { page, place }: LogReader): void {
   out.u53(page.modRevision(place))

@@ -100,8 +100,8 @@ function readCode(input: Reader): OperationRow<BareOperation> | 'caller' {
   const row = rowsByCode[indexOfCode(kind, subkind)]
   if (row !== undefined) return row
 
-  // One row may cover all remaining subkinds of its kind, as the row for changes to users does. Such a row reads the
-  // subkind itself, so give the byte back to the reader.
+  // One row may cover all remaining subkinds of its kind, as the row for changes to users does. Its code has no
+  // subkind, so it is stored under the kind alone. Such a row reads the subkind itself, so give that byte back.
   input.at--
   return rowsByCode[kind] ?? throwUnknown(kind, subkind)
 }

@@ -158,9 +158,9 @@ export interface LeaseCheckpointOperation {
   readonly term: number
   /** The current lease time. */
   readonly time: number
-  /** The sequence number of the last grant before `time`. */
+  /** Grants are numbered in order. All grants up to this number were made before `time`. */
   readonly grantedThrough: number
-  /** Leases that are being renewed. */
+  /** The IDs of the leases that clients are currently renewing. */
   readonly renewed: readonly bigint[]
   /** Until this time, the leader may renew the leases in `renewed` without writing to the log again. */
   readonly renewableUntil: number

@@ -19,9 +19,9 @@ const noBytes = new Uint8Array(0)
 
 /** Whether a comparison of a single key holds. */
 export function holdsForKey(store: Ranged, compare: Compare, end: Place): boolean {
-  // `find` returns the ID 0 if the store does not know the key.
-  const key = store.find(compare.key)
-  const place = key === 0 ? 0 : store.log.before(key, end)
+  // `find` returns the ID 0 if the store does not know the key. `before` finds the key's value as of `end`.
+  const keyId = store.find(compare.key)
+  const place = keyId === 0 ? absentKey : store.log.before(keyId, end)
   return holdsFor(compare, store.log, place)
 }
 

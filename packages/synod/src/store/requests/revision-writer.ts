@@ -168,14 +168,16 @@ export class RevisionWriter {
     const changesBefore = this.changeCount
     const first = store.log.end
 
-    // With `prevKv`, the client wants the deleted key-value pairs. For an interval, the budget may offer a reader that
-    // fetches them later, from the log. Otherwise they are collected now, for as long as they fit into the budget.
+    // With `prevKv`, the client wants the deleted key-value pairs. They can get into the result in two ways:
+    //
+    // - If the request is for an interval, and the budget has a `lateReader`, that fetches them from the log afterward.
+    // - Otherwise `collect` adds each pair just before its key is deleted, until the budget is used up.
     const prevKvs: KeyValue[] = []
     const collect = (key: KeyId): void => {
       if (request.prevKv && pairBudget.take(1)) prevKvs.push(this.keyValue(store.table.newest(key)))
     }
-    const reader = request.prevKv && request.rangeEnd.length > 0 ? pairBudget.reader : undefined
-    yield* this.deleteAll(keysInRange(store, request), reader === undefined ? collect : undefined)
+    const lateReader = request.prevKv && request.rangeEnd.length > 0 ? pairBudget.reader : undefined
+    yield* this.deleteAll(keysInRange(store, request), lateReader === undefined ? collect : undefined)
 
     const result = {
       type: 'deleteRange',
@@ -183,7 +185,7 @@ export class RevisionWriter {
       deleted: this.changeCount - changesBefore,
       prevKvs,
     } as const
-    reader?.readLater(result, new DeletedPairs(store.log, first, result.deleted))
+    lateReader?.readLater(result, new DeletedPairs(store.log, first, result.deleted))
     return result
   }
 

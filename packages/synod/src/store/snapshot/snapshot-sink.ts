@@ -5,7 +5,7 @@ import type { Alarm } from '../limits/alarms.ts'
 import type { Change, Place } from '../key.ts'
 import type { Lease } from '../leases/leases.ts'
 import { formatWithLevel, formatWithUsers, headBytesOf, partHeadBytes, partKinds, refuse } from './snapshot.ts'
-import { snapshotFormat, snapshotMagic, upgradedFormat } from './snapshot.ts'
+import { snapshotFormat as oldestFormat, snapshotMagic, upgradedFormat as formatWithCheckpoints } from './snapshot.ts'
 import { Store } from '../store.ts'
 import { readUsers } from '../auth/users-snapshot.ts'
 
@@ -16,7 +16,10 @@ import { readUsers } from '../auth/users-snapshot.ts'
  *
  * `snapshot.ts` describes the format. In short, a snapshot is a header followed by _parts_, in the order of their
  * kinds: the users, the alarms, the leases, the "revisions", and an end part with a checksum. Each revision part has
- * one _change_, which is a put or deletion of one key. `refuse` throws the error for an invalid snapshot.
+ * one _change_, which is a put or deletion of one key. An _increment_ (incremental snapshot) has the same layout, but
+ * only the changes since the previous snapshot.
+ *
+ * `refuse` throws the error for an invalid snapshot.
  */
 export class StoreSink implements SnapshotSink {
   private readonly checksum: Checksum
@@ -31,8 +34,8 @@ export class StoreSink implements SnapshotSink {
   private pendingLength = 0
   /** The checksum of the current snapshot's bytes so far. */
   private sum = 0
-  /** What comes next: the header, or parts. In `end` a snapshot is complete, and an incremental one may follow. */
-  private state: 'head' | 'parts' | 'end' = 'head'
+  /** What comes next: the header, or parts. At `end`, a snapshot is complete, and an increment may follow. */
+  private state: 'header' | 'parts' | 'end' = 'header'
   /** The earliest kind that the next part may have. It starts at `alarm`, unless the header allows a users part. */
   private earliestKind: number = partKinds.alarm
   /** The revision and position of the change that was read last. */
@@ -81,7 +84,7 @@ export class StoreSink implements SnapshotSink {
   finish(): void {
     if (this.failure !== undefined) throw this.failure
     // Bytes that follow a complete snapshot were taken for an incremental one, but do not even make up a header.
-    if (this.state === 'head' && this.isIncrement) refuse(`there are ${this.pendingLength} extra bytes after its end`)
+    if (this.state === 'header' && this.isIncrement) refuse(`there are ${this.pendingLength} extra bytes after its end`)
     if (this.state !== 'end') refuse(`it is truncated after ${this.counts.revisions} revisions`)
 
     // Finish sorting the keys, in case the caller has not.
@@ -96,7 +99,13 @@ export class StoreSink implements SnapshotSink {
     // `input.at` is the offset of the next part. `summedTo` is the offset up to which `this.sum` covers the bytes.
     const input = new Reader(this.pending)
     let summedTo = 0
-    for (let size = this.completePartSize(0); size > 0; size = this.completePartSize(input.at)) {
+    while (input.at < this.pendingLength) {
+      // Any bytes after the end of a snapshot belong to an increment.
+      if (this.state === 'end') this.beginIncrement()
+
+      const size = this.completePartSize(input.at)
+      if (size === 0) break
+
       input.end = input.at + size
       const isEndPart = this.readPart(input)
       if (isEndPart) {
@@ -131,10 +140,9 @@ export class StoreSink implements SnapshotSink {
   /** The size of the part or header at this offset, or 0 if it has not arrived completely. */
   private completePartSize(at: number): number {
     const available = this.pendingLength - at
-    // Any bytes after the end of a snapshot belong to an incremental one.
-    if (this.state === 'end' && available > 0) this.beginIncrement()
-    if (this.state === 'head') return this.completeHeadSize(at, available)
+    if (this.state === 'header') return this.completeHeaderSize(at, available)
 
+    // A part begins with its kind (one byte) and the length of its body (four bytes).
     if (available < partHeadBytes) return 0
     const kind = this.pending[at] ?? 0
     if (kind < this.earliestKind || kind > partKinds.end)
@@ -144,9 +152,10 @@ export class StoreSink implements SnapshotSink {
     return available >= size ? size : 0
   }
 
-  private completeHeadSize(at: number, available: number): number {
-    // The header's size depends on its format. Wait for the smallest header, which includes that field.
-    if (available < headBytesOf(snapshotFormat)) return 0
+  private completeHeaderSize(at: number, available: number): number {
+    // The header's size depends on the format, whose number follows the magic bytes. The oldest format has the smallest
+    // header, so wait for that much, and then read the number.
+    if (available < headBytesOf(oldestFormat)) return 0
     const size = headBytesOf(this.view.getUint32(at + snapshotMagic.length, true))
     return available >= size ? size : 0
   }
@@ -154,7 +163,7 @@ export class StoreSink implements SnapshotSink {
   /** An incremental snapshot has complete lists of users, alarms and leases, which replace the earlier ones. */
   private beginIncrement(): void {
     const { store } = this
-    this.state = 'head'
+    this.state = 'header'
     this.earliestKind = partKinds.alarm
     Object.assign(this.counts, { alarms: 0, leases: 0, revisions: 0 })
     // The next change must belong to a later revision than any in the previous snapshot.
@@ -167,10 +176,10 @@ export class StoreSink implements SnapshotSink {
     for (const { attached } of this.leasesBefore.values()) this.keysWithoutLease += attached.size
   }
 
-  /** Reads one part. Returns true for the end part, whose checksum is left unread. */
+  /** Reads the header or one part. Returns true for the end part, whose checksum is left unread. */
   private readPart(input: Reader): boolean {
-    if (this.state === 'head') {
-      this.readHead(input)
+    if (this.state === 'header') {
+      this.readHeader(input)
       this.state = 'parts'
       return false
     }
@@ -188,18 +197,18 @@ export class StoreSink implements SnapshotSink {
     return this.state === 'end'
   }
 
-  private readHead(input: Reader): void {
+  private readHeader(input: Reader): void {
     const from = input.at
     let magic = ''
     for (let i = 0; i < snapshotMagic.length; i++) magic += String.fromCharCode(input.u8())
     if (magic !== snapshotMagic) refuse('it does not start with the expected magic bytes')
 
     const format = input.u32()
-    if (format < snapshotFormat || format > formatWithLevel)
-      refuse(`it has format ${format}, but this version reads formats ${snapshotFormat} to ${formatWithLevel}`)
-    // The cluster level says which features are in use. Formats 3, 4 and 5 stand for the levels 0, 1 and 2, and format
-    // 6 states its level.
-    const level = format === formatWithLevel ? input.u32() : format - snapshotFormat
+    if (format < oldestFormat || format > formatWithLevel)
+      refuse(`it has format ${format}, but this version reads formats ${oldestFormat} to ${formatWithLevel}`)
+    // The _cluster level_ says which features are in use. The latest format states the level. Each earlier format
+    // stands for one level, beginning with level 0.
+    const level = format === formatWithLevel ? input.u32() : format - oldestFormat
     if (format >= formatWithUsers) this.earliestKind = partKinds.users
 
     // Remember the previous revisions, which an incremental snapshot must not take back.
@@ -207,11 +216,13 @@ export class StoreSink implements SnapshotSink {
     const { revision: previousRevision, compacted: previousCompacted } = store
     store.revision = input.u53()
     store.compacted = input.u53()
+    // `clock` is not a time, but counts the grants and ends of leases. Only the leader of `term` may expire leases.
     store.leases.clock = input.u53()
     store.leases.term = input.u53()
 
-    // Format 5 added these fields. The first says whether the snapshot has all changes of the compacted revision.
-    const hasCheckpoints = format >= upgradedFormat
+    // Later formats have three more fields: whether the snapshot has all changes of the compacted revision, the time by
+    // which leases expire, and the term in which a leader last recorded that time in a _checkpoint_.
+    const hasCheckpoints = format >= formatWithCheckpoints
     store.sharesCompactedRevision = hasCheckpoints && input.flag()
     store.leases.time = hasCheckpoints ? input.u53() : 0
     store.leases.checkpointTerm = hasCheckpoints ? readMaybe(input) : undefined
@@ -294,8 +305,8 @@ export class StoreSink implements SnapshotSink {
       modRevision > lastChange.modRevision || (modRevision === lastChange.modRevision && position > lastChange.position)
     if (!isInOrder || modRevision > store.revision) refuse(`revision ${modRevision}.${position} is out of order`)
 
-    // `key` is the key's ID, or 0 if the store does not know it. `before` is the position in the revision log of the
-    // key's current value, or 0 if the key does not exist.
+    // `bytes` is the key itself, and `key` is its ID, or 0 if the store does not know it. `before` is the place in the
+    // revision log of the key's current value, or 0 if the key does not exist.
     const key = store.find(bytes)
     const before = store.table.current(key)
     lastChange.modRevision = modRevision
@@ -308,7 +319,7 @@ export class StoreSink implements SnapshotSink {
     if (this.isIncrement && deletesAbsentKey && modRevision <= store.log.wholeAfter) return
 
     const change = { bytes, key, modRevision, position, createRevision, version, lease, value }
-    if (bytes.length === 0 || !this.follows(change, before))
+    if (bytes.length === 0 || !this.isValidSuccessor(change, before))
       refuse(`revision ${modRevision}.${position} does not follow from its key's previous revision`)
 
     // The change replaces the key's lease, which may alter the count of keys whose lease does not exist.
@@ -318,27 +329,30 @@ export class StoreSink implements SnapshotSink {
     store.add(change)
   }
 
-  /**
-   * Whether the change is a valid successor of its key's current value, which is at `before`, or absent if that is 0.
-   */
-  private follows({ key, modRevision, createRevision, version, lease }: Change, before: Place): boolean {
-    // A deletion needs an existing key, unless it is in the compacted revision, whose predecessors are gone.
-    if (version === 0) {
-      const isFirstKept = modRevision === this.store.compacted && this.store.hasCompactedRevision
-      return (before !== 0 || isFirstKept) && lease === 0n && createRevision === 0
+  /** Whether the change can follow its key's current value. That value is at `before`, which is 0 if there is none. */
+  private isValidSuccessor({ key, modRevision, createRevision, version, lease }: Change, before: Place): boolean {
+    // A deletion needs an existing key. The exception is a deletion in the compacted revision itself, because the
+    // compaction has removed the value that was deleted.
+    const isDeletion = version === 0
+    if (isDeletion) {
+      const isInCompactedRevision = modRevision === this.store.compacted && this.store.hasCompactedRevision
+      return (before !== 0 || isInCompactedRevision) && lease === 0n && createRevision === 0
     }
 
-    // Up to the compacted revision, the puts that led to this one may be missing. That is so for the first change that
-    // is seen of a key, and in an incremental snapshot, whose compaction may have removed puts since the previous one.
-    const mayLackPredecessor = modRevision <= this.store.compacted && (key === 0 || this.isIncrement)
+    // A compaction keeps only a key's latest put, so a put up to the compacted revision may have any version. In a full
+    // snapshot, that applies only to a key's first change. In an increment it applies to known keys too, because a
+    // compaction may have removed the puts between the two snapshots.
+    const isUnknownKey = key === 0
+    const mayLackPredecessor = modRevision <= this.store.compacted && (isUnknownKey || this.isIncrement)
     if (mayLackPredecessor) return createRevision <= modRevision
 
+    // The put replaces a value, so it must have the next version.
     if (before !== 0) {
       const page = this.store.log.pageOf(before)
       return version === page.version(before) + 1 && createRevision === page.createRevision(before)
     }
 
-    // The change creates the key.
+    // The put creates the key.
     return version === 1 && createRevision === modRevision
   }
 

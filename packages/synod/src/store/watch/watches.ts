@@ -38,12 +38,17 @@ const noParts: readonly Uint8Array[] = []
 /**
  * All watches of one member.
  *
- * The store reports each revision to `changed`, which adds its events to the `pending` list of each `live` watch that
- * wants them. `work` later delivers those events to the watch's reader.
+ * A watch's events collect in its `pending` list, and `work` later delivers them to the watch's reader. Where the
+ * events come from depends on the watch's state:
  *
- * A watch that starts in the past, or has too many events pending, is `behind`. For such watches, `work` runs _scans_
- * of the store's history, each of which collects the events of a few revisions, until the watches have caught up. A
- * watch whose reader is not ready is `waiting`, and holds no events.
+ * - `live`: the store reports each new revision to `changed`, which adds the events that the watch wants.
+ * - `behind`: the watch starts in the past, or has had to discard events. `work` runs _scans_ of the store's history,
+ *   each of which collects the events of a few revisions, until the watch has caught up and becomes live.
+ * - `waiting`: the reader is not ready, so the watch holds no events. After `resume`, the watch is behind.
+ * - `over`: the watch has been removed.
+ *
+ * `watch.next` is the revision at which a scan for the watch would start. It is not advanced while the watch is live,
+ * but is brought up to date when the watch stops being live.
  */
 export class Watches implements StoreObserver {
   private store: Store
@@ -52,7 +57,7 @@ export class Watches implements StoreObserver {
   private readonly all = new Set<Watch>()
   /** The watches that are behind, in the order in which they are served. */
   private readonly behind = new Set<Watch>()
-  /** The watches with pending events, which are "due" for delivery. */
+  /** The watches whose pending events are ready for delivery. A scan's watches become due only when the scan ends. */
   private readonly due = new Set<Watch>()
   /** How many of the due watches are behind. No further scan starts until their events are delivered. */
   private dueBehind = 0
@@ -60,9 +65,12 @@ export class Watches implements StoreObserver {
   private scan: HistoryScan | undefined
   /** The newest revision seen. */
   private revision: number
-  /** The size of all live events since `due` was last empty. While this is small, no watch can have too many bytes. */
+  /**
+   * The total size of the events that `changed` has queued since `due` was last empty. While this total is below
+   * `pendingBytesMax`, there is no need to add up the events of each single watch.
+   */
   private dueBytes = 0
-  /** The number of pending events, summed over all watches. */
+  /** The number of pending events, summed over the due watches. */
   pendingEvents = 0
   /** The total number of events delivered. */
   eventsTotal = 0
@@ -219,10 +227,12 @@ export class Watches implements StoreObserver {
     for (const watch of this.all) {
       if (watch.state !== 'live') continue
 
-      // A live watch does not advance `next` as events arrive. Without pending events, it has had all that were
-      // reported. With pending events, `setState` moves `next` back to the first of them.
+      // `next` is out of date on a live watch. If no events are pending, the reader has had everything up to
+      // `lastReported`. Otherwise `setState` discards the pending events, and sets `next` to the first of them.
       if (watch.pending.length === 0) watch.next = Math.max(watch.next, lastReported + 1)
-      if (watch.pending.length > 0 || watch.next <= this.revision) this.setState(watch, 'behind')
+
+      const lacksRevisions = watch.pending.length > 0 || watch.next <= this.revision
+      if (lacksRevisions) this.setState(watch, 'behind')
     }
   }
 
@@ -315,8 +325,10 @@ export class Watches implements StoreObserver {
 
     this.endScan()
     for (const watch of scan.watches) {
-      // The scan has not come as far as this watch, which stays where it is in the queue.
-      const startsAfterScan = watch.next > through && through < this.revision
+      // A scan may stop early, before the first revision that this watch needs. The watch then keeps its place in
+      // `behind`, and waits for a later scan.
+      const hasStoppedEarly = through < this.revision
+      const startsAfterScan = watch.next > through && hasStoppedEarly
       if (startsAfterScan) continue
 
       if (watch.reader.isReady) this.advance(watch, through)
@@ -328,15 +340,15 @@ export class Watches implements StoreObserver {
   private advance(watch: Watch, through: number): void {
     watch.next = Math.max(watch.next, through + 1)
 
-    // The watch has either caught up, or goes to the back of the queue.
-    this.behind.delete(watch)
     if (through === this.revision) {
-      watch.state = 'live'
-      this.liveCount++
+      this.setState(watch, 'live')
     } else {
+      // The watch is still behind. Move it to the back of the queue, so that the others get their turn.
+      this.behind.delete(watch)
       this.behind.add(watch)
     }
 
+    // The events that the scan has collected may now be delivered.
     if (watch.pending.length === 0) return
     this.due.add(watch)
     this.pendingEvents += watch.pending.length
@@ -344,9 +356,11 @@ export class Watches implements StoreObserver {
   }
 
   /**
-   * The oldest revision at which a watch can start, as reported to a watch that asks for `from`. This is normally the
-   * compacted revision. But a member that has loaded an older kind of snapshot may lack the deletions of that revision,
-   * and must not deliver only a part of it. Revision 1 is the empty store, and has no changes that could be missing.
+   * The oldest revision that a watch can start at, for a watch that asks to start at `from`.
+   *
+   * This is normally the compacted revision. But an older kind of snapshot omits the deletions of that revision, and a
+   * watch must not get only a part of a revision. So on a member that has loaded such a snapshot, a watch that asks for
+   * exactly that revision is told the next one. Revision 1 is the empty store, and has no deletions to omit.
    */
   private oldestWatchable(from: number): number {
     const { compacted, hasCompactedRevision } = this.store
