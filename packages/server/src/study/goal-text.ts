@@ -1,7 +1,7 @@
 /**
- * Plainer wording for some coverage goals, by their names. A coverage goal is a situation that a test should reach,
- * such as an election. Reports for people use this wording. The names cannot change, because scripts look them up in
- * `--json`.
+ * A coverage goal is a situation that a test run should reach, such as an election. Some goals have cryptic names,
+ * which cannot change because scripts look them up in the output of `--json`. This maps each such name to the plain
+ * wording that reports for people show instead.
  */
 export const goalTexts: ReadonlyMap<string, string> = new Map(
   Object.entries({

@@ -11,8 +11,11 @@ import type { PlayOptions } from './play/play.ts'
 import { simulateHelp, simulateSettings, type SimulateOptions } from './simulate/settings.ts'
 
 /**
- * Adds the commands that test protocols and histories to the command line. Their code is loaded only when they run, and
- * `done` receives the exit code. `environment: false` means that a flag has no environment variable.
+ * Declares the commands for studying protocols: `simulate`, `play`, `explore`, `exercise`, `check` and `chain`.
+ *
+ * Each command imports its code only when it runs, so that the program starts quickly. It passes its exit code to
+ * `done`. In the flags below, `fallback` is the default value, and `environment: false` means that the flag cannot be
+ * set through an environment variable.
  */
 export function addLab(program: Command, done: Done): void {
   addSimulate(program, done)
@@ -24,19 +27,21 @@ export function addLab(program: Command, done: Done): void {
 }
 
 /**
- * Adds the parts of the command line that come from the registry of protocols: the names that `simulate` accepts, and
- * the flags of `explore`. Loading all protocols takes time, so this does nothing unless `argv` needs those parts.
+ * Completes the declarations of `explore` and `simulate` with what depends on the list of built-in protocols. Getting
+ * that list loads every protocol, which is slow. So each part is added only if the command in `argv` needs it.
  */
 export async function addRegisteredProtocols(program: Command, argv: readonly string[]): Promise<void> {
   // `argv` is `node synod COMMAND …` or `node synod help COMMAND`.
   const invoked = argv[2] === 'help' ? argv[3] : argv[2]
 
   for (const command of program.commands) {
+    // `explore` has flags for each model. Shell completion must know them too.
     if (command.name() === 'explore' && (invoked === 'explore' || invoked === 'completion')) {
       const { addModels } = await import('./explore/help.ts')
       addModels(command, argv)
     }
 
+    // The help of `simulate` lists the protocols in the description of its only argument.
     if (command.name() === 'simulate' && invoked === 'simulate') {
       const { protocols } = await import('./simulate/protocols.ts')
       const names = protocols.map(({ name }) => name)
@@ -50,9 +55,10 @@ function addSimulate(program: Command, done: Done): void {
   addCommand(program, 'simulate', 'Test a protocol under simulated faults, or replay a failed run.', simulateSettings)
     .argument('[protocol]')
     .addHelpText('after', simulateHelp)
-    .action(async (protocol: string | undefined, options: SimulateOptions) =>
-      done(await (await import('./simulate/command.ts')).simulate(protocol, options)),
-    )
+    .action(async (protocol: string | undefined, options: SimulateOptions) => {
+      const { simulate } = await import('./simulate/command.ts')
+      done(await simulate(protocol, options))
+    })
 }
 
 function addPlay(program: Command, done: Done): void {
@@ -80,19 +86,27 @@ function addPlay(program: Command, done: Done): void {
     .argument('[artefact]', 'A lesson, chapter or protocol, or a replay file from `synod simulate` or `synod explore`')
     .addHelpText(
       'after',
-      '\nExamples:\n  synod play\n  synod play raft\n  synod play figure-8\n  synod play synod-paxos-7.json --no-open\n  synod play synod-paxos-7.json --protocol ./paxos.ts',
+      `
+Examples:
+  synod play
+  synod play raft
+  synod play figure-8
+  synod play synod-paxos-7.json --no-open
+  synod play synod-paxos-7.json --protocol ./paxos.ts`,
     )
-    .action(async (artefact: string | undefined, options: PlayOptions) =>
-      done(await (await import('./play/play.ts')).play(artefact, options)),
-    )
+    .action(async (artefact: string | undefined, options: PlayOptions) => {
+      const { play } = await import('./play/play.ts')
+      done(await play(artefact, options))
+    })
 }
 
 function addExplore(program: Command, done: Done): void {
   addCommand(program, 'explore', 'Model-check a protocol, or replay a counterexample.', exploreSettings)
     .argument('[model]', 'Model to check, or a file with your own protocol; omit it to list the models')
-    .action(async (model: string | undefined, options: ExploreOptions) =>
-      done(await (await import('./explore/command.ts')).explore(model, options)),
-    )
+    .action(async (model: string | undefined, options: ExploreOptions) => {
+      const { explore } = await import('./explore/command.ts')
+      done(await explore(model, options))
+    })
 }
 
 function addCheck(program: Command, done: Done): void {
@@ -134,13 +148,15 @@ Examples:
   synod check history.jsonl --html history.html
   synod check - --timeout 60 --json < history.jsonl`,
     )
-    .action(async (file: string, options: CheckOptions) =>
-      done(await (await import('./check/check.ts')).checkFile(file, options)),
-    )
+    .action(async (file: string, options: CheckOptions) => {
+      const { checkFile } = await import('./check/check.ts')
+      done(await checkFile(file, options))
+    })
 }
 
 /** Adds the blockchain commands. */
 function addChain(program: Command, done: Done): void {
+  // `exitOverride` makes Commander throw on a usage error, instead of ending the process.
   const chain = program.command('chain').description('Verify, attack and run blockchains.').exitOverride()
   addVerify(chain, done)
   addAttack(chain, done)

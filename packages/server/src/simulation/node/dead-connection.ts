@@ -7,42 +7,51 @@ const keepAliveProbesMs = 10_000
 const retransmissionsMs = 15 * 60_000
 
 /**
- * Decides when a socket learns that its connection is dead: after a `half-open` fault, or after the peer's machine has
- * lost power. Nothing arrives on such a connection, so TCP notices only if it sends something itself, which is either
- * data or keepalive probes. An idle socket without keepalive stays open forever.
+ * Decides when a socket finds out that its connection is dead.
+ *
+ * A connection dies silently when the peer's machine loses power, or when the simulator injects a `half-open` fault.
+ * Nothing arrives from then on, not even an error. TCP can only notice by sending something and getting no
+ * acknowledgment, so there are three cases:
+ *
+ * - The socket has sent data. It fails when the retransmissions have timed out.
+ * - The socket is idle, with keepalive on. It fails when the keepalive probes have timed out.
+ * - The socket is idle, with keepalive off. It stays open forever.
  */
 export class DeadConnection {
   private readonly process: Process
+  /** Carries the socket's data towards its peer. Whatever is still in this pipe has not been acknowledged. */
   private readonly out: Pipe
+  /** Destroys the socket with an error of this code. */
   private readonly fail: (code: string) => void
-  /** Counts the changes of the keepalive setting, so that the timer of an earlier setting is ignored. */
+  /**
+   * A posted timer cannot be canceled. Each change of the keepalive setting therefore increments this number, and a
+   * timer that was posted under an older number does nothing.
+   */
   private keepAliveVersion = 0
   private isRetransmitting = false
 
-  /** `out` carries the socket's data to its peer. `fail` destroys the socket with an error. */
   constructor(process: Process, out: Pipe, fail: (code: string) => void) {
     this.process = process
     this.out = out
     this.fail = fail
   }
 
-  /**
-   * Starts the keepalive timer. `delay` is the idle time before the first probe, or undefined to turn keepalive off.
-   */
+  /** Restarts the keepalive timer. `delay` is the idle time before the first probe. Undefined turns keepalive off. */
   setKeepAlive(delay: number | undefined): void {
     const version = ++this.keepAliveVersion
     if (delay === undefined) return
 
     this.process.post(() => {
-      // TCP sends no probes while it is retransmitting data.
+      // Give up if the setting has changed, or if there is unacknowledged data: TCP then retransmits and does not
+      // probe.
       if (version !== this.keepAliveVersion || !this.out.isEmpty) return
 
-      // A machine that has rebooted responds to a probe with a reset.
+      // If the probe gets through, the peer's machine has rebooted. It does not know the connection, and resets it.
       this.fail(this.out.canDeliver ? 'ECONNRESET' : 'ETIMEDOUT')
     }, delay + keepAliveProbesMs)
   }
 
-  /** Starts the retransmission timer, if the socket has sent its first segment that cannot be acknowledged. */
+  /** Starts the retransmission timer if there is unacknowledged data. Further data does not restart the timer. */
   checkUnacknowledged(): void {
     if (this.isRetransmitting || this.out.isEmpty) return
 

@@ -8,7 +8,8 @@ import { redirect } from './redirect.ts'
 import { systemError } from './system-error.ts'
 import { setImmediateIn } from './timers.ts'
 
-// Name resolution within a simulation. Only `localhost`, the members and the processes have names.
+// Host names and addresses in a simulation. There is no name server. The only names are `localhost` and the names of
+// the simulated machines, each of which runs one cluster member or one process of the test.
 
 /** Resolves a host name to its addresses. An IP address resolves to itself, and an unknown name to an empty list. */
 export function addressesOf(process: Process, host: string): string[] {
@@ -38,41 +39,58 @@ export function unknownHost(hostname: string): Error {
   return systemError('getaddrinfo', 'ENOTFOUND', ` ${hostname}`, { hostname })
 }
 
+/** The options of `dns.lookup`. A plain number is short for `{ family }`. */
 type Options = LookupOptions | number | undefined
 type Callback = (error: Error | null, address?: string | LookupAddress[], family?: number) => void
 
-/** `dns.lookup`. The option `family` is 4, 6, `IPv4` or `IPv6`, or 0 for any. */
+/** The caller may ask for a family by its number (4 or 6) or its name (`IPv4` or `IPv6`). 0 accepts both families. */
+function hasFamily(address: string, family: LookupOptions['family']): boolean {
+  return family === 0 || family === isIP(address) || family === familyOf(address)
+}
+
+/** What `dns.lookup` does in a simulated process. As in Node.js, the callback is always called later. */
 function lookup(process: Process, host: string, options: Options, done: Callback): void {
   const { family = 0, all = false }: LookupOptions = typeof options === 'number' ? { family: options } : (options ?? {})
 
   setImmediateIn(process, () => {
-    const found = addressesOf(process, host)
-      .filter((address) => family === 0 || family === isIP(address) || family === familyOf(address))
+    const matches = addressesOf(process, host)
+      .filter((address) => hasFamily(address, family))
       .map((address) => ({ address, family: isIP(address) }))
+    const [first] = matches
 
-    if (found[0] === undefined) done(unknownHost(host))
-    else if (all) done(null, found)
-    else done(null, found[0].address, found[0].family)
+    if (first === undefined) done(unknownHost(host))
+    else if (all) done(null, matches)
+    else done(null, first.address, first.family)
   })
 }
 
-/** Simulates `dns.lookup`, and refuses the functions that would query a real name server. */
+/** The promise form of `lookup`. */
+async function lookupAsPromise(process: Process, host: string, options: Options): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    lookup(process, host, options, (error, addressOrList, family) => {
+      if (error !== null) reject(error)
+      else if (Array.isArray(addressOrList)) resolve(addressOrList)
+      else resolve({ address: addressOrList, family })
+    })
+  })
+}
+
+/**
+ * Makes `node:dns` use the simulated names. `redirect` affects only calls from a simulated process, and passes that
+ * process before the call's own arguments.
+ */
 export function redirectDns(): void {
-  redirect(dns, 'lookup', (process, host: string, options: Options | Callback, done: Callback) =>
-    typeof options === 'function' ? lookup(process, host, {}, options) : lookup(process, host, options, done),
-  )
+  redirect(dns, 'lookup', (process, host: string, optionsOrCallback: Options | Callback, done: Callback) => {
+    if (typeof optionsOrCallback === 'function') lookup(process, host, {}, optionsOrCallback)
+    else lookup(process, host, optionsOrCallback, done)
+  })
+  redirect(dns.promises, 'lookup', lookupAsPromise)
 
-  redirect(
-    dns.promises,
-    'lookup',
-    async (process, host: string, options: Options) =>
-      new Promise((resolve, reject) => {
-        lookup(process, host, options, (error, address, family) =>
-          error === null ? resolve(Array.isArray(address) ? address : { address, family }) : reject(error),
-        )
-      }),
-  )
+  refuseNameServerQueries()
+}
 
+/** `resolve4`, `reverse` and the like would ask a real name server, so calling one of them fails the simulation. */
+function refuseNameServerQueries(): void {
   const remedy = 'Use dns.lookup, which knows the simulated members and processes'
   for (const owner of [dns, dns.promises, dns.Resolver.prototype, dns.promises.Resolver.prototype]) {
     const queries = Object.getOwnPropertyNames(owner).filter((key) => /^(resolve|reverse|lookupService)/.test(key))

@@ -6,44 +6,54 @@ import { replace } from './redirect.ts'
 import type { Original } from './redirect.ts'
 
 // Simulated processes may share an `EventEmitter` or an `EventTarget`, such as a test's fake of an external service.
-// Left alone, a listener would run in whichever process emits the event, even if its own is paused or has crashed. So
-// each listener on a shared object is wrapped in a `Delivery`, which runs it in the process that added it.
+// A listener normally runs inside the call that emits the event. So if process A emits, B's listener would run as part
+// of A, even if B is paused or has crashed.
+//
+// To prevent that, we patch the methods that add and remove listeners, and wrap each listener on a shared object in a
+// `Delivery`. The first part of this file does so for `EventEmitter`, and the second for `EventTarget`.
 
 /**
- * The running process, if it is the scenario or one of its processes. Undefined outside the simulation, and in a
- * member: members share no objects, so their listeners are left alone.
+ * The running process, if it runs the test's own code. Undefined outside the simulation, and also in a cluster member:
+ * members share no objects, so their listeners need no wrapping.
  */
 function userProcess(): Process | undefined {
   const process = running.getStore()
   return process?.runsUserCode === true ? process : undefined
 }
 
-/** Calls a listener in the process that added it. Create it in that process. */
+/** Calls a listener in the process that added it, whichever process emits the event. */
 class Delivery {
-  /** Set when the process removes the listener, which then does not get the events that a pause has delayed. */
-  isCanceled = false
   /**
-   * What is registered in place of the listener. It waits while the process is paused, and does nothing after its end.
+   * Set when the process removes the listener. Events that are still waiting for the end of a pause are then dropped.
    */
+  isCanceled = false
+  /** The function that is registered in place of the listener. */
   readonly deliver: Original
 
+  /** Must be called while `process` is running, because it captures the current asynchronous context. */
   constructor(process: Process, listener: Original) {
     const scope = new AsyncResource('SimulatedListener')
+    // Inside `deliver`, `this` is the emitter, so the field is read through this function.
     const isCanceled = (): boolean => this.isCanceled
 
     this.deliver = function (...values) {
       const call = (): unknown => listener.apply(this, values)
+
+      // The process is paused or has ended. `enter` makes the call when it resumes, or drops it.
       if (!process.canRun) {
         const callUnlessCanceled = (): unknown => isCanceled() || call()
         process.enter(callUnlessCanceled, scope)
         return undefined
       }
+
+      // The process has emitted the event itself.
       if (running.getStore() === process) return call()
 
+      // Another process has emitted the event, so switch to the listener's process for the duration of the call.
       try {
         return scope.runInAsyncScope(call)
       } catch (error) {
-        // `process.exit` throws to unwind the stack of its own process, which ends here.
+        // A simulated `process.exit` throws to unwind the stack. That error must not go on into the emitting process.
         if (process.isAlive) throw error
         return undefined
       }
@@ -51,30 +61,44 @@ class Delivery {
   }
 }
 
+// EventEmitter
+//
+// Most emitters, such as streams, are private to the process that created them, and their listeners are left alone. An
+// emitter counts as shared once a process other than its creator adds a listener or emits an event.
+
 /**
- * A listener, or a wrapper whose `listener` is the original. Node.js's `once` passes such a wrapper to `on`, and
- * `removeListener` finds it by that field.
+ * A listener, or a wrapper around one. By Node.js's convention, a wrapper has the original in its field `listener`, and
+ * `removeListener(original)` finds it by that field. `once` creates such a wrapper, and passes it to `on`.
  */
 type Listener = Original & { listener?: Original }
 
-/** A process's listener on a shared emitter. */
+/** One listener of one process on a shared emitter. As a `Handle`, it is told by `abandon` when the process ends. */
 interface Subscription extends Handle {
   readonly process: Process
   readonly event: string
+  /** What is registered on the emitter. */
   readonly wrapper: Listener
+  /** Stops the deliveries and forgets the subscription. The wrapper must still be removed from the emitter. */
   cancel(): void
 }
 
-/** The process that created each emitter. Most emitters are private to it, such as its streams. */
+/** The process that created each emitter. An emitter from outside the simulation has no entry. */
 const creators = new WeakMap<object, Process>()
 /** Only shared emitters have an entry. */
 const subscriptions = new WeakMap<object, Set<Subscription>>()
 /** The listeners that `subscribe` has created, which must not be wrapped again. */
 const wrappers = new WeakSet<object>()
 
-/** Wraps a listener only if its emitter is shared: if another process has created it, or emits its events. */
+/** Patches `EventEmitter`, so that listeners on shared emitters run in the process that added them. */
 export function isolateEmitters(): void {
-  const { prototype } = EventEmitter
+  recordCreators()
+  wrapAddedListeners()
+  cancelRemovedListeners()
+  detectEmitsByOtherProcesses()
+}
+
+/** Every emitter's constructor calls `EventEmitter.init`. */
+function recordCreators(): void {
   replace(
     EventEmitter,
     'init',
@@ -85,10 +109,12 @@ export function isolateEmitters(): void {
         original.call(this, options)
       },
   )
+}
 
+function wrapAddedListeners(): void {
   for (const name of ['on', 'addListener', 'prependListener']) {
     replace(
-      prototype,
+      EventEmitter.prototype,
       name,
       (original) =>
         function (this: EventEmitter, event: string, listener: Listener) {
@@ -98,14 +124,16 @@ export function isolateEmitters(): void {
         },
     )
   }
+}
 
+function cancelRemovedListeners(): void {
   for (const name of ['off', 'removeListener']) {
     replace(
-      prototype,
+      EventEmitter.prototype,
       name,
       (original) =>
         function (this: EventEmitter, event: string, listener: Listener) {
-          // Processes that run the same code may have added the same function.
+          // Processes that run the same code may have added the same function. Remove only the caller's own.
           const subscription = [...(subscriptions.get(this) ?? [])].findLast(
             (candidate) =>
               candidate.process === running.getStore() &&
@@ -117,45 +145,56 @@ export function isolateEmitters(): void {
         },
     )
   }
+}
 
+/**
+ * An emitter may look private until someone else emits on it. For example, a process calls a fake's `connect()`, which
+ * creates an emitter during that call, and another process later sends a message through it.
+ */
+function detectEmitsByOtherProcesses(): void {
   replace(
-    prototype,
+    EventEmitter.prototype,
     'emit',
     (original) =>
       function (this: EventEmitter, ...values: unknown[]) {
         const creator = creators.get(this)
         if (creator !== undefined) {
           const isFromAnotherProcess = (userProcess() ?? creator) !== creator
-          if (isFromAnotherProcess) share(creator, this, values[0] as string)
+          if (isFromAnotherProcess) wrapExistingListeners(creator, this, values[0] as string)
         }
         return original.apply(this, values)
       },
   )
 }
 
-/**
- * Wraps the listeners that the emitter's creator has added for this event. Another process is emitting it, so the
- * emitter is not private after all: a fake may have created it for its caller.
- */
-function share(creator: Process, emitter: EventEmitter, event: string): void {
+/** Wraps the listeners for this event that the creator added while the emitter still looked private. */
+function wrapExistingListeners(creator: Process, emitter: EventEmitter, event: string): void {
   // Edit Node.js's table of listeners in place. Removing and adding the listeners would emit events of its own.
   const events = Reflect.get(emitter, '_events') as Record<string, Listener | Listener[] | undefined>
   const listeners = events[event]
   if (listeners === undefined || [listeners].flat().every((listener) => wrappers.has(listener))) return
 
+  // `subscribe` must run in the listener's process, and we are in the emitting one.
   const wrap = (listener: Listener): Listener => running.run(creator, subscribe, creator, emitter, event, listener)
   if (Array.isArray(listeners)) Object.assign(listeners, listeners.map(wrap))
   else events[event] = wrap(listeners)
 }
 
-/** Returns a wrapper to register in place of the listener. It is removed when the process ends. */
+/**
+ * Returns a wrapper to register in place of the listener. An event then passes from the wrapper through a `Delivery`,
+ * which may delay it, to the listener. The wrapper is removed from the emitter when the process ends.
+ */
 function subscribe(process: Process, emitter: EventEmitter, event: string, listener: Listener): Listener {
+  // An invalid listener is passed on, so that Node.js throws its usual error.
   if (typeof listener !== 'function' || wrappers.has(listener)) return listener
 
+  // Only the wrappers that `once` creates have this field.
   const isOnce = listener.listener !== undefined
   const emitterSubscriptions = subscriptions.get(emitter) ?? new Set()
   const remove = (): unknown => EventEmitter.prototype.removeListener.call(emitter, event, wrapper)
 
+  // A `once` listener ends in two steps. It leaves the emitter as soon as the event is emitted, so that it gets no
+  // second one. Its subscription is canceled only at the delivery, because canceling would drop a delayed event.
   const delivery = new Delivery(process, function (...values) {
     if (isOnce) subscription.cancel()
     return listener.apply(this, values)
@@ -171,9 +210,13 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
     event,
     wrapper,
     description: 'a listener on a shared emitter',
-    // An emitter that another process has created stands for a connection, which keeps this process running. One from
-    // outside the simulation, such as `process.stdout`, does not.
-    hasRef: () => (creators.get(emitter) ?? process) !== process && emitter.rawListeners(event).includes(wrapper),
+    // Whether the listener keeps its process running. It does if another process has created the emitter, which then
+    // stands for a connection. It does not on the process's own emitter, or on a real one such as `process.stdout`.
+    hasRef: () => {
+      const creator = creators.get(emitter)
+      const isOfAnotherProcess = creator !== undefined && creator !== process
+      return isOfAnotherProcess && emitter.rawListeners(event).includes(wrapper)
+    },
     cancel() {
       delivery.isCanceled = true
       emitterSubscriptions.delete(subscription)
@@ -191,11 +234,16 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
   return wrapper
 }
 
+// EventTarget
+//
+// Here we do not tell private objects from shared ones. Every listener that the test's code adds is wrapped.
+
 type EventListener = Original | { handleEvent: Original }
 type EventOptions = boolean | { readonly capture?: boolean } | null | undefined
+/** Processes that run the same code may add the same function, so each process has its own delivery. */
 type Deliveries = Map<Process | undefined, Delivery>
 
-/** By target, listener, and type of event. Processes that run the same code may add the same function. */
+/** All deliveries: by target, then by listener, then by the key from `keyOf`, and finally by process. */
 const registered = new WeakMap<object, WeakMap<EventListener, Map<string, Deliveries>>>()
 
 /** An `EventTarget` tells two registrations of one listener apart by their type and their `capture` option. */
@@ -204,12 +252,15 @@ function keyOf(type: string, options: EventOptions): string {
   return `${type} ${capture === true}`
 }
 
-/** The process's delivery for this listener. Adding a listener twice must register the same function, so it is kept. */
+/**
+ * Finds or creates the process's delivery for this listener. An `EventTarget` ignores a function that is added a second
+ * time. For that to go on working, the second call must get the same delivery as the first.
+ */
 function deliveryOf(process: Process, target: object, key: string, listener: EventListener): Delivery {
-  const listeners = registered.get(target) ?? new WeakMap<EventListener, Map<string, Deliveries>>()
-  const types = listeners.get(listener) ?? new Map<string, Deliveries>()
-  const deliveries = types.get(key) ?? new Map<Process, Delivery>()
-  const existing = deliveries.get(process)
+  const byListener = registered.get(target) ?? new WeakMap<EventListener, Map<string, Deliveries>>()
+  const byKey = byListener.get(listener) ?? new Map<string, Deliveries>()
+  const byProcess = byKey.get(key) ?? new Map<Process, Delivery>()
+  const existing = byProcess.get(process)
   if (existing?.isCanceled === false) return existing
 
   const delivery = new Delivery(
@@ -217,16 +268,14 @@ function deliveryOf(process: Process, target: object, key: string, listener: Eve
     typeof listener === 'function' ? listener : (event) => listener.handleEvent(event),
   )
 
-  deliveries.set(process, delivery)
-  types.set(key, deliveries)
-  listeners.set(listener, types)
-  registered.set(target, listeners)
+  byProcess.set(process, delivery)
+  byKey.set(key, byProcess)
+  byListener.set(listener, byKey)
+  registered.set(target, byListener)
   return delivery
 }
 
-/**
- * Wraps every listener that the scenario or one of its processes adds to an `EventTarget`, such as an `AbortSignal`.
- */
+/** Patches `EventTarget`, and with it `AbortSignal`, so that listeners run in the process that added them. */
 export function isolateEventTargets(): void {
   replace(
     EventTarget.prototype,
@@ -234,7 +283,8 @@ export function isolateEventTargets(): void {
     (original) =>
       function (this: object, type: string, listener: EventListener, options: EventOptions) {
         const process = userProcess()
-        const isWrapped = process !== undefined && Object(listener) === listener
+        const isFunctionOrObject = Object(listener) === listener
+        const isWrapped = process !== undefined && isFunctionOrObject
         const added = isWrapped ? deliveryOf(process, this, keyOf(type, options), listener).deliver : listener
         original.call(this, type, added, options)
       },
@@ -249,7 +299,7 @@ export function isolateEventTargets(): void {
         const delivery = deliveries?.get(running.getStore())
 
         if (delivery === undefined) {
-          // The caller has not added this listener itself, so it is removed for every process that has.
+          // The caller has no wrapper of its own. Remove the plain listener, and the wrappers of all other processes.
           original.call(this, type, listener, options)
           for (const { deliver } of deliveries?.values() ?? []) original.call(this, type, deliver, options)
         } else {

@@ -8,6 +8,15 @@ import { onRestore } from './redirect.ts'
 import { setTimeoutIn } from './timers.ts'
 import type { Timer } from './timers.ts'
 
+// Node.js implements `fetch` with the library undici, which publishes the progress of each request on diagnostics
+// channels. This file listens to them for two purposes: to record each request in the simulation's timeline, and to
+// take over the request's timeouts. undici would run those on a single timer, shared by all simulated processes and
+// even by successive runs.
+
+/** What a request is waiting for: the headers of the response, or the next piece of its body. */
+type Phase = 'Headers' | 'Body'
+
+/** The fields that we use of undici's internal request object. */
 interface UndiciRequest {
   readonly origin: string | URL
   readonly method: string
@@ -25,60 +34,67 @@ interface Report {
   readonly error: unknown
 }
 
-/** Has the name, code and message of undici's error, whose class Node.js does not export. */
-export function timeoutError(phase: 'Connect' | 'Headers' | 'Body'): Error {
+/** Imitates undici's timeout error, with its name, code and message. Node.js does not export the real class. */
+export function timeoutError(phase: 'Connect' | Phase): Error {
   const fields = { name: `${phase}TimeoutError`, code: `UND_ERR_${phase.toUpperCase()}_TIMEOUT` }
   return Object.assign(new Error(`${phase} Timeout Error`), fields)
 }
 
 /**
- * A request of `fetch`, which Node.js implements with the library undici. Besides recording the request in the
- * timeline, this takes over its timeouts, which undici would run on one timer for all processes and seeds.
+ * One request of `fetch`. The base class records the request in the timeline, and this class adds the timeouts.
+ *
+ * The methods are called in this order: `useSocket` when the request is sent, `responded` when the headers arrive, and
+ * finally `completed` or `failed`. In between, the socket calls `record` for every piece of data.
  */
 class FetchCall extends HttpCall {
   private readonly process: Process
-  /** The request's own timeouts in milliseconds. Undefined means that of its undici client, and 0 means none. */
-  private readonly timeouts: Record<'Headers' | 'Body', number | undefined>
+  /** In milliseconds. 0 means no timeout, and undefined means that the undici client's default applies. */
+  private readonly timeouts: Record<Phase, number | undefined>
   private socket: Duplex | undefined
   private timer: Timer | undefined
 
   constructor(process: Process, request: UndiciRequest) {
-    super(process, request.method, `${String(request.origin).replace(/\/$/, '')}${request.path}`)
+    const origin = String(request.origin).replace(/\/$/, '')
+    super(process, request.method, `${origin}${request.path}`)
     this.process = process
     this.timeouts = { Headers: request.headersTimeout, Body: request.bodyTimeout }
   }
 
-  override uses(socket: Duplex): void {
-    super.uses(socket)
+  override useSocket(socket: Duplex): void {
+    super.useSocket(socket)
     this.socket = socket
     this.startTimeout('Headers')
   }
 
   responded(status: number): void {
-    // An informational response is followed by the real one.
+    // A 1xx response is only informational, so we keep waiting for the headers of the real one.
     if (status < 200) return
 
     this.status = status
     this.startTimeout('Body')
   }
 
-  /** Replaces the running timeout with that for the response's headers, or for the next data of its body. */
-  private startTimeout(phase: 'Headers' | 'Body'): void {
+  /** Stops the timeout of the previous phase, and starts that of this one. */
+  private startTimeout(phase: Phase): void {
     const { socket } = this
     this.timer?.close()
     if (socket === undefined) return
 
+    // undici attaches its client to the socket. The client keeps its defaults in "headers timeout" and "body timeout".
     const client = hiddenField(socket, 'client') as object
     const delay = this.timeouts[phase] ?? (hiddenField(client, `${phase.toLowerCase()} timeout`) as number)
 
-    // If there is unread data, the program is slow and not the server, so the timeout starts over.
-    const expire = (): unknown =>
-      socket.readableLength > 0 ? this.timer?.refresh() : socket.destroy(timeoutError(phase))
+    const expire = (): void => {
+      // Unread data means that the server has answered, and the program is slow to read. The timeout then starts over.
+      if (socket.readableLength > 0) this.timer?.refresh()
+      else socket.destroy(timeoutError(phase))
+    }
     if (delay > 0) this.timer = setTimeoutIn(this.process, expire, delay).unref()
   }
 
   override record(direction: 'sent' | 'received', data: Buffer): void {
     super.record(direction, data)
+    // The timeouts limit silence, so any data restarts the timer.
     this.timer?.refresh()
   }
 
@@ -106,16 +122,17 @@ export function observeFetches(): void {
     const process = running.getStore()
     if (process === undefined) return
 
-    // A request with an upgrade is a WebSocket's handshake. It is not recorded, because undici does not report its end.
+    // A request with an upgrade is the handshake of a WebSocket. undici does not report its end, so it gets no call.
     if (request.upgrade === null) calls.set(request, new FetchCall(process, request))
 
-    // The `FetchCall` has read the timeouts, so undici's own are turned off.
+    // Turn off undici's own timeouts. This must come after the `FetchCall` has copied their values.
     request.headersTimeout = 0
     request.bodyTimeout = 0
   })
 
-  on('client:sendHeaders', ({ request, socket }) => calls.get(request)?.uses(socket))
+  on('client:sendHeaders', ({ request, socket }) => calls.get(request)?.useSocket(socket))
   on('request:headers', ({ request, response }) => calls.get(request)?.responded(response.statusCode))
+  // undici publishes "trailers" at the end of every response, even if it has none.
   on('request:trailers', ({ request }) => calls.get(request)?.completed())
   on('request:error', ({ request, error }) => calls.get(request)?.failed(error))
 }

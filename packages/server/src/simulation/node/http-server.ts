@@ -4,23 +4,38 @@ import { hiddenField } from './hidden-field.ts'
 import { freeParsersAtExit } from './http-parsers.ts'
 import { redirectMethod } from './redirect.ts'
 
-/** Node.js's native list of the parsers of a server's connections. */
-type Connections = Record<'all' | 'idle', () => { readonly socket: unknown }[]>
-
-/** `http.Server` runs Node.js's own code on simulated sockets, apart from what depends on the real clock or heap. */
+/**
+ * In a simulated process, `http.Server` runs Node.js's own code on simulated sockets. A few parts of that code depend
+ * on the real clock or on memory addresses, so a run could not be replayed. This function replaces those parts.
+ */
 export function redirectHttpServer(): void {
+  observeServerEvents()
+  simulateDateHeader()
+}
+
+function observeServerEvents(): void {
   redirectMethod(http.Server.prototype, 'emit', ({ process, self, original }, event: string, ...values: object[]) => {
-    if (event === 'connection' && values[0] !== undefined) freeParsersAtExit(process, values[0])
+    const [socket] = values
+    if (event === 'connection' && socket !== undefined) freeParsersAtExit(process, socket)
 
     try {
       return original(event, ...values)
     } finally {
-      if (event === 'listening') makeDeterministic(process, self)
+      // Node.js creates the timer and the list of connections in its own `listening` listener, so we come after it.
+      if (event === 'listening') {
+        stopTimeoutChecks(self)
+        listConnectionsInOpeningOrder(process, self)
+      }
     }
   })
+}
 
-  // Node.js caches the Date header, and refreshes it with a real timer. So let it build the headers without a date, and
-  // then add the simulated one.
+/**
+ * Node.js caches the text of the Date header, and refreshes it with a real timer. To bypass that cache, we let Node.js
+ * format the headers without a date, and then append the simulated one.
+ */
+function simulateDateHeader(): void {
+  // `_storeHeader` formats all headers into the string `_header`, which ends with a blank line.
   redirectMethod(http.OutgoingMessage.prototype, '_storeHeader', ({ self, original }, ...values) => {
     const { sendDate } = self
     self.sendDate = false
@@ -35,22 +50,31 @@ export function redirectHttpServer(): void {
   })
 }
 
-/** Makes a server that has begun to listen independent of the real clock and of memory addresses. */
-function makeDeterministic(process: Process, server: http.Server): void {
-  // This timer would enforce `headersTimeout` and `requestTimeout` by the real clock.
+/** Stops the timer with which Node.js would enforce `headersTimeout` and `requestTimeout` by the real clock. */
+function stopTimeoutChecks(server: http.Server): void {
   clearInterval(hiddenField(server, 'http.server.connectionsCheckingInterval') as NodeJS.Timeout)
+}
 
+/** Node.js's native list of a server's connections. Each method returns the HTTP parsers of some of them. */
+type Connections = Record<'all' | 'idle', () => { readonly socket: unknown }[]>
+
+/**
+ * `server.close` destroys the connections in the order of the native list, which is sorted by memory address and so
+ * differs from run to run. This makes the list return them in the order in which they were opened.
+ */
+function listConnectionsInOpeningOrder(process: Process, server: http.Server): void {
   const connections = hiddenField(server, 'http.server.connections') as Connections
-  const native = Object.getPrototypeOf(connections) as Connections
-  // The native list is sorted by memory address, and `close` destroys the sockets in that order.
+  const nativeMethods = Object.getPrototypeOf(connections) as Connections
+
   for (const name of ['all', 'idle'] as const) {
     connections[name] = () => {
-      const parsers = native[name].call(connections)
+      const parsers = nativeMethods[name].call(connections)
+      // A process that has ended has no handles left to sort by.
       if (!process.isAlive) return parsers
 
-      // The process's handles are in the order in which they were opened.
-      const bySocket = new Map(parsers.map((parser) => [parser.socket, parser]))
-      return [...process.handles].flatMap((handle) => bySocket.get(handle) ?? [])
+      // Every simulated socket is in `process.handles`, a set that keeps the order of insertion.
+      const parserBySocket = new Map(parsers.map((parser) => [parser.socket, parser]))
+      return [...process.handles].flatMap((handle) => parserBySocket.get(handle) ?? [])
     }
   }
 }

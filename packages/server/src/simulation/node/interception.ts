@@ -17,18 +17,26 @@ import { keepReplacements, redirect, redirectMethod, replace, restoreOriginals }
 import { redirectSideEffects } from './side-effects.ts'
 import * as simulated from './timers.ts'
 
-/** The number of simulations that are running. They share the replacements. */
-let simulations = 0
+// A simulation runs ordinary Node.js programs, so it patches the functions through which they reach the real world.
+// Each patch first asks `running` which simulated process is calling. If there is none, as in the test runner, the
+// patch calls the original function.
+//
+// After patching a built-in module, `syncBuiltinESMExports` is needed for its named imports to see the change.
+
+/** Simulations may run concurrently. The first one installs the patches, and the last one removes them. */
+let activeSimulations = 0
 
 /**
- * Redirects the timers, clocks, random numbers, sockets and threads of simulated processes until the returned function
- * is called. All other code, such as the test runner, still reaches the original functions.
+ * Patches the timers, clocks, random numbers, sockets and threads for one simulation. Call the returned function when
+ * that simulation has ended.
  */
 export function intercept(): () => void {
-  simulations++
-  if (simulations === 1) {
-    // `interceptSavedFunctions` has done this before, but a test's mocks may have replaced those functions since.
+  activeSimulations++
+  if (activeSimulations === 1) {
+    // `interceptSavedFunctions`, below, has made this first call already, but a test's mocks may have replaced
+    // those functions since.
     redirectFunctions()
+
     redirectDefaultTimes()
     isolateProcesses()
     redirectIo()
@@ -40,42 +48,50 @@ export function intercept(): () => void {
   }
 
   return () => {
-    simulations--
-    if (simulations > 0) return
+    activeSimulations--
+    if (activeSimulations > 0) return
 
     restoreOriginals()
     realIoDetector.disable()
+    // An `AsyncLocalStorage` slows down promises for as long as it is enabled.
     running.disable()
     syncBuiltinESMExports()
   }
 }
 
 /**
- * Libraries save functions such as `Math.random` and `setTimeout` when they are loaded, so these are replaced early and
- * permanently. The replacements follow the simulation inside a simulated process, and call the original elsewhere.
+ * A library may save a reference to a function such as `Math.random` or `setTimeout` when it is loaded, long before any
+ * simulation starts. To catch calls through such references, this patches those functions early and permanently.
  */
 export function interceptSavedFunctions(): void {
-  if (simulations > 0) return
+  // `keepReplacements` makes all current patches permanent, so it must not run while a simulation has added its own.
+  if (activeSimulations > 0) return
 
   redirectFunctions()
   keepReplacements()
   syncBuiltinESMExports()
 }
 
+/** Patches the functions that a library may save. */
 function redirectFunctions(): void {
   redirectTimers()
   redirectClocks()
   redirectRandomness()
+
+  // The next two both wrap `fs.write`, and the later wrapper runs first. In this order, a write to standard output is
+  // handled as output, and never counts as a change to a real file.
   redirectSideEffects()
-  // This wraps `fs.write` again, so that a write to standard output is handled before it counts as a file change.
   redirectOutputDescriptors()
 }
 
+/** In the names below, `xIn(process, …)` is what `x(…)` does in that simulated process. */
 function redirectTimers(): void {
   for (const owner of [globalThis, timers]) {
     redirect(owner, 'setTimeout', simulated.setTimeoutIn)
     redirect(owner, 'setInterval', simulated.setIntervalIn)
     redirect(owner, 'setImmediate', simulated.setImmediateIn)
+
+    // Even a simulated process may hold a real timer, so these decide by their argument and not by their caller.
     for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate']) {
       replace(owner, name, (original) => (timer: unknown) => {
         const wasSimulated = simulated.clearTimer(running.getStore(), timer)
@@ -88,12 +104,14 @@ function redirectTimers(): void {
   redirect(timerPromises, 'setImmediate', simulated.yieldIn)
   redirect(timerPromises, 'setInterval', simulated.ticksIn)
   redirect(timerPromises.scheduler, 'yield', simulated.yieldIn)
-  redirect(timerPromises.scheduler, 'wait', (process, ms, options) =>
-    simulated.sleepIn(process, ms, undefined, options),
-  )
+  redirect(timerPromises.scheduler, 'wait', (process, ms, options) => {
+    const resolvedValue = undefined
+    return simulated.sleepIn(process, ms, resolvedValue, options)
+  })
   redirect(AbortSignal, 'timeout', simulated.timeoutSignalIn)
 
-  // Node.js 20 leaves a microtask's context before it reports the error, which then would not fail the seed.
+  // If a microtask throws, Node.js 20 leaves the microtask's context before it reports the error. We could then no
+  // longer tell which process it came from, and the simulation would not fail. So we catch the error ourselves.
   redirectMethod(globalThis, 'queueMicrotask', ({ process, original }, callback: () => void) =>
     original(() => {
       try {
@@ -114,17 +132,21 @@ function redirectRandomness(): void {
   redirect(crypto, 'randomUUID', randomUuidIn)
   if ('randomUUIDv7' in crypto) redirect(crypto, 'randomUUIDv7', timedUuidIn)
 
-  // Patch the prototype and not the object. `replicate()` wraps these methods on the prototype, and a property of the
-  // object itself would hide its wrappers.
+  // Patch the prototype and not the object. The library's `replicate()` wraps these two methods on the prototype too,
+  // and a property on the object itself would hide its wrappers.
   const web = Object.getPrototypeOf(crypto.webcrypto) as object
   redirect(web, 'randomUUID', randomUuidIn)
   redirect(web, 'getRandomValues', fillIn)
 }
 
-/** Sends an uncaught error to the simulated process that caused it, instead of to the test runner. */
+/**
+ * Node.js reports an uncaught error by emitting an event on the real `process`, where the test runner would get it. If
+ * a simulated process has caused the error, this sends it to that process instead.
+ */
 function redirectUncaughtErrors(): void {
   replace(process, 'emit', (original) => (event: unknown, ...values: unknown[]) => {
-    const culprit = event === 'unhandledRejection' || event === 'uncaughtException' ? running.getStore() : undefined
+    const isUncaughtError = event === 'unhandledRejection' || event === 'uncaughtException'
+    const culprit = isUncaughtError ? running.getStore() : undefined
     if (culprit === undefined) return original.call(process, event, ...values)
 
     const [error, promise] = values

@@ -16,7 +16,10 @@ import { refuseRealOperations } from './refusals.ts'
 import { startThreadIn } from './threads.ts'
 import { redirectZlib } from './zlib.ts'
 
-/** Simulates or refuses the I/O of simulated processes. `intercept` calls this before the first seed. */
+/**
+ * Patches Node.js so that the I/O of a simulated process is either simulated or refused. Code outside the simulation is
+ * not affected.
+ */
 export function redirectIo(): void {
   refuseRealOperations()
   redirectOutput()
@@ -27,21 +30,38 @@ export function redirectIo(): void {
   redirectHttpClient()
   redirectFetch()
   redirectZlib()
+  redirectDataDirectories()
+  disableLeaseRenewalThread()
+  redirectWorkers()
+}
 
-  // Members and `replicate()` keep their data on the machine's simulated disk.
+/**
+ * Cluster members and `replicate()` open their data directories through the object `dataDirectories`. This gives them
+ * a directory on the simulated disk of their machine.
+ */
+function redirectDataDirectories(): void {
   redirect(dataDirectories, 'lock', async (process, path: string) => machineOf(process).storage.lock(path, process))
+
+  // A simulated directory has no path in the real file system.
   redirect(dataDirectories, 'nativePath', () => undefined)
+}
 
-  // The client would renew its leases in a worker thread. If it does not find that thread's program, it renews them on
-  // the event loop, as it does in a bundled application.
+/**
+ * Synod's client normally renews its leases in a worker thread, which cannot be simulated. If the client does not find
+ * that thread's program, as in a bundled application, it renews them on the event loop. So we hide the program.
+ */
+function disableLeaseRenewalThread(): void {
   redirect(renewalProgram, 'find', () => undefined)
+}
 
+/** In a simulated process, `new Worker(source)` creates a simulated thread, or is refused. */
+function redirectWorkers(): void {
   const workers: ProxyHandler<Original> = {
-    construct: (original, values: [unknown], target) => {
+    construct: (original, args: [source: unknown], target) => {
       const process = running.getStore()
-      return process === undefined
-        ? (Reflect.construct(original, values, target) as object)
-        : startThreadIn(process, ...values)
+      if (process === undefined) return Reflect.construct(original, args, target) as object
+
+      return startThreadIn(process, ...args)
     },
   }
   replace(threads, 'Worker', (original) => new Proxy(original, workers))

@@ -6,9 +6,12 @@ import { redirectProperty, replace } from './redirect.ts'
 import type { Original } from './redirect.ts'
 
 /**
- * Simulated processes share one heap, so one can wake another through a promise or an event of a shared fake. This
- * ties such callbacks to the process that registered them: they wait while it is paused, and are dropped if it has
- * ended.
+ * All simulated processes share one JavaScript heap. If two of them use the same object, such as a test's fake
+ * database, one can wake the other by resolving a promise or emitting an event. The other's code would then run even
+ * though it is paused or has crashed.
+ *
+ * This function ties each such callback to the process that registered it. The callback waits while that process is
+ * paused, and is dropped if the process has ended.
  */
 export function isolateProcesses(): void {
   isolatePromises()
@@ -16,19 +19,23 @@ export function isolateProcesses(): void {
   isolateEventTargets()
 }
 
+// For promises, the plan is to wrap the callbacks that are passed to `then`. The difficulty is `await`: it calls `then`
+// only if the promise's `constructor` is not the native `Promise`. So we make promises report another constructor.
+
 const NativePromise = Promise
 
 /**
- * A stand-in for `Promise` in a user's process. It behaves the same and creates native promises. Only its identity
- * differs, which makes `await` call the `then` that `isolatePromises` has wrapped.
+ * That other constructor. It behaves exactly like `Promise` and creates native promises. Only its identity differs.
  */
 const PromiseAlias = function Promise(executor: unknown): unknown {
-  return Reflect.construct(NativePromise, [executor], new.target === PromiseAlias ? NativePromise : new.target)
+  // `new.target` is something else only when a subclass calls `super`, and the result must then be of that subclass.
+  const resultClass = new.target === PromiseAlias ? NativePromise : new.target
+  return Reflect.construct(NativePromise, [executor], resultClass)
 }
 PromiseAlias.prototype = NativePromise.prototype
 Object.setPrototypeOf(PromiseAlias, NativePromise)
 
-// `then` creates its result with the constructor's species, and is much faster if that is the native one.
+// `then` creates its result with `constructor[Symbol.species]`, and is much faster if that is the native `Promise`.
 Object.defineProperty(PromiseAlias, Symbol.species, {
   get(this: unknown): unknown {
     return this === PromiseAlias ? NativePromise : this
@@ -36,15 +43,16 @@ Object.defineProperty(PromiseAlias, Symbol.species, {
 })
 
 /**
- * Wraps the promise callbacks of processes from `world.process`. No fault hits the scenario itself, so it keeps native
- * promises, and with them its asynchronous stack traces.
+ * Wraps the promise callbacks of user processes, which are those that a test starts with `world.process`. The test's
+ * main function, the scenario, is never paused or crashed. It keeps native promises, and with them its asynchronous
+ * stack traces.
  */
 function isolatePromises(): void {
-  // `await` bypasses `then`, unless the promise's `constructor` is something other than the native one.
-  const alias = (process: Process, original: unknown): unknown =>
+  // The global `Promise` becomes the alias too, so that `promise.constructor === Promise` stays true.
+  const aliasInUserProcess = (process: Process, original: unknown): unknown =>
     process.isUserProcess && original === NativePromise ? PromiseAlias : original
-  redirectProperty(NativePromise.prototype, 'constructor', alias)
-  redirectProperty(globalThis, 'Promise', alias)
+  redirectProperty(NativePromise.prototype, 'constructor', aliasInUserProcess)
+  redirectProperty(globalThis, 'Promise', aliasInUserProcess)
 
   replace(
     NativePromise.prototype,
@@ -54,22 +62,25 @@ function isolatePromises(): void {
         const process = running.getStore()
         if (process?.isUserProcess !== true) return original.call(this, fulfilled, rejected)
 
-        return original.call(this, reactionIn(process, fulfilled), reactionIn(process, rejected))
+        return original.call(this, tieToProcess(process, fulfilled), tieToProcess(process, rejected))
       },
   )
 }
 
-/** Wraps a callback of `then`, so that it runs only when its process can. */
-function reactionIn(process: Process, reaction: unknown): unknown {
-  if (typeof reaction !== 'function') return reaction
-  const react = reaction as Original
+/** Wraps an argument of `then`, so that it runs only when its process can. */
+function tieToProcess(process: Process, argument: unknown): unknown {
+  if (typeof argument !== 'function') return argument
+  const callback = argument as Original
 
   return (value: unknown) => {
-    // The callback always runs if the real event loop has its turn. A test runner's module loader may wait for real I/O
-    // on behalf of a process, and would hang if its callback were dropped.
-    if (process.canRun || EventLoop.current === undefined) return react(value)
+    if (process.canRun) return callback(value)
 
+    // If no simulation is executing an event, real I/O has settled the promise. That happens when a test runner's
+    // module loader reads a file on behalf of a process. The loader would hang if its callback were dropped.
+    if (EventLoop.current === undefined) return callback(value)
+
+    // `enter` calls `resolve` when the process resumes, and never if the process has ended.
     const resumed = new NativePromise<void>((resolve) => process.enter(resolve))
-    return resumed.then(() => react(value))
+    return resumed.then(() => callback(value))
   }
 }

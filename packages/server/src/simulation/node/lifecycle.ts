@@ -7,54 +7,71 @@ import { perProcess } from './per-process.ts'
 import { redirect, redirectMethod, redirectProperty } from './redirect.ts'
 import { systemError } from './system-error.ts'
 
+// How a simulated process identifies itself, receives signals and ends.
+//
+// A simulation has three kinds of process: the cluster members, the scenario (the test's main function), and the user
+// processes that the scenario starts with `world.process`. In this file, a parameter named `process` is always a
+// simulated process, and hides Node.js's global of that name.
+
 /** The time from SIGTERM to SIGKILL, as in `docker stop`. */
 const graceMs = 10_000
 /** How often a process that was asked to stop is checked for having nothing left to do. */
 const idlePollMs = 10
 
 /**
- * The events of `process` that each simulated process has for itself. The simulation emits no `exit` event: a
- * library such as pino adds one listener for all its instances, which would close those of other processes too.
+ * Listeners for these events of the global `process` go to an emitter that belongs to the calling simulated process.
+ *
+ * `exit` is among them, but the simulation never emits it. A library such as pino adds a single `exit` listener for all
+ * its instances, so the exit of one simulated process would close the loggers of the others too.
  */
 const perProcessEvents = /^(SIG[A-Z\d]+|exit|beforeExit|uncaughtException|unhandledRejection)$/
 
+/** Returns a simulated process's own emitter for those events. */
 const eventsOf = perProcess(() => new EventEmitter())
 /** The processes whose grace period has begun. */
 const terminated = new WeakSet<Process>()
 
-/**
- * Gives each simulated process its own host name, process ID, signals and exit. In this file, a parameter named
- * `process` is the simulated process that makes the call, and hides Node.js's global one.
- */
+/** Gives each simulated process its own identity, signals and exit. Code outside the simulation sees no change. */
 export function redirectLifecycle(): void {
-  redirect(os, 'hostname', ({ host }) => host.name)
-  redirect(os, 'networkInterfaces', ({ host }) => ({
-    lo: [networkInterface('127.0.0.1', true)],
-    eth0: [networkInterface(host.address, false)],
-  }))
-  redirectProperty(process, 'pid', (process) => machineOf(process).pid)
-
-  const adders = ['on', 'once', 'addListener', 'prependListener', 'prependOnceListener'] as const
-  const others = ['off', 'removeListener', 'removeAllListeners', 'listeners', 'rawListeners', 'listenerCount'] as const
-  for (const name of [...adders, ...others, 'emit'] as const) {
-    redirectMethod(process, name, ({ process, self, original }, ...values: unknown[]) => {
-      if (!perProcessEvents.test(String(values[0]))) return original(...values)
-
-      const events = eventsOf(process)
-      const result: unknown = Reflect.apply(events[name], events, values)
-      return result === events ? self : result
-    })
-  }
-
+  redirectIdentity()
+  redirectProcessEvents()
   redirect(process, 'kill', killIn)
   redirect(process, 'exit', exitIn)
 }
 
-function networkInterface(address: string, internal: boolean): os.NetworkInterfaceInfo {
+function redirectIdentity(): void {
+  redirect(os, 'hostname', ({ host }) => host.name)
+  redirect(os, 'networkInterfaces', ({ host }) => ({
+    lo: [networkInterface('127.0.0.1', { internal: true })],
+    eth0: [networkInterface(host.address, { internal: false })],
+  }))
+  redirectProperty(process, 'pid', (caller) => machineOf(caller).pid)
+}
+
+function redirectProcessEvents(): void {
+  const adders = ['on', 'once', 'addListener', 'prependListener', 'prependOnceListener'] as const
+  const others = ['off', 'removeListener', 'removeAllListeners', 'listeners', 'rawListeners', 'listenerCount'] as const
+  for (const name of [...adders, ...others, 'emit'] as const) {
+    redirectMethod(process, name, ({ process: caller, self, original }, ...values: unknown[]) => {
+      const event = String(values[0])
+      if (!perProcessEvents.test(event)) return original(...values)
+
+      const events = eventsOf(caller)
+      const result: unknown = Reflect.apply(events[name], events, values)
+      // Methods such as `on` return their emitter for chaining, and the caller expects that to be the global `process`.
+      return result === events ? self : result
+    })
+  }
+}
+
+function networkInterface(address: string, { internal }: { internal: boolean }): os.NetworkInterfaceInfo {
   return { address, netmask: '255.0.0.0', family: 'IPv4', mac: '00:00:00:00:00:00', internal, cidr: `${address}/8` }
 }
 
-/** Sends SIGTERM. The process then ends when it exits, has nothing left to do, or has used up its grace period. */
+/**
+ * Stops a process as `docker stop` would. Without a SIGTERM listener, the process dies at once. With one, it runs on
+ * until it exits, has nothing left to do, or is killed at the end of the grace period.
+ */
 export function terminate(process: Process): void {
   if (!process.isAlive || terminated.has(process)) return
 
@@ -64,6 +81,7 @@ export function terminate(process: Process): void {
     return
   }
 
+  // `end` does nothing if the process has ended by then.
   process.loop.schedule.after(graceMs, () => {
     const handles = [...process.handles].filter((handle) => handle.hasRef())
     const open = new Set(handles.map((handle) => handle.description))
@@ -72,9 +90,13 @@ export function terminate(process: Process): void {
   sendSignal(process, 'SIGTERM')
 }
 
+/**
+ * Delivers a signal in a later event. SIGKILL ends the process, and so does any signal for which it has no listener.
+ */
 function sendSignal(process: Process, signal: string): void {
-  // A process "is held" while a timer or a socket keeps it running. As in Node.js, it exits when nothing does.
-  const exitIfIdle = (): void => (process.isHeld ? process.post(exitIfIdle, idlePollMs) : exit(process))
+  // A program often handles SIGTERM by closing its timers and sockets, and relies on Node.js to exit when none is left.
+  // We imitate that by polling.
+  const exitIfIdle = (): void => (process.hasOpenHandles ? process.post(exitIfIdle, idlePollMs) : exit(process))
   const asksToStop = signal === 'SIGTERM' || signal === 'SIGINT'
   machineOf(process).isStopping ||= asksToStop
 
@@ -86,6 +108,8 @@ function sendSignal(process: Process, signal: string): void {
 
     machineOf(process).site.timeline.note(process.host.name, `received ${signal}`)
     if (asksToStop) process.post(exitIfIdle, idlePollMs)
+
+    // As in Node.js, the listener gets the signal's name and its number.
     eventsOf(process).emit(signal, signal, Reflect.get(os.constants.signals, signal))
   })
 }
@@ -96,8 +120,8 @@ function killIn(process: Process, pid: number, signal: string | number = 'SIGTER
   // Signal 0 only tests that the process exists.
   if (signal === 0) return true
 
-  // The signal may be given by its name or its number.
-  const [name] = Object.entries(os.constants.signals).find((entry) => entry.includes(signal)) ?? []
+  const signals = Object.entries(os.constants.signals)
+  const [name] = signals.find(([signalName, number]) => signal === signalName || signal === number) ?? []
   if (name === undefined) throw systemError('kill', 'EINVAL')
   if (process.host.name === scenarioHost) throw new TypeError('the scenario cannot receive signals: use world.process')
 
@@ -105,7 +129,11 @@ function killIn(process: Process, pid: number, signal: string | number = 'SIGTER
   return true
 }
 
-/** `process.exit`. It throws so that it does not return. The errors of a process that has ended are ignored. */
+/**
+ * `process.exit`. The real function never returns, so this one always throws. In a user process the error is harmless:
+ * the process has ended by then, and its errors are ignored. In a member or the scenario, the call fails the
+ * simulation.
+ */
 function exitIn(process: Process, code?: number): never {
   const call = `process.exit(${code ?? ''}) was called in a simulation`
   if (process.isUserProcess) {
@@ -134,7 +162,9 @@ export function raiseRejection(process: Process, reason: unknown, promise: unkno
   }
 }
 
-/** Passes an uncaught exception to the process's handler. The seed fails if there is none, or if the handler throws. */
+/**
+ * Passes an uncaught exception to the process's handler. The simulation fails if there is no handler, or if it throws.
+ */
 export function raiseException(process: Process, error: unknown, origin = 'uncaughtException'): void {
   if (!hasHandler(process, 'uncaughtException')) {
     process.fail(error)
@@ -148,7 +178,9 @@ export function raiseException(process: Process, error: unknown, origin = 'uncau
   }
 }
 
-/** The scenario's handlers do not count, because they would hide its failed assertions. */
+/**
+ * Only user processes may handle uncaught errors. A handler in the scenario would hide the test's failed assertions.
+ */
 function hasHandler(process: Process, event: string): boolean {
   return process.isAlive && process.isUserProcess && eventsOf(process).listenerCount(event) > 0
 }

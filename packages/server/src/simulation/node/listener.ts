@@ -8,26 +8,30 @@ import { ReferencedObject } from './referenced.ts'
 import { Socket } from './socket.ts'
 import { systemError } from './system-error.ts'
 
-/** The fields through which a `net.Server` uses its listening socket. */
+// The server side of simulated TCP. The program keeps its real `net.Server`, so subclasses such as `http.Server` work.
+// Only the server's native listening socket, `_handle`, is replaced with a `Listener`.
+
+/** The internal fields of a `net.Server` that we use. */
 interface NodeServer extends Server {
+  /** Null unless the server is listening. */
   _handle: Listener | null
+  /** The number of open connections. */
   _connections: number
+  /** Whether `unref` was called before `listen`. */
   readonly _unref: boolean
   readonly allowHalfOpen: boolean
   readonly pauseOnConnect: boolean
   readonly keepAlive: boolean
   /** In seconds. */
   readonly keepAliveInitialDelay: number
+  /** Emits `close` if the server has stopped listening and has no connections left. */
   _emitCloseIfDrained(): void
 }
 
 /** The process that last listened with each server. A server at module level outlives its processes. */
 const lastProcesses = new WeakMap<Server, Process>()
 
-/**
- * A simulated listening socket. It takes the place of the native handle of a real `net.Server`, so that subclasses such
- * as `http.Server` work.
- */
+/** A simulated listening socket. It is open as long as it is among the `handles` of its process. */
 export class Listener extends ReferencedObject implements Handle {
   readonly address: string
   readonly port: number
@@ -48,11 +52,15 @@ export class Listener extends ReferencedObject implements Handle {
     return `port ${this.port}`
   }
 
+  /** `server.address()` calls this, and expects it to fill in `result`. */
   getsockname(result: Partial<AddressInfo>): void {
     Object.assign(result, { address: this.address, family: familyOf(this.address), port: this.port })
   }
 
-  /** The kernel accepts a connection even while the process is paused. */
+  /**
+   * A client has connected to `address`. This creates the server's end of the connection at once, because a kernel
+   * accepts connections even while the process is paused. The program is told when it next runs.
+   */
   accept(client: Socket, address: string): void {
     const { process, server } = this
     const socket = new Socket(process, this.port, server.allowHalfOpen)
@@ -60,24 +68,30 @@ export class Listener extends ReferencedObject implements Handle {
     socket.localAddress = address
     if (isLoopback(address)) client.localAddress = address
 
-    socket.join(client, client.process.host)
-    client.join(socket, client.process.host)
+    const opener = client.process.host
+    socket.join(client, opener)
+    client.join(socket, opener)
 
-    process.post(() => {
-      const isFull = typeof server.maxConnections === 'number' && server._connections >= server.maxConnections
-      if (server._handle !== this || isFull) {
-        socket.destroy()
-        return
-      }
+    process.post(() => this.handToServer(socket))
+  }
 
-      server._connections++
-      socket.once('close', () => {
-        server._connections--
-        server._emitCloseIfDrained()
-      })
-      if (server.pauseOnConnect) socket.pause()
-      server.emit('connection', socket)
+  /** Does what `net.Server` does with a new connection. */
+  private handToServer(socket: Socket): void {
+    const { server } = this
+    const hasStoppedListening = server._handle !== this
+    const isFull = typeof server.maxConnections === 'number' && server._connections >= server.maxConnections
+    if (hasStoppedListening || isFull) {
+      socket.destroy()
+      return
+    }
+
+    server._connections++
+    socket.once('close', () => {
+      server._connections--
+      server._emitCloseIfDrained()
     })
+    if (server.pauseOnConnect) socket.pause()
+    server.emit('connection', socket)
   }
 
   close(): void {
@@ -95,7 +109,10 @@ export function listenersAt(process: Process, port: number): Listener[] {
   return listeners.filter((listener) => listener.port === port)
 }
 
-/** Whether a socket that is bound to `bound` receives the connections to `address`. */
+/**
+ * Whether a socket that is bound to the address `bound` receives the connections to `address`. The wildcard `::`
+ * receives all, and `0.0.0.0` those over IPv4.
+ */
 export function covers(bound: string, address: string): boolean {
   return bound === address || bound === '::' || (bound === '0.0.0.0' && familyOf(address) === 'IPv4')
 }
@@ -107,39 +124,40 @@ function bind(process: Process, server: NodeServer, host: string, port: number):
 
   const failure = (code: string, reason: string): Error =>
     systemError('listen', code, `: ${reason} ${address}:${port}`, { address, port })
-  if (!isWildcard(address) && !isLoopback(address) && address !== process.host.address)
-    return failure('EADDRNOTAVAIL', 'address not available')
+  const isOnThisMachine = isWildcard(address) || isLoopback(address) || address === process.host.address
+  if (!isOnThisMachine) return failure('EADDRNOTAVAIL', 'address not available')
 
-  const chosen = port === 0 ? machineOf(process).freePort() : port
+  const chosen = port === 0 ? machineOf(process).nextEphemeralPort() : port
   const overlaps = (other: Listener): boolean => covers(other.address, address) || covers(address, other.address)
   if (!listenersAt(process, chosen).some(overlaps)) return new Listener(process, server, address, chosen)
 
-  // The address is taken. If any port will do, try the next one.
+  // The port is taken. If any port will do, try again: each call draws the next ephemeral port.
   return port === 0 ? bind(process, server, host, 0) : failure('EADDRINUSE', 'address already in use')
 }
 
-/** `server.listen`. */
-export function listenIn(process: Process, given: Server, values: readonly unknown[]): Server {
-  const server = given as NodeServer
-  const { host = '::', port, signal, listener } = readArguments(process, values)
+/** What `server.listen(...values)` does in a simulated process. */
+export function listenIn(process: Process, netServer: Server, values: readonly unknown[]): Server {
+  const server = netServer as NodeServer
+  const { host = '::', port, signal, listener: onListening } = readArguments(process, values)
   if (server.listening) {
     const error = new Error('the server is already listening. In a simulation, each process must create its own')
     throw Object.assign(error, { code: 'ERR_SERVER_ALREADY_LISTEN' })
   }
 
-  // The connections of an earlier process ended with it, without the `close` events that would have counted them down.
+  // If an earlier process used this server and crashed, its connections never emitted `close` and are still counted.
   if (lastProcesses.get(server) !== process) server._connections = 0
   lastProcesses.set(server, process)
-  if (listener !== undefined) server.once('listening', listener)
+  if (onListening !== undefined) server.once('listening', onListening)
 
-  const bound = bind(process, server, host, port)
-  if (bound instanceof Listener) {
-    server._handle = bound
+  // As in Node.js, the outcome is reported in a later event. The program may have closed the server by then.
+  const listenerOrError = bind(process, server, host, port)
+  if (listenerOrError instanceof Listener) {
+    server._handle = listenerOrError
     process.post(() => {
-      if (server._handle === bound) server.emit('listening')
+      if (server._handle === listenerOrError) server.emit('listening')
     })
   } else {
-    process.post(() => server.emit('error', bound))
+    process.post(() => server.emit('error', listenerOrError))
   }
 
   if (signal?.aborted === true) server.close()

@@ -6,32 +6,36 @@ import { scenarioHost } from '../os/speeds.ts'
 import { outside } from './outside.ts'
 import { redirectMethod } from './redirect.ts'
 
+// Where the output of a simulated process goes. The timeline is the log of events that a failed simulation prints, and
+// the scenario is the test's main function.
+//
+//   The scenario, by any means:             really printed, and not in the timeline
+//   Another process, through `console`:     in the timeline, and also really printed, for debugging
+//   Another process, to stdout or stderr:   only in the timeline, or a logger would print every line of every run
+
 type Data = string | Uint8Array
 
-/**
- * Sends what a simulated process prints to the timeline. Calls of `console` are also really printed, for debugging.
- * Writes to `stdout` and `stderr` are not, because a logger would print every line of every seed. What the scenario
- * itself prints is really printed, and stays out of the timeline.
- */
+/** Redirects `console`, `process.stdout` and `process.stderr` for calls from a simulated process. */
 export function redirectOutput(): void {
   for (const name of ['log', 'info', 'warn', 'error', 'debug', 'trace', 'dir', 'table']) {
     redirectMethod(console, name, ({ process, original }, ...values) => {
-      if (process.host.name !== scenarioHost) log(process, format(...values))
-      // A test runner's console sends its output with real timers and messages.
+      if (process.host.name !== scenarioHost) addToTimeline(process, format(...values))
+      // A test runner's console uses real timers and messages, so it must run outside the simulation.
       outside(() => original(...values))
     })
   }
 
   for (const stream of [process.stdout, process.stderr]) {
     redirectMethod(stream, 'write', ({ process }, data: Data, ...rest) => {
-      write(process, stream, data)
-      complete(rest.at(-1))
+      routeOutput(process, stream, data)
+      // The callback is always the last argument. True tells the writer that it need not wait for `drain`.
+      callBack(rest.at(-1))
       return true
     })
   }
 }
 
-/** Loggers such as pino write to the file descriptors of standard output and standard error. */
+/** Loggers such as pino bypass the streams, and call `fs` with the file descriptors 1 and 2. This redirects those. */
 export function redirectOutputDescriptors(): void {
   const streams = new Map<unknown, NodeJS.WriteStream>([
     [1, process.stdout],
@@ -43,40 +47,47 @@ export function redirectOutputDescriptors(): void {
       const stream = streams.get(fd)
       if (stream === undefined) return original(fd, data, ...rest)
 
+      // For a buffer, the optional numeric arguments select the part to write.
       const [offset, length] = rest.filter((value) => typeof value === 'number')
       const part = typeof data === 'string' ? data : data.subarray(offset).subarray(0, length)
+      routeOutput(process, stream, part)
 
-      write(process, stream, part)
-      complete(rest.at(-1), Buffer.byteLength(part), data)
-      return Buffer.byteLength(part)
+      // `write` reports the count to its callback, and `writeSync` returns it.
+      const bytesWritten = Buffer.byteLength(part)
+      callBack(rest.at(-1), bytesWritten, data)
+      return bytesWritten
     })
   }
 
+  // There is nothing to sync for simulated output.
   redirectMethod(fs, 'fsync', ({ original }, fd: unknown, done) =>
-    streams.has(fd) ? complete(done) : original(fd, done),
+    streams.has(fd) ? callBack(done) : original(fd, done),
   )
 }
 
 /**
- * Reports a write as complete to its callback, if it has one. This happens within the same simulated event: if a crash
- * came in between, a logger at module level would wait forever.
+ * Tells a write's callback, if there is one, that the write has succeeded. `nextTick` keeps this within the current
+ * simulated event. In a later event, the process might have crashed, and a logger at module level, which outlives the
+ * process, would wait for its callback forever.
  */
-function complete(callback: unknown, ...results: unknown[]): void {
+function callBack(callback: unknown, ...results: unknown[]): void {
   if (typeof callback === 'function') process.nextTick(callback, null, ...results)
 }
 
-function write(process: Process, stream: NodeJS.WriteStream, data: Data): void {
+function routeOutput(process: Process, stream: NodeJS.WriteStream, data: Data): void {
   if (process.host.name === scenarioHost) outside(() => stream.write(data))
-  else for (const line of Buffer.from(data).toString().split('\n')) log(process, line)
+  else for (const line of Buffer.from(data).toString().split('\n')) addToTimeline(process, line)
 }
 
 /**
- * The top-level fields of a JSON log line that are left out. The timeline has the time and the host, and pino read the
- * real host name and process ID when it was loaded. The lookbehind at the end rules out fields of nested objects.
+ * Matches the fields `time`, `pid` and `hostname` of a JSON log line, which we remove. The timeline shows the time and
+ * the host anyway, and pino's values are wrong: it read the real host name and process ID when it was loaded.
+ *
+ * The lookbehind at the end allows only one `{` before the match, so fields of nested objects are kept.
  */
 const redundantFields = /"(?:time|pid|hostname)":(?:\d+|"[^"]*"),(?<=^\{[^{]*)/g
 
-function log(process: Process, line: string): void {
+function addToTimeline(process: Process, line: string): void {
   if (line === '') return
 
   const text = (): string => stripVTControlCharacters(line).replaceAll(redundantFields, '')

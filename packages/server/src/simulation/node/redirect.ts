@@ -2,14 +2,21 @@ import { running } from '../os/process.ts'
 import type { Process } from '../os/process.ts'
 import { checkTurn } from './real-io.ts'
 
-// The tools with which a simulation patches Node.js. `replace` wraps a function for every caller. The `redirect`
-// functions change only what a simulated process sees, so the test runner and other tests keep the originals.
+// The tools with which a simulation patches Node.js:
+//
+// - `replace` swaps a function for every caller.
+// - `redirect`, `redirectMethod` and `redirectProperty` change only what a simulated process sees. They ask `running`
+//   for the current simulated process, and fall back to the original if there is none, as in the test runner.
+//
+// `restoreOriginals` removes the patches again.
 
+/** A function that is being patched. */
 export type Original = (this: unknown, ...values: unknown[]) => unknown
 
+/** One function for each patch, which undoes it. The oldest is first. */
 const restorers: (() => void)[] = []
 
-/** Undoes every `replace` and `redirect` since the last `keepReplacements`. */
+/** Undoes all patches but the permanent ones. It goes backwards, because a function may have been patched twice. */
 export function restoreOriginals(): void {
   for (const restore of restorers.splice(0).toReversed()) restore()
 }
@@ -19,7 +26,7 @@ export function onRestore(restore: () => void): void {
   restorers.push(restore)
 }
 
-/** Makes the replacements so far permanent. */
+/** Makes all current patches permanent, by forgetting how to undo them. */
 export function keepReplacements(): void {
   restorers.length = 0
 }
@@ -31,8 +38,8 @@ function define(owner: object, name: string, descriptor: PropertyDescriptor): vo
 
   restorers.push(() => {
     const current = Object.getOwnPropertyDescriptor(owner, name)
-    // If someone else has changed the property since, leave it. `before` may be a mock that the test has removed in the
-    // meantime, as its hooks do after a timeout, and must not come back.
+    // If someone else has changed the property since our patch, leave it alone. For example, `before` may be a test's
+    // mock. If that test times out, its cleanup puts the real function back, and we must not bring the mock back.
     if (current?.value !== descriptor.value) return
 
     if (before === undefined) Reflect.deleteProperty(owner, name)
@@ -45,7 +52,10 @@ export function replace(owner: object, name: string, wrap: (original: Original) 
   define(owner, name, { value: wrap(Reflect.get(owner, name) as Original), writable: true })
 }
 
-/** In a simulated process, reading this own property returns the result of `substitute`. */
+/**
+ * When a simulated process reads the property, it gets the result of `substitute`, which receives the real value. The
+ * property must be defined on `owner` itself, and not inherited.
+ */
 export function redirectProperty(
   owner: object,
   name: string,
@@ -58,6 +68,7 @@ export function redirectProperty(
       const process = running.getStore()
       return process === undefined ? original : substitute(process, original)
     },
+    // An assignment creates an ordinary property on the receiver, as it would without our getter.
     set(this: object, value: unknown): void {
       Object.defineProperty(this, name, { value, writable: true, configurable: true })
     },
@@ -65,8 +76,10 @@ export function redirectProperty(
 }
 
 /**
- * In a simulated process, calls of the function go to `substitute`, with the process before their own arguments. The
- * seed fails if something outside the simulation has resumed the process (`checkTurn`).
+ * Sends a simulated process's calls of the function to `substitute(process, ...arguments)`.
+ *
+ * It also checks that the process is running during an event of its simulation. If real I/O has resumed it instead, the
+ * run could not be replayed, and `checkTurn` fails the simulation.
  */
 export function redirect(
   owner: object,
@@ -87,8 +100,8 @@ export function redirect(
 }
 
 /**
- * In a simulated process, calls of the method go to `substitute`, which also gets the receiver, and the original method
- * bound to it. Unlike `redirect`, this does not call `checkTurn`.
+ * Like `redirect`, for a substitute that also needs the receiver of the call (`self`) or the original method, which is
+ * bound to that receiver. Unlike `redirect`, this does not call `checkTurn`.
  */
 export function redirectMethod<Owner extends object>(
   owner: Owner,
@@ -106,7 +119,10 @@ export function redirectMethod<Owner extends object>(
   })
 }
 
-/** Keeps the name and length, and properties such as `hrtime.bigint` and the one that `util.promisify` looks for. */
+/**
+ * Makes a wrapper look like the original function. It copies the name and length, and inherits all other properties,
+ * such as `hrtime.bigint`, or the symbol that `util.promisify` looks for on `setTimeout`.
+ */
 function withPropertiesOf(original: Original, wrapper: object): object {
   Object.defineProperties(wrapper, { name: { value: original.name }, length: { value: original.length } })
   return Object.setPrototypeOf(wrapper, original) as object

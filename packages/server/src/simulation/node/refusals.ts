@@ -10,14 +10,15 @@ export function refuseTls(process: Process): never {
   return refuseRealIo(process, 'TLS, which is not simulated', 'Use http:// or plain TCP in the test')
 }
 
-/** Makes a call of this function fail the seed. `what` and `remedy` go into the error message. */
+/** If a simulated process calls `owner[name]`, the simulation fails. `what` and `remedy` go into the error message. */
 function refuse(owner: object, name: string, what: string, remedy?: string): void {
   redirect(owner, name, (process) => refuseRealIo(process, what, remedy))
 }
 
 /**
- * Makes TLS, HTTP/2, child processes and Web Crypto fail the seed if a simulated process uses them. `realIoDetector`
- * catches other real I/O, but only once it has started. These calls are refused before they have an effect.
+ * TLS, HTTP/2, child processes and Web Crypto cannot be simulated. This makes the simulation fail as soon as one of its
+ * processes tries to use them, before the call has any effect. Other real I/O is left to `realIoDetector`, which only
+ * notices an operation after it has started.
  */
 export function refuseRealOperations(): void {
   redirect(tls, 'connect', refuseTls)
@@ -27,8 +28,8 @@ export function refuseRealOperations(): void {
   for (const name of ['connect', 'createServer']) refuse(http2, name, `http2.${name}()`, 'Use HTTP/1.1 in the test')
   refuse(childProcess.ChildProcess.prototype, 'spawn', 'a child process')
 
-  // These complete in a thread pool. On recent versions of Node.js, `realIoDetector` cannot tell them from synchronous
-  // cryptography, which is allowed.
+  // The methods of `subtle` complete in a thread pool, in real time. We cannot leave them to the detector: on recent
+  // versions of Node.js, they look to it like synchronous cryptography, which is allowed.
   const { subtle } = crypto.webcrypto
   for (const name of Object.keys(Object.getPrototypeOf(subtle) as object))
     refuse(subtle, name, `crypto.subtle.${name}()`, 'Use the synchronous functions of node:crypto, such as createHash')

@@ -5,12 +5,19 @@ import type { Process } from '../os/process.ts'
 import { refuseRealIo } from './real-io.ts'
 import { redirect, redirectMethod } from './redirect.ts'
 
-// What happens if a simulated process changes real files or runs real programs. A synchronous call takes no simulated
-// time, so it is let through to the real machine, and recorded for a warning. An asynchronous one would complete in
-// real time, so it fails the seed before it has an effect.
+// Files and child processes are not simulated. If a simulated process changes a file or runs a program, there are two
+// cases:
+//
+// - A synchronous call takes no simulated time, so it cannot disturb the order of events. It goes through to the real
+//   machine, and is recorded so that the user can be warned.
+// - An asynchronous call would complete in real time, and the run could not be replayed. It fails the simulation before
+//   it has an effect.
 
 /**
- * The functions of `fs` that can change a file. The others are left alone: `import()` uses them, and caches failures.
+ * Matches the functions of `fs` that can change a file, with or without `Sync`. The exception is `openSync`, which is
+ * handled separately, because its flags tell whether it writes.
+ *
+ * Functions that only read are left alone. `import()` uses them, and would cache the failure if we refused one.
  */
 const fileChanges =
   /^(open$|(writeFile|appendFile|writev?|f?truncate|copyFile|cp|rename|rm|rmdir|(un|sym)?link|mkdir|mkdtemp(Disposable)?|[fl]?(chmod|chown|utimes))(Sync)?$)/
@@ -23,6 +30,7 @@ export function redirectSideEffects(): void {
     recordCalls(childProcess, name, `child_process.${name}()`)
 
   for (const owner of [fs, fs.promises]) {
+    // Some names, such as `lchmod`, are listed on every platform, but undefined on most.
     const changes = Object.keys(owner).filter(
       (name) => fileChanges.test(name) && Reflect.get(owner, name) !== undefined,
     )
@@ -44,6 +52,7 @@ function opensForWriting(flags: string | number | undefined): boolean {
   return /[wa+]/.test(flags ?? 'r')
 }
 
+/** Lets the function run as usual, but records a call from a simulated process under the description `call`. */
 function recordCalls(owner: object, name: string, call: string): void {
   redirectMethod(owner, name, ({ process, original }, ...values) => {
     record(process, call)
@@ -51,7 +60,7 @@ function recordCalls(owner: object, name: string, call: string): void {
   })
 }
 
-/** Only a host's first call is recorded, because a logger would fill the timeline. */
+/** Notes the side effect for the report. Only each machine's first one counts, or a logger would fill the timeline. */
 function record(process: Process, call: string): void {
   const { sideEffects, timeline } = machineOf(process).site
   const { name } = process.host

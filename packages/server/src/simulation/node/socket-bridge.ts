@@ -18,77 +18,94 @@ const fields = [
 ] as const
 
 /**
- * Makes `outer`, a real `net.Socket` that a program has constructed itself, send and receive through `inner`, a
- * simulated one. Writes and settings go from `outer` to `inner`, and data and events go the other way.
+ * A program may construct a `net.Socket` itself, and connect it later. We cannot swap that object for a simulated
+ * socket, because the program already holds it. Instead, this makes the real socket a facade for a simulated one:
+ * writes and settings go from `real` to `simulated`, and data and events come back the other way.
  */
-export function bridge(outer: net.Socket, inner: Socket): void {
-  // A socket that has closed may connect again.
-  if (outer.destroyed) (outer as net.Socket & { _undestroy(): void })._undestroy()
-  // Node.js overrides `write` when the peer ends the previous connection.
-  Reflect.deleteProperty(outer, 'write')
+export function bridge(real: net.Socket, simulated: Socket): void {
+  resetForReuse(real)
 
-  for (const name of fields) Object.defineProperty(outer, name, { get: () => inner[name], configurable: true })
-  copyKeepAlive(outer, inner)
+  for (const name of fields) Object.defineProperty(real, name, { get: () => simulated[name], configurable: true })
+  copyKeepAlive(real, simulated)
+  forwardCalls(real, simulated)
+  forwardEvents(simulated, real)
+}
 
-  // Replace the methods that would use a native handle. `chained` makes one that returns the socket, as `ref` must.
+/** A socket may connect again after it has closed. This removes what its previous connection has left behind. */
+function resetForReuse(real: net.Socket): void {
+  if (real.destroyed) (real as net.Socket & { _undestroy(): void })._undestroy()
+
+  // When the peer ends a connection, Node.js gives the socket its own `write` method, which only reports an error.
+  Reflect.deleteProperty(real, 'write')
+}
+
+/** Replaces each method of the real socket that would use a native handle. */
+function forwardCalls(real: net.Socket, simulated: Socket): void {
+  // Makes a method that returns the socket, for chaining.
   const chained = (call: () => unknown) => (): net.Socket => {
     call()
-    return outer
+    return real
   }
-  Object.assign(outer, {
+
+  Object.assign(real, {
     connecting: true,
+    // Without `_writev`, the stream passes each chunk to `_write`.
     _writev: null,
-    _write: (chunk: Buffer | string, encoding: BufferEncoding, done: Done) => inner.write(chunk, encoding, done),
-    _final: (done: Done) => inner.end(done),
-    _read: () => inner.resume(),
+    _write: (chunk: Buffer | string, encoding: BufferEncoding, done: Done) => simulated.write(chunk, encoding, done),
+    _final: (done: Done) => simulated.end(done),
+    _read: () => simulated.resume(),
     _destroy(error: Error | null, done: Done) {
-      Object.assign(outer, { connecting: false })
-      inner.destroy()
+      Object.assign(real, { connecting: false })
+      simulated.destroy()
       done(error)
-      inner.process.post(() => outer.emit('close', error !== null))
+      // As in Node.js, `close` comes in a later event, and says whether there was an error.
+      simulated.process.post(() => real.emit('close', error !== null))
     },
-    address: () => inner.address(),
-    ref: chained(() => inner.ref()),
-    unref: chained(() => inner.unref()),
+    address: () => simulated.address(),
+    ref: chained(() => simulated.ref()),
+    unref: chained(() => simulated.unref()),
     resetAndDestroy() {
-      inner.resetAndDestroy()
-      return outer.destroy()
+      simulated.resetAndDestroy()
+      return real.destroy()
     },
     setKeepAlive(...values: [enable?: boolean, initialDelay?: number]) {
-      net.Socket.prototype.setKeepAlive.apply(outer, values)
-      copyKeepAlive(outer, inner)
-      return outer
+      net.Socket.prototype.setKeepAlive.apply(real, values)
+      copyKeepAlive(real, simulated)
+      return real
     },
     setTimeout(timeout: number, listener?: () => void) {
-      inner.setTimeout(timeout)
+      simulated.setTimeout(timeout)
       if (listener !== undefined) {
-        if (timeout > 0) outer.once('timeout', listener)
-        else outer.off('timeout', listener)
+        if (timeout > 0) real.once('timeout', listener)
+        else real.off('timeout', listener)
       }
-      return Object.assign(outer, { timeout })
+      return Object.assign(real, { timeout })
     },
   })
+}
 
-  inner.on('connect', () => Object.assign(outer, { connecting: false }))
-  for (const event of ['connect', 'ready', 'timeout']) inner.on(event, () => outer.emit(event))
-  inner.on('data', (data) => {
-    const wantsMore = outer.push(data)
-    if (!wantsMore) inner.pause()
+/** Makes the real socket emit the data and the events of the simulated one. */
+function forwardEvents(simulated: Socket, real: net.Socket): void {
+  simulated.on('connect', () => Object.assign(real, { connecting: false }))
+  for (const event of ['connect', 'ready', 'timeout']) simulated.on(event, () => real.emit(event))
+  simulated.on('data', (data) => {
+    const wantsMore = real.push(data)
+    if (!wantsMore) simulated.pause()
   })
-  inner.on('error', (error) => outer.destroy(error))
-  inner.on('end', () => {
+  simulated.on('error', (error) => real.destroy(error))
+  simulated.on('end', () => {
     // End the stream, and read from it so that it emits `end` even if nobody is reading.
-    outer.push(null)
-    outer.read(0)
+    real.push(null)
+    real.read(0)
   })
 }
 
 /**
- * Applies the keepalive setting of `outer` to `inner`. A `net.Socket` without a native handle only stores the setting
- * that it gets from its constructor or from `setKeepAlive`, in these hidden fields.
+ * Applies the real socket's keepalive setting to the simulated one. A `net.Socket` gets that setting from its
+ * constructor or from `setKeepAlive`. As it has no native handle here, it only stores the values in two hidden fields.
  */
-function copyKeepAlive(outer: net.Socket, inner: Socket): void {
-  const isEnabled = hiddenField(outer, 'kSetKeepAlive') as boolean
-  const seconds = hiddenField(outer, 'kSetKeepAliveInitialDelay') as number
-  inner.setKeepAlive(isEnabled, 1000 * seconds)
+function copyKeepAlive(real: net.Socket, simulated: Socket): void {
+  const isEnabled = hiddenField(real, 'kSetKeepAlive') as boolean
+  const seconds = hiddenField(real, 'kSetKeepAliveInitialDelay') as number
+  simulated.setKeepAlive(isEnabled, 1000 * seconds)
 }

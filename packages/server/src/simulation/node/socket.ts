@@ -13,10 +13,11 @@ import type { Referenced } from './referenced.ts'
 import { systemError } from './system-error.ts'
 import { Timer } from './timers.ts'
 
-/** How many bytes the kernels of both ends buffer on a short link. A writer then has to wait for the reader. */
+/** How many bytes the kernels of both ends buffer on a short link. Beyond that, a writer has to wait for the reader. */
 const windowBytes = 256 * 1024
+/** The most bytes that one read takes. */
 const readBytes = 64 * 1024
-/** A slow reader takes this many bytes after each delay. */
+/** While a fault makes a machine read slowly, each read waits this long, and takes at most this many bytes. */
 const slowRead = { bytes: 1024, delayMs: 250 }
 /** Linux's default for the idle time before the first keepalive probe. */
 const defaultKeepAliveMs = 2 * 3_600_000
@@ -31,17 +32,27 @@ interface KeepAliveOptions {
   readonly initialDelay?: number
 }
 
+/** `Duplex`, with the methods `ref`, `unref` and `hasRef` added. */
 const ReferencedDuplex: Referenced<typeof Duplex> = referenced(Duplex)
 
 /**
- * One end of a simulated TCP connection, in place of a `net.Socket`. `connectIn` creates the client's end, and a
- * `Listener` the server's.
+ * One end of a simulated TCP connection. The program uses it in place of a `net.Socket`. The class plays two roles: the
+ * stream that the program sees, and the kernel's socket below it, which works on while the process is paused or dead.
  *
- * A write goes into this end's `Pipe`, which delivers it to the peer's inbox after the network's delay. The peer's
- * process reads the inbox in an event of its own. A writer has to wait once it is too far ahead of the reader.
+ * Data travels in segments. A segment is a buffer, a FIN (the sender has no more data) or an RST (a reset, which aborts
+ * the connection). Each one takes this path:
+ *
+ *     writer:  _write → send → its outgoing `Pipe`, which applies the network's delays and faults
+ *     reader:  arrived → inbox → readInbox, in an event of the reading process → the program
+ *
+ * `process.post(callback)` runs a callback in a later event of the process, once that is not paused.
  */
 export class Socket extends ReferencedDuplex implements Handle {
   readonly process: Process
+  /** If set, it sees all data that the program writes and reads. */
+  tap: Tap | undefined
+
+  // The public fields of `net.Socket`.
   localAddress: string
   localPort: number
   remoteAddress: string | undefined
@@ -50,24 +61,28 @@ export class Socket extends ReferencedDuplex implements Handle {
   bytesWritten = 0
   connecting = false
   timeout: number | undefined
-  tap: Tap | undefined
-  /** Set once the handshake is complete. `out` carries this end's data to the peer. */
-  private link: { readonly peer: Socket; readonly out: Pipe } | undefined
+
+  /** Set once the handshake is complete. `peer` is the other end, and `out` carries this end's data to it. */
+  private connection: { readonly peer: Socket; readonly out: Pipe } | undefined
   /** Segments that have arrived, and that the process has not read yet. */
   private readonly inbox: Segment[] = []
+  /** Whether a call of `readInbox` is already scheduled. */
   private isReadPosted = false
   /** False while the stream's buffer is full, because the program is not reading. */
   private wantsData = true
-  /** Continues a write that waits for the connection, or for the peer to read. */
-  private blocked: (() => void) | undefined
-  /** Set once the socket is destroyed, or its process has ended. */
+  /** Continues a write that waits for the handshake, or for the peer to read. */
+  private blockedWrite: (() => void) | undefined
+
+  /** Whether the kernel has closed this end, because the program has destroyed the socket or its process has ended. */
   private isGone = false
+  /** Whether this end was closed by a power failure, so that its machine has forgotten the connection. */
   private hasLostPower = false
+  /** Emits `timeout` after the time without traffic that `setTimeout` has set. */
   private idleTimer: Timer | undefined
   /** The idle time before the first keepalive probe, or undefined if keepalive is off. */
   private keepAliveDelay: number | undefined
-  /** Set once nothing can arrive from the peer any more. */
-  private dead: DeadConnection | undefined
+  /** Set once the peer has silently vanished. It decides when this end finds that out. */
+  private deadConnection: DeadConnection | undefined
 
   constructor(process: Process, localPort: number, allowHalfOpen = false) {
     super({ allowHalfOpen })
@@ -78,7 +93,7 @@ export class Socket extends ReferencedDuplex implements Handle {
   }
 
   get description(): string {
-    return `a connection to ${this.link?.peer.process.host.name ?? 'another machine'}`
+    return `a connection to ${this.connection?.peer.process.host.name ?? 'another machine'}`
   }
 
   get remoteFamily(): string | undefined {
@@ -104,10 +119,14 @@ export class Socket extends ReferencedDuplex implements Handle {
     return !this.isGone && this.process.isAlive
   }
 
-  /** The route of the data that it receives. Each connection has its own route objects. */
+  /**
+   * The route on which this end receives, which is that of the peer's pipe. No other connection has the same object.
+   */
   get incoming(): Route | undefined {
-    return this.link?.peer.link?.out.route
+    return this.connection?.peer.connection?.out.route
   }
+
+  // Opening and losing the connection
 
   /** Completes the handshake for this end. `opener` is the machine that has opened the connection. */
   join(peer: Socket, opener: Host): void {
@@ -115,7 +134,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     const route = { from: this.process.host, to: peer.process.host, opener }
     const out = new Pipe(network, route, (segment) => peer.arrived(segment))
 
-    this.link = { peer, out }
+    this.connection = { peer, out }
     this.remoteAddress = peer.localAddress
     this.remotePort = peer.localPort
   }
@@ -125,7 +144,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     if (this.isGone) return
 
     this.connecting = false
-    this.unblock()
+    this.resumeWrite()
     this.emit('connect')
     this.emit('ready')
   }
@@ -133,26 +152,29 @@ export class Socket extends ReferencedDuplex implements Handle {
   /** Makes the connection half-open: it carries nothing more, and neither end is told. */
   sever(): void {
     // A connection within one process does not cross the network.
-    if (this.link === undefined || this.link.peer.process === this.process) return
+    if (this.connection === undefined || this.connection.peer.process === this.process) return
 
-    for (const end of [this, this.link.peer]) {
-      end.link?.out.cut()
+    for (const end of [this, this.connection.peer]) {
+      end.connection?.out.cut()
       end.losePeer()
     }
   }
 
   /** Nothing will arrive from the peer any more. Starts the timers through which TCP may find that out. */
   private losePeer(): void {
-    if (this.link === undefined || this.dead !== undefined || !this.isOpen) return
+    if (this.connection === undefined || this.deadConnection !== undefined || !this.isOpen) return
 
-    // A writer that waits for the reader keeps probing its window, which counts as sending data.
-    const { out } = this.link
-    if (this.blocked !== undefined) out.send(Buffer.alloc(0))
+    // A blocked writer is not idle: TCP keeps asking the peer whether it has room again, and notices if no answer
+    // comes. An empty segment stands for those probes.
+    const { out } = this.connection
+    if (this.blockedWrite !== undefined) out.send(Buffer.alloc(0))
 
-    this.dead = new DeadConnection(this.process, out, (code) => this.destroy(systemError('read', code)))
-    this.dead.setKeepAlive(this.keepAliveDelay)
-    this.dead.checkUnacknowledged()
+    this.deadConnection = new DeadConnection(this.process, out, (code) => this.destroy(systemError('read', code)))
+    this.deadConnection.setKeepAlive(this.keepAliveDelay)
+    this.deadConnection.checkUnacknowledged()
   }
+
+  // Writing
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: () => void): void {
     if (!this.process.isAlive) this.reportReuse()
@@ -160,7 +182,10 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.send(chunk, done)
   }
 
-  /** Fails the seed whose process writes to this socket, if the socket is left over from an earlier seed. */
+  /**
+   * Someone has written to this socket after its process ended. If the writer belongs to a later simulation, it has
+   * found the socket in a pool at module level. That is a mistake in the test, so the writer's simulation fails.
+   */
   private reportReuse(): void {
     const writer = running.getStore()
     if (writer === undefined || writer.loop === this.process.loop) return
@@ -173,42 +198,49 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.send('fin', done)
   }
 
+  /** Calls `done` when the stream may write its next segment. */
   private send(segment: Buffer | 'fin', done: () => void): void {
-    const { link } = this
-    if (link === undefined) {
-      this.blocked = () => this.send(segment, done)
+    const { connection } = this
+    // Before the handshake is complete, `connected` will try again.
+    if (connection === undefined) {
+      this.blockedWrite = () => this.send(segment, done)
       return
     }
 
     if (segment !== 'fin') this.bytesWritten += segment.length
     this.idleTimer?.refresh()
-    if (this.isOpen && segment.length > 0) link.out.send(segment === 'fin' ? segment : Buffer.from(segment))
-    this.dead?.checkUnacknowledged()
+    // The buffer is copied, because the program may reuse it before it arrives.
+    if (this.isOpen && segment.length > 0) connection.out.send(segment === 'fin' ? segment : Buffer.from(segment))
+    this.deadConnection?.checkUnacknowledged()
 
-    if (this.hasWindow) done()
-    else this.blocked = done
+    if (this.hasRoomToWrite) done()
+    else this.blockedWrite = done
   }
 
   /** Whether the writer may go on: what the peer has not read yet fits into the buffers and onto the link. */
-  private get hasWindow(): boolean {
-    const unreadBytes = this.bytesWritten - (this.link?.peer.bytesRead ?? 0)
-    return unreadBytes <= windowBytes + (this.link?.out.capacity ?? 0)
+  private get hasRoomToWrite(): boolean {
+    const unreadBytes = this.bytesWritten - (this.connection?.peer.bytesRead ?? 0)
+    return unreadBytes <= windowBytes + (this.connection?.out.capacity ?? 0)
   }
 
-  private unblock(): void {
-    const { blocked } = this
-    if (blocked === undefined || !this.hasWindow) return
+  /** Continues the blocked write, if there is one and it has room now. */
+  private resumeWrite(): void {
+    const { blockedWrite } = this
+    if (blockedWrite === undefined || !this.hasRoomToWrite) return
 
-    this.blocked = undefined
-    blocked()
+    this.blockedWrite = undefined
+    blockedWrite()
   }
 
-  /** The peer's pipe has delivered a segment. A socket that is gone responds with a reset, as the kernel would. */
+  // Reading
+
+  /** The peer's pipe has delivered a segment. */
   private arrived(segment: Segment): void {
     if (this.isGone) {
-      // A closed socket still accepts its peer's FIN, but a machine that has rebooted does not know the connection.
+      // The kernel answers an unexpected segment with a reset. Data for a closed socket is always unexpected, and a
+      // reset is never answered. A FIN is normal, unless the machine has rebooted and does not know the connection.
       const isUnexpected = segment === 'fin' ? this.hasLostPower : segment !== 'rst'
-      if (isUnexpected) this.link?.out.send('rst')
+      if (isUnexpected) this.connection?.out.send('rst')
       return
     }
 
@@ -221,19 +253,21 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.postRead()
   }
 
-  /** Schedules a read of the inbox, unless one is pending or the process has paused the stream. */
+  /** Schedules a read of the inbox, unless one is pending, the program wants no data, or there is nothing to read. */
   private postRead(): void {
     if (this.isReadPosted || !this.wantsData || this.inbox.length === 0) return
 
     this.isReadPosted = true
-    this.process.post(() => this.readInbox(), this.process.host.slowReads > 0 ? slowRead.delayMs : 0)
+    const isSlow = this.process.host.slowReads > 0
+    this.process.post(() => this.readInbox(), isSlow ? slowRead.delayMs : 0)
   }
 
   private readInbox(): void {
     this.isReadPosted = false
     if (this.isGone) return
 
-    const data = this.takeData(this.process.host.slowReads > 0 ? slowRead.bytes : readBytes)
+    const isSlow = this.process.host.slowReads > 0
+    const data = this.takeData(isSlow ? slowRead.bytes : readBytes)
     if (data === undefined) this.readEnd()
     else this.readData(data)
 
@@ -244,8 +278,9 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.bytesRead += data.length
     this.idleTimer?.refresh()
 
-    const peer = this.link?.peer
-    if (peer?.blocked !== undefined) peer.process.post(() => peer.unblock())
+    // This read has made room, so a blocked write of the peer may be able to continue.
+    const peer = this.connection?.peer
+    if (peer?.blockedWrite !== undefined) peer.process.post(() => peer.resumeWrite())
 
     this.tap?.record('received', data)
     this.deliver(data)
@@ -265,8 +300,9 @@ export class Socket extends ReferencedDuplex implements Handle {
   }
 
   private deliver(data: Buffer): void {
+    // This is a shortcut for speed. If the stream is flowing, with nothing buffered and nothing to decode, `push` would
+    // emit the same event, but would also schedule a tick to ask for more.
     const isFlowing = this.readableFlowing === true && this.readableLength === 0 && this.readableEncoding === null
-    // `push` would emit the same event, but also schedule a tick to ask for more.
     if (isFlowing && this.listenerCount('data') > 0) this.emit('data', data)
     else this.wantsData = this.push(data)
   }
@@ -277,6 +313,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     const parts: Buffer[] = []
     let left = bytesMax
 
+    // Data segments are buffers, and FIN and RST are strings, at which the loop stops.
     for (let next = inbox[0]; typeof next === 'object' && left > 0; next = inbox[0]) {
       if (next.length > left) {
         parts.push(next.subarray(0, left))
@@ -290,6 +327,8 @@ export class Socket extends ReferencedDuplex implements Handle {
 
     return parts.length > 1 ? Buffer.concat(parts) : parts[0]
   }
+
+  // Closing
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.idleTimer?.close()
@@ -305,21 +344,23 @@ export class Socket extends ReferencedDuplex implements Handle {
     if (this.isGone) return
     this.isGone = true
 
-    const out = this.link?.out
+    const out = this.connection?.out
     if (this.process.host.powerFailures > 0) {
+      // Without power, nothing more is sent, and the peer is not told.
       this.hasLostPower = true
       out?.clear()
-      this.link?.peer.losePeer()
+      this.connection?.peer.losePeer()
     } else if (this.inbox.some((segment) => typeof segment !== 'string')) {
       // TCP resets a connection that is closed with unread data.
       out?.send('rst')
     } else if (!this.writableFinished) {
+      // An orderly close. If the program had called `end`, the FIN would have been sent already.
       out?.send('fin')
     }
   }
 
   resetAndDestroy(): this {
-    if (this.isOpen) this.link?.out.send('rst')
+    if (this.isOpen) this.connection?.out.send('rst')
     this.isGone = true
     return this.destroy()
   }
@@ -328,14 +369,20 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.end(() => this.destroy())
   }
 
+  // Settings, as on `net.Socket`
+
   setTimeout(delay: number, listener?: () => void): this {
     this.idleTimer?.close()
     const isSet = delay > 0 && !this.isGone
     this.idleTimer = isSet ? new Timer(this.process, () => this.emit('timeout'), delay).unref() : undefined
     this.timeout = delay
-    return listener === undefined ? this : this[delay > 0 ? 'once' : 'off']('timeout', listener)
+    if (listener === undefined) return this
+
+    // As in Node.js, turning the timeout off also removes the listener.
+    return delay > 0 ? this.once('timeout', listener) : this.off('timeout', listener)
   }
 
+  /** Simulated sockets never delay small writes, so there is nothing to switch. */
   setNoDelay(): this {
     return this
   }
@@ -348,7 +395,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     const delay = seconds > 0 ? 1000 * seconds : (this.keepAliveDelay ?? defaultKeepAliveMs)
 
     this.keepAliveDelay = enable ? delay : undefined
-    this.dead?.setKeepAlive(this.keepAliveDelay)
+    this.deadConnection?.setKeepAlive(this.keepAliveDelay)
     return this
   }
 }

@@ -3,18 +3,28 @@ import type { EventLoop } from '../os/event-loop.ts'
 import type { Handle, Process } from '../os/process.ts'
 import { ReferencedObject } from './referenced.ts'
 
-/** An immediate takes this long, so that time advances even in a program that polls with immediates. */
+// Timers in a simulated process. `xIn(process, …)` is what Node.js's `x(…)` does in that process.
+//
+// Two clocks are involved. The simulation schedules its events in "world time". A timer's delay is measured on the
+// clock of its machine (`process.host`), which a fault can make run faster or slower than world time.
+
+/** An immediate takes this long. If it took no time, a program that polls with immediates would stop the clock. */
 const immediateMs = 0.01
 
-/** The last timer ID of each simulation. As in Node.js, a timer gets its ID only when it is converted to a number. */
+/** The last timer ID that each simulation has given out. */
 const lastIds = new WeakMap<EventLoop, number>()
 
 /**
- * What `setTimeout`, `setInterval` and `setImmediate` return in a simulated process. It follows its machine's clock.
+ * What `setTimeout`, `setInterval` and `setImmediate` return. It has the methods of Node.js's `Timeout`, of which the
+ * base class supplies `ref` and `unref`. While it is pending, it is among the `handles` of its process.
  */
 export class Timer extends ReferencedObject implements Handle {
+  /** As in Node.js, a timer gets an ID only when the program converts it to a number. */
   id: number | undefined
-  /** The caller's asynchronous context. It is not kept for members, which need none and set most of the timers. */
+  /**
+   * The asynchronous context in which the timer was set, so that a user's `AsyncLocalStorage` works in the callback.
+   * Cluster members do not need that, and set most of the timers, so they are spared the cost.
+   */
   private readonly scope: AsyncResource | undefined
   private readonly process: Process
   private readonly callback: () => void
@@ -43,21 +53,28 @@ export class Timer extends ReferencedObject implements Handle {
     return `${this.repeats ? 'an interval' : 'a timer'} of ${this.delay} ms`
   }
 
+  /** Starts the delay anew, from now. */
   refresh(): this {
     if (this.isCleared) return this
 
     this.due = this.process.host.clock.now() + this.delay
     this.process.handles.add(this)
-    this.clockChanged()
+    this.schedule()
     return this
   }
 
-  /** Schedules the timer for its due time, at the clock's current speed. */
+  /** The machine's clock has changed its speed, so the due time now falls on another world time. */
   clockChanged(): void {
+    this.schedule()
+  }
+
+  /** Schedules the event that fires the timer, in place of any earlier one. */
+  private schedule(): void {
     const { process } = this
     const { clock, rate } = process.host
     const generation = ++this.generation
 
+    // At a rate of 2, the machine's clock covers the remaining time in half as much world time.
     const worldDelay = (this.due - clock.now()) / rate
     process.loop.schedule.at(clock.worldTime + worldDelay, () => {
       if (generation === this.generation) process.enter(() => this.fire(generation), this.scope)
@@ -65,6 +82,7 @@ export class Timer extends ReferencedObject implements Handle {
   }
 
   private fire(generation: number): void {
+    // Check again: `enter` waits while the process is paused, and a callback ahead of ours may have cleared the timer.
     if (generation !== this.generation) return
 
     if (this.repeats) this.refresh()
@@ -95,6 +113,7 @@ export class Timer extends ReferencedObject implements Handle {
 
 type Callback = (...values: unknown[]) => void
 
+/** Validates the callback, and binds its arguments. As in Node.js, the callback's `this` is the timer. */
 function withArguments(callback: Callback, values: unknown[]): () => void {
   if (typeof callback !== 'function') throw new TypeError('The "callback" argument must be of type function')
   if (values.length === 0) return callback
@@ -114,14 +133,18 @@ export function setTimeoutIn(process: Process, callback: Callback, delay?: numbe
 }
 
 export function setIntervalIn(process: Process, callback: Callback, delay?: number, ...values: unknown[]): Timer {
-  return new Timer(process, withArguments(callback, values), delayOf(delay), true)
+  const repeats = true
+  return new Timer(process, withArguments(callback, values), delayOf(delay), repeats)
 }
 
 export function setImmediateIn(process: Process, callback: Callback, ...values: unknown[]): Timer {
   return new Timer(process, withArguments(callback, values), immediateMs)
 }
 
-/** Clears a simulated timer, given as an object or an ID. Returns false if it is none, and may thus be a real one. */
+/**
+ * Clears a simulated timer, given as an object or as the ID of one of the process's timers. Returns false if the value
+ * is not a simulated timer. It may then be a real one, which the caller must clear.
+ */
 export function clearTimer(process: Process | undefined, timer: unknown): boolean {
   let found = timer
   if (typeof timer === 'number' || typeof timer === 'string') {
@@ -180,8 +203,10 @@ export async function* ticksIn(
   options?: WaitOptions,
 ): AsyncGenerator {
   const { clock } = process.host
-  for (let due = clock.now() + delayOf(delay); ; due += delayOf(delay))
-    yield await wait(process, Math.max(0, due - clock.now()), value, options)
+  for (let due = clock.now() + delayOf(delay); ; due += delayOf(delay)) {
+    const remaining = Math.max(0, due - clock.now())
+    yield await wait(process, remaining, value, options)
+  }
 }
 
 /** `AbortSignal.timeout`. */

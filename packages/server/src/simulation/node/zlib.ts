@@ -3,12 +3,15 @@ import { refuseRealIo } from './real-io.ts'
 import { redirectMethod } from './redirect.ts'
 import { setImmediateIn } from './timers.ts'
 
-/** The native half of a compression stream. */
+/** The native object that does the work of a compression stream. Node.js keeps it in the stream's `_handle`. */
 interface Codec {
   writeSync(...values: unknown[]): void
 }
 
-/** One kind of stream for each native class, named as in `zlib.createGunzip`. Node.js 20 has no Zstandard. */
+/**
+ * Each native class serves several kinds of stream, and this lists one kind for each class. `Gunzip` stands for
+ * `zlib.createGunzip`. Node.js 20 lacks the two for Zstandard.
+ */
 const factories = ['Gunzip', 'BrotliCompress', 'BrotliDecompress', 'ZstdCompress', 'ZstdDecompress']
 
 /** Node.js does not export the native classes, so this creates a stream of each kind to find their prototypes. */
@@ -24,11 +27,11 @@ function codecPrototypes(): Codec[] {
 }
 
 /**
- * Makes `node:zlib` deterministic in a simulated process. Asynchronous compression runs at once instead of in the
- * thread pool, and reports its result in a simulated immediate.
+ * Makes `node:zlib` deterministic in a simulated process. A codec's `write` normally runs in the thread pool, and
+ * completes in real time. We call `writeSync` instead, and report the completion in a simulated immediate.
  */
 export function redirectZlib(): void {
-  // Node.js gives each codec one callback in `init`, which the codec calls whenever a write has completed.
+  // `write` takes no callback. Node.js passes a single one to the codec's `init`, for all writes, so we save it there.
   const callbacks = new WeakMap<Codec, () => void>()
   for (const prototype of codecPrototypes()) {
     redirectMethod(prototype, 'init', ({ self, original }, ...values: unknown[]) => {
@@ -37,6 +40,7 @@ export function redirectZlib(): void {
     })
 
     redirectMethod(prototype, 'write', ({ process, self }, ...values) => {
+      // We have seen no `init` if the stream was created outside the simulation. `refuseRealIo` then throws.
       const callback =
         callbacks.get(self) ??
         refuseRealIo(process, 'a zlib stream from outside the simulation', 'Create it in the process that uses it')

@@ -5,25 +5,27 @@ import { restoreExitCode } from './exit-code.ts'
 /** Node.js's own function, taken before a simulation or a test's fake timers can replace it. */
 const realSetImmediate = setImmediate
 
-/** The number of callbacks that run before the real event loop, and with it the test runner, gets a turn. */
+/** After this many simulated callbacks, the simulation lets other work run, such as that of the test runner. */
 const callbacksPerBatch = 256
 
 /**
  * Runs the events of one simulation in the order of their world times. World time is the simulation's true clock, in
  * milliseconds since its start. It jumps from one event to the next, and each machine's own clock may drift from it.
  *
- * Each callback gets a real immediate of its own, because Node.js runs all pending promise reactions and `nextTick`
- * callbacks between two immediates.
+ * Some events call a program's code, for example when a timer fires. Such a callback may resolve promises, and their
+ * reactions must run before the next event does. A plain loop would not allow that. We therefore run each callback in a
+ * real immediate of its own: between two immediates, Node.js runs all pending promise reactions and `nextTick` calls.
  */
 export class EventLoop {
-  /** The simulation whose events are running. It is undefined while the real event loop has its turn. */
+  /** The simulation whose batch of events is running. It is undefined between batches. */
   static current: EventLoop | undefined
+  /** The queue of future events. */
   readonly schedule: Schedule = new Schedule()
-  /** The number of callbacks that processes have run. */
+  /** The number of callbacks so far. A simulated process increments it whenever it runs one. */
   callbacks = 0
-  /** The sum of the times of all callbacks. It differs between two runs if one callback has moved. */
+  /** The sum of the times of all callbacks. Comparing it between two runs shows whether a callback has moved. */
   checksum = 0
-  /** The first failure. It ends the simulation. */
+  /** The first failure, which ends the simulation, with the name of the process in which it happened. */
   failure: { readonly error: unknown; readonly process: string | undefined } | undefined
   private isOver = false
 
@@ -44,8 +46,10 @@ export class EventLoop {
   async run(signal?: AbortSignal): Promise<void> {
     while (!this.isOver) {
       for (let i = 0; i < callbacksPerBatch; i++) realSetImmediate(this.step)
+      // Immediates run in order, so this one comes after the whole batch.
       await new Promise((resolve) => realSetImmediate(resolve))
 
+      // Other code runs next. It must see neither this simulation nor the `process.exitCode` of a simulated process.
       EventLoop.current = undefined
       restoreExitCode()
       if (signal?.aborted === true) this.fail(signal.reason)
@@ -53,14 +57,16 @@ export class EventLoop {
   }
 
   /**
-   * Runs events until one of them has called a process's code. Others, such as a packet's arrival, need no immediate.
+   * Runs events up to and including the first that calls a program's code. Other events, such as a packet's arrival,
+   * resolve no promises, so they can share an immediate.
    */
   private readonly step = (): void => {
-    const { callbacks } = this
+    const callbacksBefore = this.callbacks
     EventLoop.current = this
 
     try {
-      while (!this.isOver && this.callbacks === callbacks) {
+      while (!this.isOver && this.callbacks === callbacksBefore) {
+        // `Infinity` means that the next event runs however far in the future it lies.
         const hadEvent = this.schedule.step(Infinity)
         if (!hadEvent) this.stop()
       }

@@ -6,11 +6,13 @@ interface Owner {
   exitCode: ExitCode
 }
 
-// Node.js does not allow `process.exitCode` to be redefined, so it cannot be redirected like other properties. Instead,
-// its value is swapped for the duration of each simulated callback and of the promise reactions that follow it.
+// Each simulated process needs its own `process.exitCode`, but Node.js does not allow that property to be replaced with
+// a getter. So we swap values instead: before a simulated process runs, its exit code is put into the real property,
+// and it is taken out again before anyone else runs.
 
 /** The simulated process whose exit code is in `process.exitCode` now. Undefined if the test's own is. */
 let owner: Owner | undefined
+/** The test's own exit code, which is kept here while there is an `owner`. */
 let realExitCode: ExitCode
 
 /** Makes `process.exitCode` that of a simulated process, until `restoreExitCode` is called. */

@@ -2,19 +2,25 @@ import { ScheduledEvent } from 'synod/internal/simulator'
 import type { Schedule } from 'synod/internal/simulator'
 import type { LinkSpeed } from './speeds.ts'
 
-/** A connection that has data for a link. */
+/** One direction of a connection that sends over a link. */
 export interface Sender {
   readonly hasUnsent: boolean
   /** Puts at most this many bytes on the link, and returns how many. */
   transmit(bytesMax: number): number
 }
 
-/** One sender's turn lasts `ms`, but carries at least `bytesMin`. Single packets would only slow the simulation. */
-const turn = { ms: 0.5, bytesMin: 4096 }
+/**
+ * In one turn, a sender may transmit what the link carries in `turnMs`, but at least `turnBytesMin`. A turn for each
+ * packet would be more realistic, but would only slow down the simulation.
+ */
+const turnMs = 0.5
+const turnBytesMin = 4096
 
 /**
- * One direction of the link between two machines. Its connections take turns, so a large write arrives gradually, and
- * a small write on another connection overtakes it.
+ * Simulates the limited bandwidth from one machine to another. The connections between them take turns on the link. A
+ * large write therefore arrives gradually, and a small write on another connection can overtake it.
+ *
+ * The link is also its own event: it adds itself to the schedule, which calls `happen` when the current turn is over.
  */
 export class Link extends ScheduledEvent {
   readonly speed: LinkSpeed
@@ -32,27 +38,33 @@ export class Link extends ScheduledEvent {
     this.speed = speed
   }
 
-  /** Gives the sender turns until it has sent everything. Senders bypass this if the link has no bandwidth limit. */
+  /** Gives the sender turns until it has sent everything. On a link without a bandwidth limit, nobody calls this. */
   serve(sender: Sender): void {
     if (sender === this.current) return
 
     this.waiting.add(sender)
-    if (this.current === undefined) this.happen()
+    const isIdle = this.current === undefined
+    if (isIdle) this.startNextTurn()
   }
 
-  /** Ends the current sender's turn, and begins that of the next. The schedule calls this when a turn is over. */
+  /** The current turn is over. If its sender has more data, it goes to the back of the queue. */
   happen(): void {
-    const { schedule, waiting, speed } = this
-    if (this.current?.hasUnsent === true) waiting.add(this.current)
+    if (this.current?.hasUnsent === true) this.waiting.add(this.current)
+    this.startNextTurn()
+  }
 
+  private startNextTurn(): void {
+    const { schedule, waiting, speed } = this
     const [next] = waiting
     this.current = next
     if (next === undefined) return
 
     waiting.delete(next)
-    const bytesPerTurn = Math.max(turn.bytesMin, Math.floor(turn.ms * speed.bytesPerMs))
+    const bytesPerTurn = Math.max(turnBytesMin, Math.floor(turnMs * speed.bytesPerMs))
     const bytes = next.transmit(bytesPerTurn)
     this.carried += bytes
-    schedule.add(schedule.now + bytes / speed.bytesPerMs, this)
+
+    const endOfTurn = schedule.now + bytes / speed.bytesPerMs
+    schedule.add(endOfTurn, this)
   }
 }

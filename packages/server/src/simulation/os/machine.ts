@@ -13,12 +13,16 @@ import { Storage } from './storage.ts'
 export interface Site {
   readonly loop: EventLoop
   readonly network: Network
+  /** The links and disks that were made slow for this run. */
   readonly bottlenecks: VirtualBottlenecks
   readonly speeds: Speeds
+  /** Derives a separate random generator for each purpose from the run's seed. */
   readonly draws: Draws
+  /** The log of events that a failed run prints. */
   readonly timeline: Timeline
-  /** Every revision that the members have applied. */
+  /** Every revision of the key-value store that the cluster's members have applied. */
   readonly history: StoreHistory
+  /** All machines, by name. */
   readonly machines: Map<string, Machine>
   /** Each host's first call that changed a real file or ran a real program. */
   readonly sideEffects: Map<string, string>
@@ -35,13 +39,23 @@ export interface Program {
 /** How long the supervisor waits before it restarts a program that has exited, in milliseconds. */
 const restartMs = 1000
 
-/** Ephemeral ports are assigned in rising order, from just above this one. */
+/** The ports of outgoing connections, or "ephemeral" ports, are assigned in rising order from just above this one. */
 const ephemeralPortBase = 32_767
 const portMax = 65_535
 
+/** Linux's process IDs end at about 4.2 million. Simulated ones lie above that, so none names a real process. */
+const pidBase = 5_000_000
+const pidsPerMachine = 10_000
+
 /**
- * A simulated machine with its own address, clock and disk. Each member, each `world.process` and the scenario has one.
- * It runs one program under a supervisor, which starts a new `Process` after every crash or exit.
+ * A simulated machine with its own address, clock and disk. Every cluster member has one, and so have the test's main
+ * function and each process that it starts.
+ *
+ * The machine runs one program, and acts as its supervisor: after a crash or an exit, it starts the program again in a
+ * new `Process`.
+ *
+ * The methods `crash`, `terminate`, `losePower` and `drift` each begin a fault, and return the function that ends it.
+ * Faults may overlap, which is why several fields are counters rather than flags.
  */
 export class Machine implements Host {
   readonly site: Site
@@ -49,25 +63,29 @@ export class Machine implements Host {
   readonly address: string
   readonly clock: VirtualClock
   readonly storage: Storage
-  // `Host` describes `powerFailures`, `slowReads` and `wallOffset`, which the faults set.
+  /** The number of power failures in effect. */
   powerFailures = 0
+  /** The number of faults in effect that make the process read slowly from its sockets. */
   slowReads = 0
   /** Whether the process has been asked to exit. */
   isStopping = false
+  /** How far the wall clock is ahead of `clock`, in milliseconds. */
   wallOffset = 0
   /** The latest process, which may have ended. */
   process: Process
   private readonly program: Program
   /** Its position among the machines, from 1. Its address and its process IDs are made from it. */
   private readonly number: number
+  /** How many processes the machine has started. */
   private starts = 0
-  /** The number of reasons why the program must not be started. */
+  /** The number of faults and restart delays in effect. The program starts again only when none is left. */
   private outages = 0
+  /** Whether `main` has returned in the latest process. Its timers and sockets may still keep that process running. */
   private hasMainReturned = false
-  /** The program had finished before a crash, so it is not started again. */
+  /** Set if a crash hits a program that has already finished its work. Such a program is not started again. */
   private isRetired = false
   private lastPort = ephemeralPortBase
-  /** The clock drifts that are active. The latest one applies. */
+  /** The clock drifts in effect. The latest one applies. They are objects so that equal rates can be told apart. */
   private readonly drifts: { readonly rate: number }[] = []
 
   constructor(site: Site, name: string, program: Program) {
@@ -75,6 +93,7 @@ export class Machine implements Host {
     this.number = number
     this.site = site
     this.name = name
+    // The number makes up the last two bytes of the address.
     this.address = `10.0.${number >> 8}.${number & 255}`
     this.clock = new VirtualClock(site.loop.schedule, 0, () => undefined)
     this.storage = new Storage(site.draws.for(`disk of ${name}`), site.speeds.ofDisk(name))
@@ -89,10 +108,12 @@ export class Machine implements Host {
     this.hasMainReturned = false
     this.isStopping = false
 
-    const returned = (): void => {
+    const onReturn = (): void => {
+      // A process that has crashed in the meantime must not speak for its successor.
       if (process.isAlive) this.hasMainReturned = true
     }
-    process.post(() => void this.program.main(process).then(returned, (error: unknown) => process.fail(error)))
+    const onError = (error: unknown): void => process.fail(error)
+    process.post(() => void this.program.main(process).then(onReturn, onError))
     return process
   }
 
@@ -100,15 +121,15 @@ export class Machine implements Host {
   get isFinished(): boolean {
     if (this.isRetired) return true
 
-    return this.hasMainReturned && !this.isStopping && this.process.isAlive && !this.process.isHeld
+    return this.hasMainReturned && !this.isStopping && this.process.isAlive && !this.process.hasOpenHandles
   }
 
-  /** The ID of the latest process. It is above Linux's maximum, so it never names a real process. */
+  /** The ID of the latest process. */
   get pid(): number {
-    return 5_000_000 + 10_000 * this.number + this.starts
+    return pidBase + pidsPerMachine * this.number + this.starts
   }
 
-  freePort(): number {
+  nextEphemeralPort(): number {
     if (this.lastPort === portMax) this.lastPort = ephemeralPortBase
     return ++this.lastPort
   }
@@ -116,13 +137,14 @@ export class Machine implements Host {
   /** Ends the process. The supervisor starts a new one after a moment. */
   exit(): void {
     this.process.kill()
-    this.site.loop.schedule.after(restartMs, this.keepDown())
+    const allowRestart = this.keepDown()
+    this.site.loop.schedule.after(restartMs, allowRestart)
   }
 
-  /** Kills the process. Like `terminate`, `losePower` and `drift`, it returns the function that ends the fault. */
+  /** Kills the process at once. */
   crash(): () => void {
-    // Even a finished process may have code that waits for a shared promise.
     this.isRetired = this.isFinished
+    // Kill even a finished process. It may still wait for a promise that another process could resolve.
     this.process.kill()
     return this.keepDown()
   }
@@ -135,22 +157,25 @@ export class Machine implements Host {
     return this.keepDown()
   }
 
+  /** Like `crash`, but the disk also loses its unsynced writes, and the machine drops all packets. */
   losePower(): () => void {
     this.powerFailures++
-    const restart = this.crash()
+    const allowRestart = this.crash()
     this.storage.losePower()
 
     return () => {
       this.powerFailures--
-      this.site.network.retransmit()
-      restart()
+      this.site.network.retryDroppedPackets()
+      allowRestart()
     }
   }
 
+  /** Makes the machine's clock run at `rate` times its true speed. */
   drift(rate: number): () => void {
     const drift = { rate }
     const apply = (): void => {
       this.clock.drift(this.rate)
+      // Pending timers are now due at another moment.
       for (const handle of this.process.handles) handle.clockChanged?.()
     }
 
@@ -163,6 +188,7 @@ export class Machine implements Host {
     }
   }
 
+  /** The current speed of the clock. 1 is the true speed. */
   get rate(): number {
     return this.drifts.at(-1)?.rate ?? 1
   }
@@ -178,7 +204,10 @@ export class Machine implements Host {
   }
 }
 
-/** Every process runs on a `Machine`. `Host` exists only so that process.ts does not have to import this module. */
+/**
+ * The machine on which a process runs. The cast is safe, because every `host` is a `Machine`. The narrower type `Host`
+ * exists only to avoid an import cycle.
+ */
 export function machineOf(process: Process): Machine {
   return process.host as Machine
 }

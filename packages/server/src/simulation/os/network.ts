@@ -13,34 +13,38 @@ export interface Route {
   readonly opener: Host
 }
 
-/** A fault on some links. It returns the extra delay of a route's packets: `Infinity` drops them. */
+/**
+ * A network fault. It returns how many milliseconds it adds to the packets on a route: 0 if it does not affect that
+ * route, and `Infinity` if it drops them.
+ */
 export type LinkFault = (route: Route) => number
 
 /** The longest time until TCP retransmits over a link that works again, in milliseconds. */
 export const retransmissionMs = 400
 
 /**
- * The links between the machines of one simulation, and the faults on them. A `Pipe` asks it how long each segment
- * takes, and whether it gets through.
+ * The links between the machines of one simulation, and the faults on them. The network moves no data itself. Each
+ * connection asks it how long a packet takes, and whether the packet gets through.
  */
 export class Network {
   readonly schedule: Schedule
   private readonly random: RandomState
   private readonly speeds: Speeds
+  /** By a name of the form `from>to`. */
   private readonly links = new Map<string, Link>()
   private readonly faults = new Set<LinkFault>()
-  /** The conditions that `resetOn` has added. */
-  private readonly resetters = new Set<(route: Route) => boolean>()
-  /** The callbacks that `afterRepair` has added. */
+  /** Data that arrives on a route that matches one of these conditions resets its connection. */
+  private readonly resetConditions = new Set<(route: Route) => boolean>()
+  /** A callback for each connection whose packets are being dropped, and which waits for a repair. */
   private readonly retries: (() => void)[] = []
-  /** The usual one-way latency of this network, in milliseconds. */
-  private readonly latency: number
+  /** The usual one-way latency of this network, in milliseconds. It is drawn once for each run. */
+  private readonly baseLatency: number
 
   constructor(schedule: Schedule, random: RandomState, speeds: Speeds) {
     this.speeds = speeds
     this.schedule = schedule
     this.random = random
-    this.latency = between(random, 0.1, 2)
+    this.baseLatency = between(random, 0.1, 2)
   }
 
   /** The link from one machine to another. It is created at its first use. */
@@ -51,14 +55,20 @@ export class Network {
     return link
   }
 
-  /** Draws the time from a packet's departure to its arrival, if it is not dropped. */
+  /**
+   * Draws the time from a packet's departure to its arrival, if it is not dropped. A caller that already has the
+   * route's link can pass it, which saves the lookup.
+   *
+   * The delay has two parts. The fixed part is the link's own latency. The variable part is the network's base latency
+   * plus the delays of any faults, and varies by ±50%. If the test has asked for an exact latency (`isExact`), the base
+   * latency is left out, and the fixed part varies by 1%.
+   */
   delay(route: Route, { speed }: Link = this.link(route.from.name, route.to.name)): number {
-    // If the test has set the latency (`isExact`), it varies by 1%. Otherwise the network's own random latency is
-    // added.
     const fixedDelay = speed.isExact ? speed.latency * between(this.random, 1, 1.01) : speed.latency
 
-    let variableDelay = speed.isExact ? 0 : this.latency
+    let variableDelay = speed.isExact ? 0 : this.baseLatency
     for (const fault of this.faults) {
+      // No fault affects the loopback interface. A fault that drops packets is left to `drops`.
       const extra = route.from === route.to ? 0 : fault(route)
       if (extra < Infinity) variableDelay += extra
     }
@@ -82,28 +92,30 @@ export class Network {
     this.faults.add(fault)
     return () => {
       this.faults.delete(fault)
-      this.retransmit()
+      this.retryDroppedPackets()
     }
   }
 
   /** Until the returned function is called, data that arrives on a matching route resets its connection instead. */
   resetOn(matches: (route: Route) => boolean): () => void {
-    this.resetters.add(matches)
-    return () => void this.resetters.delete(matches)
+    this.resetConditions.add(matches)
+    return () => void this.resetConditions.delete(matches)
   }
 
   /** Whether data that arrives on this route now must reset its connection. */
   resets(route: Route): boolean {
-    return this.resetters.size > 0 && [...this.resetters].some((matches) => matches(route))
+    return this.resetConditions.size > 0 && [...this.resetConditions].some((matches) => matches(route))
   }
 
-  /** Calls `retry` soon after the next repair of any link. */
+  /**
+   * Calls `retry` once, soon after the next repair. That repair may concern another link, so the retry may fail too.
+   */
   afterRepair(retry: () => void): void {
     this.retries.push(retry)
   }
 
-  /** Lets the connections that have waited for a repair try again. */
-  retransmit(): void {
+  /** A fault has ended. Each connection that has waited for a repair tries again after a random delay, as TCP would. */
+  retryDroppedPackets(): void {
     for (const retry of this.retries.splice(0)) this.schedule.after(between(this.random, 0, retransmissionMs), retry)
   }
 }

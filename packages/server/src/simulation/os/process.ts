@@ -6,12 +6,12 @@ import { useExitCodeOf } from './exit-code.ts'
 import type { ExitCode } from './exit-code.ts'
 import { scenarioHost } from './speeds.ts'
 
-/** What processes share with others that run, or have run, on the same machine. */
+/** The machine on which a process runs. It outlives its processes. */
 export interface Host {
   readonly name: string
   readonly address: string
   readonly clock: VirtualClock
-  /** How many milliseconds pass on `clock` in one of the world's. */
+  /** The speed of `clock` relative to world time, the simulation's true time. It is 1 unless the clock drifts. */
   readonly rate: number
   /** While this is above zero, the machine has no power. */
   powerFailures: number
@@ -23,6 +23,7 @@ export interface Host {
 
 /** A timer, socket or thread that a process has open. */
 export interface Handle {
+  /** For reports, such as "a timer of 100 ms". */
   readonly description: string
   /** Whether it keeps the process alive. */
   hasRef(): boolean
@@ -36,9 +37,14 @@ export interface Handle {
 export const running: AsyncLocalStorage<Process> = new AsyncLocalStorage()
 
 /**
- * One run of a program on a simulated machine, from its start until it exits or is killed. All simulated processes
- * share one real thread. Every callback into a program's code goes through here, so that it waits while the process is
- * paused, is dropped once the process has ended, and finds its process in `running`.
+ * One run of a program on a simulated machine, from its start until it exits or is killed.
+ *
+ * All simulated processes share one real thread, so we cannot really pause or kill one. Instead, every callback into a
+ * program's code goes through `enter`. That method holds the callback back while the process is paused, drops it once
+ * the process has ended, and otherwise runs it with `running` set to this process.
+ *
+ * There are three kinds of process: cluster members, the scenario (the test's main function), and user processes, which
+ * the scenario starts with `world.process`.
  */
 export class Process {
   readonly loop: EventLoop
@@ -46,17 +52,20 @@ export class Process {
   readonly random: RandomState
   readonly handles: Set<Handle> = new Set()
   isAlive = true
-  /** True for the scenario and its processes, and false for members. */
+  /** True for the scenario and for user processes, and false for members. */
   runsUserCode = false
   /** Its `process.exitCode`, while another process or the test is running. */
   exitCode: ExitCode
   /** Receives the exceptions that its code does not catch. */
   onUncaught: (error: unknown) => void = (error) => this.fail(error)
-  /** Entering a prepared context is much faster than `running.run`. */
+  /** An asynchronous context in which `running` is this process. Entering it is much faster than `running.run`. */
   private readonly scope = running.run(this, () => new AsyncResource('SimulatedProcess'))
   /** The number of pauses that are in effect. They may overlap. */
   private pauses = 0
-  /** The value of `loop.callbacks` at its latest callback. Undefined if it has had none since it was last paused. */
+  /**
+   * The simulation numbers all callbacks in `loop.callbacks`. This is the number of this process's latest one, so the
+   * two are equal as long as no other callback has begun. A pause resets it to undefined.
+   */
   private lastCallback: number | undefined
   /** The callbacks that became due during a pause, oldest first. */
   private readonly deferred: (() => void)[] = []
@@ -67,7 +76,7 @@ export class Process {
     this.random = random
   }
 
-  /** Whether it was started with `world.process`, and is thus neither a member nor the scenario. */
+  /** Whether it is neither a member nor the scenario. */
   get isUserProcess(): boolean {
     return this.runsUserCode && this.host.name !== scenarioHost
   }
@@ -78,8 +87,10 @@ export class Process {
   }
 
   /**
-   * Runs the callback now, or when the process resumes. Each callback's promise reactions must run before the next
-   * callback. So while the process `canRun`, only an event of the loop may call this, and only once per event.
+   * Runs the callback now, or queues it if the process is paused or is still catching up after a pause.
+   *
+   * The promise reactions of one callback must run before the next callback, and they run only between the events of
+   * the loop. So if the process `canRun`, this may be called only from such an event, and only once in each.
    */
   enter(callback: () => void, scope: AsyncResource = this.scope): void {
     if (!this.isAlive) return
@@ -88,7 +99,10 @@ export class Process {
     else this.call(callback, scope)
   }
 
-  /** Whether its code may run now. After a pause, new callbacks queue behind those that it has missed. */
+  /**
+   * Whether the process's code may run now. After a pause, the callbacks that it has missed go first, and new ones must
+   * wait. The exception is code that belongs to the missed callback that is running, such as its promise reactions.
+   */
   get canRun(): boolean {
     if (!this.isAlive || this.pauses > 0) return false
 
@@ -127,12 +141,15 @@ export class Process {
   spend(time: number): void {
     if (time === 0) return
 
+    // Spending moves only this machine's clock ahead. The process is then paused until the world has reached that time.
     const { clock } = this.host
     clock.spend(time)
-    this.loop.schedule.at(clock.worldTime, this.pause())
+    const busyUntil = clock.worldTime
+    const resume = this.pause()
+    this.loop.schedule.at(busyUntil, resume)
   }
 
-  /** Runs the deferred callbacks, one per event. */
+  /** Runs the deferred callbacks, one per event. It stops when none is left, or the process is paused again or ends. */
   private catchUp(): void {
     this.loop.schedule.after(0, () => {
       const call = this.isAlive && this.pauses === 0 ? this.deferred.shift() : undefined
@@ -143,8 +160,8 @@ export class Process {
     })
   }
 
-  /** Whether Node.js would keep the process running. */
-  get isHeld(): boolean {
+  /** Whether an open timer, socket or thread would keep a real Node.js process from exiting. */
+  get hasOpenHandles(): boolean {
     return [...this.handles].some((handle) => handle.hasRef())
   }
 

@@ -3,7 +3,7 @@ import type { RandomState, Rule, Rules } from 'synod/internal/core'
 import { between } from 'synod/internal/simulator'
 import type { Bottleneck } from 'synod/internal/simulator'
 
-/** The machine on which the scenario itself runs. Random faults and slow links spare it. */
+/** The name of the machine that runs the scenario, the test's main function. Random faults and slow links spare it. */
 export const scenarioHost = 'test'
 
 /** The speeds of links and disks. Each is one number for all, or a function of the names of members and processes. */
@@ -25,35 +25,42 @@ export interface SpeedOptions {
 export interface LinkSpeed {
   /** The one-way delay, in milliseconds. */
   readonly latency: number
-  /** Whether `latency` replaces the network's random latency. Otherwise the two add up. */
+  /** True if the test has set the latency. Otherwise the network adds a random latency of its own. */
   readonly isExact: boolean
   readonly bytesPerMs: number
 }
+
+// The validation of `SpeedOptions`. A `Rule` tests a value, and says what it expects for the error message.
 
 const aTime: Rule = {
   expected: 'a finite number of milliseconds, 0 or greater',
   accepts: (value) => Number.isFinite(value) && Number(value) >= 0,
 }
+/** The rules for a plain number, which also apply to what an option's function returns. */
 const valueRules: Rules<SpeedOptions> = { latency: aTime, bandwidth: aPositiveNumber, syncTime: aTime }
 
 function orFunction({ expected, accepts }: Rule): Rule {
   return { expected: `${expected}, or a function`, accepts: (value) => typeof value === 'function' || accepts(value) }
 }
 
+/** The rules for the options themselves. */
 export const speedRules: Rules<SpeedOptions> = {
   latency: orFunction(valueRules.latency),
   bandwidth: orFunction(valueRules.bandwidth),
   syncTime: orFunction(valueRules.syncTime),
 }
 
-/** Every packet takes some time, or a loop of calls would stop the clock. */
+/** Even if the test asks for no latency, a packet takes this long. Otherwise a loop of calls would stop the clock. */
 const latencyMin = 0.005
 /** One megabit per second, in bytes per millisecond. */
 const bytesPerMsPerMegabit = 125
 
 /**
- * The speeds of the links and disks of one run. They come from the options of `simulateCluster`, or from the
- * bottlenecks, the slow links and disks that `synod simulate server` draws for a seed. An option takes precedence.
+ * Decides the speeds of the links and disks of one run. Each value comes from the first of these that has one:
+ *
+ * 1. The options that the test has passed to `simulateCluster`.
+ * 2. The bottlenecks, which are the slow links and disks that `synod simulate server` picks at random for a run.
+ * 3. The default, which is a fast link or disk.
  */
 export class Speeds {
   private readonly options: SpeedOptions
@@ -66,30 +73,34 @@ export class Speeds {
 
   ofLink(from: string, to: string): LinkSpeed {
     const isExact = this.options.latency !== undefined
+    // Without an exact latency no floor is needed, because the network then adds its own latency.
     const latencyFloor = isExact ? latencyMin : 0
-    if (from === to || [from, to].includes(scenarioHost))
-      return { latency: latencyFloor, isExact, bytesPerMs: Infinity }
 
-    const planned = this.bottlenecks
+    const isAlwaysFast = from === to || [from, to].includes(scenarioHost)
+    if (isAlwaysFast) return { latency: latencyFloor, isExact, bytesPerMs: Infinity }
+
+    const slowLink = this.bottlenecks
       .filter((bottleneck) => bottleneck.type === 'link')
       .find((link) => link.between.includes(from) && link.between.includes(to))
-    const latency = this.option('latency', from, to) ?? (planned?.roundTrip ?? 0) / 2
-    const megabits = this.option('bandwidth', from, to) ?? planned?.megabits ?? Infinity
+    const latency = this.option('latency', from, to) ?? (slowLink?.roundTrip ?? 0) / 2
+    const megabits = this.option('bandwidth', from, to) ?? slowLink?.megabits ?? Infinity
     return { latency: Math.max(latencyFloor, latency), isExact, bytesPerMs: bytesPerMsPerMegabit * megabits }
   }
 
-  /** Returns the function that draws the duration of a sync. */
+  /** Returns a function that draws how many milliseconds one sync takes on this machine's disk. */
   ofDisk(name: string): (random: RandomState) => number {
-    const exact = name === scenarioHost ? undefined : this.option('syncTime', name)
+    const exactMs = name === scenarioHost ? undefined : this.option('syncTime', name)
 
-    let extra = 0
+    let bottleneckMs = 0
     for (const bottleneck of this.bottlenecks)
-      if (bottleneck.type === 'sync' && bottleneck.node === name) extra += bottleneck.time
+      if (bottleneck.type === 'sync' && bottleneck.node === name) bottleneckMs += bottleneck.time
 
-    return (random) => exact ?? between(random, 0.2, 3) + extra
+    return (random) => exactMs ?? between(random, 0.2, 3) + bottleneckMs
   }
 
-  /** The option's value for these hosts, or undefined if it is not set. */
+  /**
+   * The option's value for these hosts, or undefined if it is not set. A function is called, and its result checked.
+   */
   private option(name: keyof SpeedOptions, ...hosts: string[]): number | undefined {
     const given: number | ((...hosts: string[]) => number) | undefined = this.options[name]
     if (typeof given !== 'function') return given

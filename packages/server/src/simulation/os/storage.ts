@@ -9,23 +9,28 @@ import type { Process } from './process.ts'
 const quickOperationMs = 0.05
 
 /**
- * The simulated disk of one machine, with a `VirtualDisk` for each data directory. The directories outlive the
- * machine's processes. Members and `replicate()` reach them through `lock`, in place of the real file system.
+ * The simulated disk of one machine. Cluster members and `replicate()` use it in place of the real file system: they
+ * `lock` a data directory, and then open it.
+ *
+ * The files of each directory are kept in a `VirtualDisk`, which outlives the machine's processes. This class decides
+ * how long each operation takes, and injects faults.
  */
 export class Storage {
   private readonly random: RandomState
   private readonly drawSyncTime: (random: RandomState) => number
+  /** All virtual disks share this object, so a change to it affects all directories. */
   private readonly faults: DiskFaults = {}
+  /** By directory. */
   private readonly disks = new Map<string, VirtualDisk>()
   /** The process that has locked each directory. The lock of a process that has ended does not count. */
   private readonly locks = new Map<string, Process>()
-  /** The number of active `full-disk` faults. */
-  private fillings = 0
-  /** The number of active `hanging-disk` faults. */
-  private hangs = 0
+  /** How many faults make the disk full at the moment. Faults may overlap. */
+  private fullDiskFaults = 0
+  /** How many faults make the disk hang at the moment. */
+  private hangFaults = 0
   /** The operations that continue when the disk no longer hangs. */
   private readonly afterHang: (() => void)[] = []
-  /** Operations complete in order. This is the world time of the last completion. */
+  /** Operations run one after another. This is the simulated time at which the last one so far completes. */
   private busyUntil = 0
 
   constructor(random: RandomState, drawSyncTime: (random: RandomState) => number) {
@@ -49,8 +54,11 @@ export class Storage {
   }
 
   /**
-   * Gives a process the directory's disk. The owner of the disk supplies two functions: `enter` wraps each completion
-   * callback, and `mayBlock` says whether it would currently run a sync on its main thread.
+   * Opens the directory for a process. The code that opens it supplies two functions:
+   *
+   * - `enter` runs a completion callback in that code's own context.
+   * - `mayBlock` says whether that code would currently run a sync on its main thread, as a member does when it expects
+   *   the sync to be quick.
    */
   private open(
     directory: string,
@@ -58,25 +66,31 @@ export class Storage {
     enter: (call: () => void) => void,
     mayBlock: () => boolean,
   ): ReturnType<DataDirectory['openDisk']> {
+    // A virtual disk reaches the simulation through this object.
     const world: DiskWorld = {
       random: this.random,
       alive: () => process.isAlive,
-      schedule: (operation, step) => {
-        // A member that expects a quick sync runs it on the main thread, and then hangs with its disk.
-        if (this.hangs > 0 && operation === 'sync' && mayBlock() && chance(this.random, 0.5))
-          this.afterHang.push(process.pause())
-        this.perform(operation, process, () => enter(step))
+      schedule: (operation, complete) => {
+        // A sync on the main thread freezes the whole process if the disk hangs. We test both cases, by chance.
+        const freezesProcess = this.hangFaults > 0 && operation === 'sync' && mayBlock() && chance(this.random, 0.5)
+        if (freezesProcess) {
+          const resume = process.pause()
+          this.afterHang.push(resume)
+        }
+        this.perform(operation, process, () => enter(complete))
       },
+      // The disk reports its operations and faults through these two. This simulation does not record them.
       happened: () => undefined,
       fault: () => undefined,
     }
 
     const disk = this.disks.get(directory) ?? new VirtualDisk(world, this.faults)
     this.disks.set(directory, disk)
+    // An existing disk is still tied to the process that had it before.
     disk.world = world
 
     const close = async (): Promise<void> => {
-      // Operations complete in order, so this dummy operation completes after all that are pending.
+      // Closing must wait for all pending operations. They complete in order, so we queue a harmless one behind them.
       const idle = withResolvers<void>()
       this.perform('list', process, idle.resolve)
       return idle.promise
@@ -86,7 +100,7 @@ export class Storage {
 
   /** Lets an operation take its time, after all earlier ones, and then calls `done` in the process. */
   private perform(operation: DiskOperation, process: Process, done: () => void): void {
-    if (this.hangs > 0) {
+    if (this.hangFaults > 0) {
       this.afterHang.push(() => this.perform(operation, process, done))
       return
     }
@@ -97,7 +111,10 @@ export class Storage {
     schedule.at(this.busyUntil, () => process.enter(done))
   }
 
-  /** Copies all directories, as a volume snapshot does. Call the result while no process runs, to put them back. */
+  /**
+   * Copies all directories, as a volume snapshot does. Returns a function that puts the copies back, which may be
+   * called only while the machine runs no process.
+   */
   copy(): () => void {
     const copies = [...this.disks.values()].map((disk) => ({ disk, files: disk.copy() }))
     return () => {
@@ -112,22 +129,22 @@ export class Storage {
 
   /** No file can grow until the returned function is called. */
   fill(): () => void {
-    this.fillings++
+    this.fullDiskFaults++
     this.faults.capacity = 0
 
     return () => {
-      this.fillings--
-      if (this.fillings === 0) this.faults.capacity = undefined
+      this.fullDiskFaults--
+      if (this.fullDiskFaults === 0) this.faults.capacity = undefined
     }
   }
 
   /** No operation completes until the returned function is called. */
   hang(): () => void {
-    this.hangs++
+    this.hangFaults++
 
     return () => {
-      this.hangs--
-      if (this.hangs === 0) for (const proceed of this.afterHang.splice(0)) proceed()
+      this.hangFaults--
+      if (this.hangFaults === 0) for (const proceed of this.afterHang.splice(0)) proceed()
     }
   }
 }

@@ -17,30 +17,22 @@ import type { Mutation } from './store-history.ts'
 import { textOf } from './timeline.ts'
 import type { Call, Text } from './timeline.ts'
 
+// Records the calls of Synod's client in the timeline, which is the log of events that a failed simulation prints.
+//
+// The client knows nothing of the simulation. We wrap the methods on its prototypes, using three helpers:
+//
+// - `record(prototype, method, recorder)` sends each call to `recorder` as an `Invocation`. The recorder runs the real
+//   method with `invocation.proceed()`.
+// - `begin(invocation)` adds the call to the timeline, and returns its entry, a `Call`.
+// - `settle(call, promise, textOfResult)` records the outcome when the promise settles, and passes it on.
+
 type ClientCall = Invocation<Client>
 
-/**
- * Records the calls of every `@synod/client` in the timeline, however the client was created. It wraps the methods on
- * the prototypes, so the client itself knows nothing of the simulation.
- */
 export function recordClientCalls(): void {
+  recordReads()
+  recordLeasesAndRegistrations()
+
   const { prototype } = Client
-
-  recordUnary('get', entryText)
-  recordUnary('list', resultText)
-  recordUnary('count', (count: number) => sketch(count))
-  recordUnary('mirror', ({ revision }: Mirror) => `loaded at revision ${revision}`)
-  recordUnary('lease', (lease: Lease, invocation) => {
-    const name = (): string => leaseText(lease.id)
-    recordHolding(invocation, lease, name)
-    return name
-  })
-  recordUnary('register', (registration: Registration, invocation) => {
-    const key = sketch(invocation.values[0])
-    recordHolding(invocation, registration, () => `registration ${key()}`)
-    return 'registered'
-  })
-
   for (const method of ['put', 'delete', 'transaction'] as const) record(prototype, method, recordWrite)
   for (const method of ['watch', 'pages'] as const)
     record(prototype, method, (invocation) => recordStream(invocation, resultText))
@@ -48,20 +40,55 @@ export function recordClientCalls(): void {
   for (const method of ['lock', 'tryLock', 'campaign'] as const) record(prototype, method, recordLock)
   record(prototype, 'lead', recordLeadership)
 
-  // A mirror applies each batch of changes from its watch. Such a batch is shown as an event of the mirror.
+  recordMirrorUpdates()
+  trackLeaseOwners()
+  trackWritesWithoutEffect()
+}
+
+function recordReads(): void {
+  recordUnary('get', entryText)
+  recordUnary('list', resultText)
+  recordUnary('count', (count: number) => sketch(count))
+  recordUnary('mirror', ({ revision }: Mirror) => `loaded at revision ${revision}`)
+}
+
+/** These calls return something that the process then holds, so its release or loss is recorded too. */
+function recordLeasesAndRegistrations(): void {
+  recordUnary('lease', (lease: Lease, invocation) => {
+    const name = (): string => leaseText(lease.id)
+    recordReleaseOrLoss(invocation, lease, name)
+    return name
+  })
+  recordUnary('register', (registration: Registration, invocation) => {
+    const keyText = sketch(invocation.values[0])
+    recordReleaseOrLoss(invocation, registration, () => `registration ${keyText()}`)
+    return 'registered'
+  })
+}
+
+/** A mirror is a local copy of some keys. Each batch of changes that it applies is shown as a "mirror event". */
+function recordMirrorUpdates(): void {
   record(Mirror.prototype, 'apply', (invocation) => {
     const batch = invocation.values[0] as Changes
     if (batch.changes.length > 0) recordItem({ ...invocation, method: 'mirror' }, resultText(batch))
     return invocation.proceed()
   })
-  // Remember which process owns each lease, so that the timeline can say whose lease has expired.
+}
+
+/** Remembers which process has asked for each lease, so that the timeline can say whose lease has expired. */
+function trackLeaseOwners(): void {
   record(Leases.prototype, 'grant', async ({ site, process, proceed }) => {
     const lease = (await proceed()) as Lease
     site.history.leaseOwners.set(lease.id, process.host.name)
     return lease
   })
+}
 
-  // A write that changes nothing creates no revision, so only the member that responds to it knows of it.
+/**
+ * The store's history normally notices that a write was applied by seeing its revision. A failed transaction, or a
+ * delete that finds no key, may create none. For those we hook into the server, where it is about to respond.
+ */
+function trackWritesWithoutEffect(): void {
   redirectMethod(WriteCall.prototype, 'applied', ({ process, self, original }, result: OperationResult) => {
     const { history } = machineOf(process).site
     if (result.type === 'txn' && !result.succeeded) history.responding('transaction', self.call.peer)
@@ -70,49 +97,57 @@ export function recordClientCalls(): void {
   })
 }
 
-/** Records the calls of a method that has one result. `describe` formats that result. */
-function recordUnary(method: keyof Client & string, describe: (result: never, invocation: ClientCall) => Text): void {
+/** Records the calls of a method that has a single result, as opposed to a stream. */
+function recordUnary(
+  method: keyof Client & string,
+  textOfResult: (result: never, invocation: ClientCall) => Text,
+): void {
   record(Client.prototype, method, (invocation) =>
-    settle(begin(invocation), invocation.proceed(), (result) => describe(result, invocation)),
+    settle(begin(invocation), invocation.proceed(), (result) => textOfResult(result, invocation)),
   )
 }
 
 /**
- * Records a put, a delete or a transaction. It also tells the store's history of the write, so that the history can
- * find out what became of it if its outcome is unknown.
+ * Records a put, a delete or a transaction. It also tells the store's history what the write asks for. If the client
+ * never learns the outcome, the history can then find out whether the write was applied.
  */
 function recordWrite(invocation: ClientCall): unknown {
   const { history } = invocation.site
   const branches = branchesOf(invocation)
+  // A transaction may consist of reads only.
   const isWrite = branches.some(({ length }) => length > 0)
   const call = begin(invocation, { isWrite })
   if (isWrite) history.writeBegan(call, branches)
 
-  const describe = (result: StoreResult): Text => {
+  const textOfResult = (result: StoreResult): Text => {
     history.writeSettled(call, hasWritten(result) ? result.revision : undefined)
     return resultText(result)
   }
-  return settle(call, invocation.proceed(), describe, (error) => {
-    // Any other error means that the write has created no revision.
+  return settle(call, invocation.proceed(), textOfResult, (error) => {
+    // `Unknown` leaves the write in doubt. Any other error means that it has certainly not been applied.
     if (!(error instanceof Unknown)) history.writeSettled(call, undefined)
   })
 }
 
-/** The mutations that the call makes if its conditions hold, and those that it makes otherwise. */
-function branchesOf({ self, method, values: [first, value] }: ClientCall): Mutation[][] {
+/**
+ * What the call would change, as two lists of mutations: one for the case that its conditions hold, and one for the
+ * case that they do not. Returns no lists if the arguments are invalid.
+ */
+function branchesOf({ self: client, method, values: [first, value] }: ClientCall): Mutation[][] {
   const mutationsOf = (operation: Operation): Mutation[] => {
     if ('get' in operation) return []
 
-    const { key, rangeEnd } = self.namespace.range('put' in operation ? operation.put : operation.delete)
+    // The namespace adds the client's key prefix, which gives the keys as the store sees them.
+    const { key, rangeEnd } = client.namespace.range('put' in operation ? operation.put : operation.delete)
     const checksum = 'put' in operation ? nativeChecksum(Buffer.from(operation.value)) : undefined
     return [{ keys: interval(key, rangeEnd), checksum }]
   }
 
-  // A single put or delete is treated as a transaction without conditions.
-  const given = method === 'transaction' ? first : { do: [{ [method]: first, value }] }
+  // `put(key, value)` is treated as the transaction `{ do: [{ put: key, value }] }`, and `delete` likewise.
+  const transaction = method === 'transaction' ? first : { do: [{ [method]: first, value }] }
   try {
-    const { do: then = [], else: otherwise = [] } = given as Transaction<Operation[], Operation[]>
-    return [then.flatMap(mutationsOf), otherwise.flatMap(mutationsOf)]
+    const { do: onSuccess = [], else: onFailure = [] } = transaction as Transaction<Operation[], Operation[]>
+    return [onSuccess.flatMap(mutationsOf), onFailure.flatMap(mutationsOf)]
   } catch (error) {
     // The client rejects these arguments too, with a better message.
     if (isInstance(error, TypeError)) return []
@@ -120,8 +155,11 @@ function branchesOf({ self, method, values: [first, value] }: ClientCall): Mutat
   }
 }
 
+/** Records a call that yields many items, such as a watch. */
 function recordStream(invocation: ClientCall, describe: (item: never) => Text): AsyncGenerator<unknown, void, void> {
   const items = invocation.proceed() as AsyncGenerator<never, void, void>
+
+  // A plain generator cannot be closed while it waits for an item. `interruptible` closes the inner stream at once.
   return interruptible(recordedItems(invocation, items, describe), () => void items.return())
 }
 
@@ -140,22 +178,27 @@ async function* recordedItems(
     call.failed(error)
     throw error
   } finally {
+    // A call keeps only its first outcome, so this does nothing after a failure.
     call.returned('ended')
   }
 }
 
-/** Records one item of a stream as a call of its own, so that faults are also aimed at the code that handles it. */
+/**
+ * Records one item of a stream as a call of its own, which ends at once. The simulator times its faults by calls, so
+ * this lets it also hit the code that handles the item.
+ */
 function recordItem({ site, process, method }: Invocation<unknown>, item: Text): void {
   const text = `${method} event`
-
   site.timeline.call(process, { method: text, isWrite: false, text }).returned(item)
 }
 
-function lockNameOf({ self, values }: ClientCall): string {
-  return self.namespace.name(String(values[0]))
+/** The lock's name is the call's first argument. This adds the client's key prefix to it. */
+function lockNameOf({ self: client, values }: ClientCall): string {
+  return client.namespace.name(String(values[0]))
 }
 
 function recordLock(invocation: ClientCall): unknown {
+  // Only `tryLock` can return without a lock.
   const describe = (lock: Lock | undefined): Text =>
     lock === undefined ? 'not acquired' : recordAcquisition(invocation, lock)
   return settle(beginWait(invocation), invocation.proceed(), describe)
@@ -179,35 +222,39 @@ function recordAcquisition(invocation: ClientCall, lock: Lock): Text {
   const previous = lastHolders.get(name) ?? holder
   lastHolders.set(name, holder)
 
-  recordHolding(invocation, lock, () => `lock ${quoted(name)} with token ${token}`)
+  recordReleaseOrLoss(invocation, lock, () => `lock ${quoted(name)} with token ${token}`)
   const handover = previous === holder ? '' : `, taking over from ${previous}`
   return () => `acquired with token ${token}${handover}`
 }
 
-/** Each term of leadership is recorded as one wait for the lock. */
+/**
+ * `lead` runs a loop: it waits for a lock, calls the user's function while it holds the lock, and then waits again. We
+ * record each wait as a call of its own, by wrapping that function.
+ */
 function recordLeadership(invocation: ClientCall): unknown {
   const { values, proceed } = invocation
-  // The third argument of `lead` is the function that runs in each term. If it is invalid, the client will say so.
+  // The user's function is the third argument. If it is invalid, let the client report that.
   const work = values[2] as (lock: Lock) => unknown
   if (typeof work !== 'function') return proceed()
 
-  let call = beginWait(invocation)
+  let currentWait = beginWait(invocation)
   values[2] = async (lock: Lock): Promise<unknown> => {
-    call.returned(recordAcquisition(invocation, lock))
+    currentWait.returned(recordAcquisition(invocation, lock))
     try {
       return await work(lock)
     } finally {
-      call = beginWait(invocation)
+      currentWait = beginWait(invocation)
     }
   }
 
-  const done = proceed() as Promise<void>
-  const end = async (): Promise<unknown> => settle(call, done, () => 'resigned')
-  return done.then(end, end)
+  // The outcome of `lead` ends the last wait. Which wait that is, we know only once `lead` has settled.
+  const leading = proceed() as Promise<void>
+  const endLastWait = async (): Promise<unknown> => settle(currentWait, leading, () => 'resigned')
+  return leading.then(endLastWait, endLastWait)
 }
 
-/** Records the release or the loss of a lease, a lock or a registration. */
-function recordHolding({ site, process }: ClientCall, held: Lease | Lock | Registration, name: Text): void {
+/** Watches a lease, a lock or a registration. A release is recorded as a call, and an involuntary loss as a note. */
+function recordReleaseOrLoss({ site, process }: ClientCall, held: Lease | Lock | Registration, name: Text): void {
   const { signal } = held
   const release = held.release.bind(held)
   let isReleased = false
@@ -224,6 +271,7 @@ function recordHolding({ site, process }: ClientCall, held: Lease | Lock | Regis
 
   Object.defineProperty(held, 'release', { value: recordedRelease, writable: true, configurable: true })
 
+  // The signal is aborted in both cases, but a release has been recorded above.
   signal.addEventListener('abort', () => {
     const { message } = signal.reason as Error
     if (isReleased) return

@@ -1,47 +1,60 @@
 import { inspect } from 'node:util'
 import type { Line } from './lines.ts'
 
-/** A timeline of this length is shown in full. */
+// The timeline of a failed simulation can have thousands of lines. This file chooses those that most likely explain the
+// failure, and the report folds the others away.
+//
+// Each line has an `importance`. A `fault` is something that the simulator has injected. An `incident` is an unusual
+// event, such as a failed call or an election. A `log` line is from the test's `world.log`, and `output` is what a
+// process has printed.
+
+/** A timeline of up to this length is shown in full. */
 const shortLines = 50
 /** The limit for a folded timeline, not counting its faults. */
 const linesMax = 100
 /** How many of a process's lines are shown around a fault or an incident. */
 const context = { before: 2, after: 4 }
 
-/**
- * Chooses the lines of a long timeline that most likely explain `error`. `timelineText` folds the others away. Every
- * fault is shown. Each rule below then nominates lines, and earlier rules come first if there is no space for all. An
- * incident is an unusual event, such as a failed call or an election.
- */
+/** Returns all faults, and up to `linesMax` other lines. `error` is what the simulation has failed with. */
 export function linesToShow(lines: readonly Line[], error: unknown): Set<Line> {
   if (lines.length <= shortLines) return new Set(lines)
 
   const having = (wanted: Line['importance']): Line[] => lines.filter(({ importance }) => importance === wanted)
   const faults = having('fault')
-  // A retry loop repeats one failure many times, so only the first and last two of each shape are kept.
-  const incidents = groupBy(having('incident'), shapeOf).flatMap((same) => firstAndLast(same, 2))
-  const bySource = groupBy(lines, ({ source }) => source)
-  const calls = lines.filter(({ method }) => method !== undefined)
-  // The first and last call of each kind show what the program normally does.
-  const typicalCalls = groupBy(calls, ({ source, method }) => `${source} ${method}`).flatMap((same) =>
-    firstAndLast(same, 1),
-  )
+  const logs = having('log')
+  const incidents = firstAndLast(withoutRepetitions(having('incident')), 15)
 
-  const rules = [
+  // From the most useful to the least. The numbers only keep one kind from using up all the space.
+  const candidates = [
+    // How the run ended.
     lines.slice(-5),
-    mentioned(lines, error),
-    firstAndLast(incidents, 15),
-    having('log').slice(-15),
-    firstAndLast(typicalCalls, 10),
-    ...[...firstAndLast(faults, 20), ...firstAndLast(incidents, 15)].map((line) => around(lines, line)),
-    bySource.flatMap((same) => same.slice(-2)),
-    having('log').slice(-60).toReversed(),
+    relatedToError(lines, error),
+    incidents,
+    logs.slice(-15),
+    firstAndLast(typicalCalls(lines), 10),
+    // What led up to each fault or incident, and what followed.
+    ...[...firstAndLast(faults, 20), ...incidents].map((line) => around(lines, line)),
+    // What each process did last.
+    groupBy(lines, ({ source }) => source).flatMap((ofSource) => ofSource.slice(-2)),
+    // More of the log, newest first.
+    logs.slice(-60).toReversed(),
     having('output').slice(-10),
   ]
 
   const shown = new Set(faults)
-  for (const line of rules.flat()) if (shown.size < faults.length + linesMax) shown.add(line)
+  for (const line of candidates.flat()) if (shown.size < faults.length + linesMax) shown.add(line)
   return shown
+}
+
+/** A retry loop repeats one failure many times. This keeps only the first two and the last two of each such series. */
+function withoutRepetitions(incidents: readonly Line[]): Line[] {
+  return groupBy(incidents, shapeOf).flatMap((series) => firstAndLast(series, 2))
+}
+
+/** Each process's first and last call of each method. They show what the program normally does. */
+function typicalCalls(lines: readonly Line[]): Line[] {
+  const calls = lines.filter(({ method }) => method !== undefined)
+  return groupBy(calls, ({ source, method }) => `${source} ${method}`).flatMap((series) => firstAndLast(series, 1))
 }
 
 export function groupBy(lines: readonly Line[], keyOf: (line: Line) => unknown): Line[][] {
@@ -59,13 +72,13 @@ function firstAndLast(lines: readonly Line[], count: number): readonly Line[] {
   return lines.length <= 2 * count ? lines : [...lines.slice(0, count), ...lines.slice(-count)]
 }
 
-/** Lines have the same shape if they differ only in their values. */
+/** The line without its quoted strings and numbers. `put("a") → revision 4` and `put("b") → revision 9` are alike. */
 function shapeOf({ source, text }: Line): string {
   const stringsAndNumberedWords = /"(?:[^"\\]|\\.)*"|\b[a-z]*\d\w*/g
   return `${source} ${text.replaceAll(stringsAndNumberedWords, '')}`
 }
 
-/** What the process that the line concerns did before and after it, and the next thing that anybody did. */
+/** The nearest lines of the process that `line` concerns, before and after it, and the next line of any process. */
 function around(lines: readonly Line[], line: Line): Line[] {
   const index = lines.indexOf(line)
   const isOfSubject = ({ source }: Line): boolean => source === line.subject
@@ -83,13 +96,26 @@ function wordsIn(value: unknown): Set<string> {
   return new Set(text.match(/[\p{L}\d_]+(?:[-/.][\p{L}\d_]+)*/gu))
 }
 
-/** The lines with a key or a value that the error names, or in which a failed assertion's two sides differ. */
-function mentioned(lines: readonly Line[], error: unknown): Line[] {
-  const {
-    message = error,
-    actual,
-    expected,
-  } = Object(error) as Partial<Record<'message' | 'actual' | 'expected', unknown>>
+/** The lines that contain a word from the error, and the lines about the same keys of the store. At most 30. */
+function relatedToError(lines: readonly Line[], error: unknown): Line[] {
+  const linesByWord = wordsOfError(error).map((word) => linesWith(lines, word))
+
+  // Suppose that the error names a missing value. The line that wrote the value has its key, as the first quoted text.
+  // The line that deleted it has only the key. So we also search for the key in each word's first line.
+  const keys = linesByWord.flatMap(([first]) => /"[^"]+"/.exec(first?.text ?? '')?.[0] ?? [])
+  const linesByKey = keys.map((key) => lines.filter(({ text }) => text.includes(key)))
+
+  // A rare word says more than a frequent one. Rare words come first, and a frequent one gives only its last lines.
+  const groups = [...linesByWord, ...linesByKey].toSorted((a, b) => a.length - b.length)
+  return groups.flatMap((group) => (group.length <= 12 ? group : group.slice(-4))).slice(0, 30)
+}
+
+/** The fields of a failed assertion. Other errors have only a message, and a thrown value may have none of them. */
+type ErrorFields = Partial<Record<'message' | 'actual' | 'expected', unknown>>
+
+/** The words to search for: a few in which the two sides of an assertion differ, and then those of the message. */
+function wordsOfError(error: unknown): string[] {
+  const { message = error, actual, expected } = Object(error) as ErrorFields
 
   const actualWords = wordsIn(actual)
   const expectedWords = wordsIn(expected)
@@ -97,25 +123,19 @@ function mentioned(lines: readonly Line[], error: unknown): Line[] {
     (word) => actualWords.has(word) !== expectedWords.has(word),
   )
 
-  // If an assertion's sides differ, use only the first line of its message. The rest is a diff, which also names values
-  // that are right.
-  const named = wordsIn(differing.length > 0 ? String(message).split('\n', 1).join() : message)
-  const words = [...differing.slice(0, 3), ...named].slice(0, 50)
-  const linesByWord = words.map((word) => linesWith(lines, word))
-
-  // A value leads to its key, which is the first quoted text in its line, and so to the deletion of that key.
-  const keys = linesByWord.flatMap(([first]) => /"[^"]+"/.exec(first?.text ?? '')?.[0] ?? [])
-  const linesByKey = keys.map((key) => lines.filter(({ text }) => text.includes(key)))
-
-  // Rare words come first, and a frequent one contributes only its last lines.
-  const groups = [...linesByWord, ...linesByKey].toSorted((a, b) => a.length - b.length)
-  return groups.flatMap((group) => (group.length <= 12 ? group : group.slice(-4))).slice(0, 30)
+  // If the sides differ, use only the message's first line. The rest is a diff, which also names values that are right.
+  const messageWords = wordsIn(differing.length > 0 ? String(message).split('\n', 1).join() : message)
+  return [...differing.slice(0, 3), ...messageWords].slice(0, 50)
 }
 
+/**
+ * The lines that contain a word. A distinctive name such as `job-17` counts anywhere. An ordinary word or a number
+ * would often match by chance, so it counts only as a whole quoted string.
+ */
 function linesWith(lines: readonly Line[], word: string): Line[] {
-  // Ordinary words and small numbers would match by chance, so they count only as a whole quoted value.
-  const isName = /\p{L}/u.test(word) && /[-/_\d]/.test(word)
-  if (!isName) return lines.filter(({ text }) => text.includes(`"${word}"`))
+  const hasLetter = /\p{L}/u.test(word)
+  const isDistinctive = hasLetter && /[-/_\d]/.test(word)
+  if (!isDistinctive) return lines.filter(({ text }) => text.includes(`"${word}"`))
 
   const wholeWord = new RegExp(`(?<![\\w-])${word.replaceAll('.', '\\.')}(?![\\w-])`)
   return lines.filter(({ text }) => wholeWord.test(text))

@@ -1,14 +1,17 @@
 import { Call, textOf } from './timeline.ts'
 import type { Note, TimelineEntry } from './timeline.ts'
 
-/** One line of a printed timeline: an entry whose text has been formatted. */
+// A simulation logs its events in a timeline, whose entries are notes and calls. This file turns them into lines of
+// text.
+
+/** One line of a printed timeline. It has the fields of a note, and its text has been formatted. */
 export interface Line extends Note {
   readonly text: string
   /** The method of a call. Only the line with the call's result has it, so that each call is counted once. */
   readonly method?: string
 }
 
-/** A faster call gets one line, at the time of its result. */
+/** A call that takes at least this long gets a line for its beginning too. */
 const slowCallMs = 250
 const charactersMax = 240
 
@@ -16,7 +19,7 @@ export function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`
 }
 
-/** Keeps a user's text on its line, and keeps it from controlling the terminal. */
+/** Escapes control characters, so that a user's text stays on one line and cannot control the terminal. */
 export function escaped(text: string): string {
   return text.replaceAll(/\p{Cc}/gu, (character) =>
     character === '\n' ? '\\n' : `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`,
@@ -28,48 +31,62 @@ export function shortened(text: string, length: number = charactersMax): string 
 }
 
 /**
- * Turns the timeline's entries into lines. A call has two entries, for its beginning and its end, and one or two lines.
+ * A note becomes one line. A call is among the entries twice, as the same object: where it began, and where it ended.
+ * Its end always becomes a line, and its beginning only if that helps the reader.
  */
 export function linesOf(entries: readonly TimelineEntry[]): Line[] {
   const begun = new Set<Call>()
 
   return entries.flatMap((entry, i) => {
     if (!(entry instanceof Call)) return { ...entry, text: textOf(entry.text) }
+    if (begun.has(entry)) {
+      begun.delete(entry)
+      return resultLine(entry)
+    }
 
-    const isEnd = begun.delete(entry)
-    if (!isEnd) begun.add(entry)
-
-    // A request to a user's server needs a line for its beginning if anything, such as that server's work, comes before
-    // its end.
-    const enclosesLines = entry.request.isServedByUser === true && entries[i + 1] !== entry
-    return callLine(entry, isEnd, enclosesLines) ?? []
+    begun.add(entry)
+    // If one of the test's own processes serves the request, its work would otherwise appear before its cause.
+    const endsAtOnce = entries[i + 1] === entry
+    const enclosesServersWork = entry.request.isServedByUser === true && !endsAtOnce
+    return isSlow(entry) || enclosesServersWork ? beginningLine(entry) : []
   })
 }
 
-/**
- * The line for the beginning or, with `isEnd`, the end of a call. Returns undefined for the beginning of a quick call,
- * which needs no line of its own unless other lines come before its end (`enclosesLines`).
- */
-function callLine(call: Call, isEnd: boolean, enclosesLines: boolean): Line | undefined {
+/** A stream always counts as slow, and so does a call that never ended. */
+function isSlow({ request, at, outcome }: Call): boolean {
+  return request.isStream === true || (outcome?.at ?? Infinity) - at >= slowCallMs
+}
+
+function beginningLine(call: Call): Line {
+  const { at, source, outcome, request } = call
+  const isStream = request.isStream === true
+  // A call that never ended has no second entry, so this one must say what became of it.
+  if (outcome === undefined && !isStream) return resultLine(call)
+
+  const text = `${shortened(textOf(request.text))} begins`
+  return { at, source, subject: source, text, importance: isStream ? 'incident' : 'routine' }
+}
+
+/** For example: `put("a", "1") → Unknown: … (after 5.000 s); it changed nothing`. */
+function resultLine(call: Call): Line {
   const { source, outcome, request } = call
-  const isSlow = request.isStream === true || (outcome?.at ?? Infinity) - call.at >= slowCallMs
-  if (!isEnd && !isSlow && !enclosesLines) return undefined
-
   const requestText = shortened(textOf(request.text))
-  const effect = call.effect?.()
-  const line = { at: call.at, source, subject: source }
-  if (request.isStream === true && !isEnd) return { ...line, text: `${requestText} begins`, importance: 'incident' }
-  if (outcome !== undefined && !isEnd) return { ...line, text: `${requestText} begins`, importance: 'routine' }
 
-  // This is the end of a call, or the beginning of one that never returned.
+  // For a write whose caller got no result, this tells whether it was applied.
+  const effect = call.effect?.()
+  const effectText = effect === undefined ? '' : `; ${effect}`
+
   const result =
     outcome === undefined ? (request.partialResult?.() ?? 'never returned') : shortened(textOf(outcome.text))
-  const duration = outcome !== undefined && isSlow ? ` (after ${seconds(outcome.at - call.at)})` : ''
+  const duration = outcome !== undefined && isSlow(call) ? ` (after ${seconds(outcome.at - call.at)})` : ''
+  const hasSucceeded = outcome?.hasFailed === false
+
   return {
-    ...line,
     at: outcome?.at ?? call.at,
+    source,
+    subject: source,
     method: request.method,
-    text: `${requestText} → ${result}${duration}${effect === undefined ? '' : `; ${effect}`}`,
-    importance: outcome?.hasFailed === false ? 'routine' : 'incident',
+    text: `${requestText} → ${result}${duration}${effectText}`,
+    importance: hasSucceeded ? 'routine' : 'incident',
   }
 }

@@ -6,21 +6,32 @@ import type { Process } from '../os/process.ts'
 import { sketch } from './sketch.ts'
 import type { Call, Request, Text } from './timeline.ts'
 
-// The tools with which the calls of the client and of `replicate()` are recorded in the timeline.
+// Helpers that record a library's calls in the timeline, the log of events that a failed simulation prints. They are
+// used together, like this:
+//
+//     record(Client.prototype, 'get', (invocation) => {
+//       const call = begin(invocation)
+//       return settle(call, invocation.proceed(), textOfResult)
+//     })
 
-/** A call of a recorded method. */
+/** One call of a recorded method, which has not run yet. */
 export interface Invocation<Self> {
   readonly self: Self
   readonly method: string
   /** The arguments. A recorder may replace them before it proceeds. */
   readonly values: unknown[]
+  /** The simulated process that makes the call. */
   readonly process: Process
+  /** What the machines of the simulation share, including the timeline. */
   readonly site: Site
   /** Runs the original method. */
   readonly proceed: () => unknown
 }
 
-/** In the scenario and its processes, calls of the method go through `recorder`. */
+/**
+ * Wraps a method, so that calls from the test's simulated code go to `recorder` instead. Calls from cluster members,
+ * and from outside the simulation, run as usual.
+ */
 export function record<Self extends object>(
   prototype: Self,
   method: keyof Self & string,
@@ -40,11 +51,11 @@ export function record<Self extends object>(
   )
 }
 
-/** The call as it would appear in source code, without trailing undefined arguments. */
+/** Returns a function that formats the call like source code, without trailing undefined arguments. */
 export function callText(method: string, values: readonly unknown[]): () => string {
   const count = values.findLastIndex((value) => value !== undefined) + 1
-  const given = sketch(...values.slice(0, count))
-  return () => `${method}(${given()})`
+  const argumentsText = sketch(...values.slice(0, count))
+  return () => `${method}(${argumentsText()})`
 }
 
 /** Adds the call to the timeline. It counts as a read, unless `request` says otherwise. */
@@ -53,8 +64,10 @@ export function begin({ site, process, method, values }: Invocation<unknown>, re
 }
 
 /**
- * Records the outcome of `promise` as that of the call, and passes it on. `describe` formats a result for the timeline.
- * The recorded methods have many types, so `promise` is `unknown`, and `describe` may take any type of result.
+ * Ends the call in the timeline when `promise` settles, and returns a promise with the same outcome.
+ *
+ * The recorded methods have many different result types, so this is loosely typed: `promise` is `unknown`, and the
+ * parameter type `never` lets `describe` declare whichever result it expects.
  */
 export function settle(
   call: Call,

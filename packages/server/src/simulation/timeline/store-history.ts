@@ -6,20 +6,32 @@ import type { EventLoop } from '../os/event-loop.ts'
 import { leaseText, quoted, someOf } from './sketch.ts'
 import type { Call, Timeline } from './timeline.ts'
 
-/** The source of the lines that concern all members. */
+/** In the timeline, this name takes the place of a process's name on lines that concern the whole cluster. */
 export const clusterSource = 'cluster'
 
 /** What a write asks for: a put, with the checksum of its value, or a deletion, whose checksum is undefined. */
 export interface Mutation {
+  /** From `start` up to, but not including, `end`. Without an `end`, the interval has no upper limit. */
   readonly keys: Interval
+  readonly checksum: number | undefined
+}
+
+/**
+ * The mutations that a write makes in one case. A transaction has two branches: its conditions hold, or they do not.
+ */
+type Branch = readonly Mutation[]
+
+/** What has happened to one key. The checksum is that of the new value, or undefined if the key was deleted. */
+interface Change {
+  readonly key: string
   readonly checksum: number | undefined
 }
 
 interface Revision {
   /** When the first member applied it. */
   readonly at: number
-  readonly changes: readonly { readonly key: string; readonly checksum: number | undefined }[]
-  /** Whether a response or the end of a lease accounts for it. */
+  readonly changes: readonly Change[]
+  /** Whether we know its cause: a write whose caller got a response, or the end of a lease. */
   isExplained: boolean
 }
 
@@ -31,9 +43,18 @@ export function keysAt(store: Store, revision: number): readonly KeyValue[] | un
 }
 
 /**
- * A record of every revision that the members have applied in one run. The timeline uses it to tell what no client
- * knows: whether a write without a response was applied, who holds a lock, and what an expired lease has deleted.
- * It also announces the moment at which a write is applied, so that a fault can be aimed at it.
+ * Watches the key-value stores of all members, and keeps every revision of one simulation. From that it can tell the
+ * timeline, which is the log that a failed run prints, three things that no client knows:
+ *
+ * - Whether a write was applied although its caller got no response.
+ * - Who holds a lock.
+ * - Which keys an expired lease has deleted.
+ *
+ * It also announces the moment at which a client's write is applied. The simulator can then inject a fault right there,
+ * before the response is sent.
+ *
+ * A revision does not say which request caused it. So the clients tell us what they write (`writeBegan`), and we match
+ * writes with revisions by their keys and values.
  */
 export class StoreHistory {
   /** The process that asked for each lease. */
@@ -43,16 +64,17 @@ export class StoreHistory {
   private readonly loop: EventLoop
   private readonly timeline: Timeline
   private readonly revisions = new Map<number, Revision>()
-  /** The keys that have a lease, oldest first. */
+  /** The lease of each key that has one. The oldest key comes first. */
   private readonly leasedKeys = new Map<string, bigint>()
-  /** The latest revision that deleted keys of each lease. */
-  private readonly deletions = new Map<bigint, number>()
+  /** For each lease, the latest revision that has deleted one of its keys. */
+  private readonly lastDeletionByLease = new Map<bigint, number>()
+  /** Every member reports the end of a lease, and only the first report counts. */
   private readonly endedLeases = new Set<bigint>()
-  /** The writes without a definite outcome, oldest first, with the mutations of each branch. */
-  private readonly inDoubt = new Map<Call, readonly (readonly Mutation[])[]>()
-  /** The writes that have not been announced as applied. */
-  private readonly unapplied = new Set<Call>()
-  /** What each write in doubt did. It is computed once, when the timeline is printed. */
+  /** The writes whose callers have no definite outcome so far, oldest first. */
+  private readonly inDoubt = new Map<Call, readonly Branch[]>()
+  /** The writes that have not been announced as applied, oldest first. */
+  private readonly unannounced = new Set<Call>()
+  /** What each write in doubt did, as text. It is computed once, when the timeline is printed. */
   private effects: Map<Call, string> | undefined
 
   constructor(loop: EventLoop, timeline: Timeline) {
@@ -60,7 +82,7 @@ export class StoreHistory {
     this.timeline = timeline
   }
 
-  /** Observes a member that is starting. Each change counts once, at the member that applies it first. */
+  /** Call this when a member starts. It returns the callbacks that the member's store must call from then on. */
   observe(member: { readonly store: Store }): Required<Pick<StoreObserver, 'changed' | 'ended'>> {
     this.catchUp(member.store)
     return {
@@ -69,7 +91,10 @@ export class StoreHistory {
     }
   }
 
-  /** A member replays its journal before it can be observed, and may then be the first to apply a write. */
+  /**
+   * A starting member replays its journal before we can observe it, and may be the first to apply a write that way.
+   * This reconstructs the revisions that we have missed, by comparing the keys before and after each.
+   */
   private catchUp(store: Store): void {
     // Revision 1 is the empty store, so the first change is at 2.
     for (let revision = Math.max(2, store.compacted + 1); revision <= store.revision; revision++) {
@@ -77,51 +102,70 @@ export class StoreHistory {
 
       const before = keysAt(store, revision - 1) ?? []
       const after = keysAt(store, revision) ?? []
-      const kept = new Set(after.map(({ key }) => keyText(key)))
-      const changes = after.filter(({ modRevision }) => modRevision === revision)
+      const keysAfter = new Set(after.map(({ key }) => keyText(key)))
+      const written = after.filter(({ modRevision }) => modRevision === revision)
       // As in a watch event, version 0 marks a deletion.
-      for (const kv of before)
-        if (!kept.has(keyText(kv.key))) changes.push({ ...kv, value: noBytes, version: 0, lease: 0n })
-      this.changed(revision, changes)
+      const deleted = before
+        .filter(({ key }) => !keysAfter.has(keyText(key)))
+        .map((kv) => ({ ...kv, value: noBytes, version: 0, lease: 0n }))
+      this.changed(revision, [...written, ...deleted])
     }
   }
 
-  /** Records a revision, unless another member already has. In `kvs`, version 0 marks a deletion, and lease 0 none. */
+  /** Records a revision, unless another member has applied it first. */
   private changed(revisionNumber: number, kvs: readonly KeyValue[]): void {
     if (this.revisions.has(revisionNumber)) return
 
     const changes = kvs.map((kv) => {
       const key = keyText(kv.key)
-      const lease = this.leasedKeys.get(key)
-      if (lease !== undefined && kv.version === 0) this.deletions.set(lease, revisionNumber)
-      if (kv.lease === 0n) this.leasedKeys.delete(key)
-      else this.leasedKeys.set(key, kv.lease)
-      return { key, checksum: kv.version === 0 ? undefined : nativeChecksum(kv.value) }
+      const isDeletion = kv.version === 0
+      const previousLease = this.leasedKeys.get(key)
+      if (previousLease !== undefined && isDeletion) this.lastDeletionByLease.set(previousLease, revisionNumber)
+
+      const hasLease = kv.lease !== 0n
+      if (hasLease) this.leasedKeys.set(key, kv.lease)
+      else this.leasedKeys.delete(key)
+
+      return { key, checksum: isDeletion ? undefined : nativeChecksum(kv.value) }
     })
 
     const revision = { at: this.loop.now, changes, isExplained: false }
     this.revisions.set(revisionNumber, revision)
+    this.announceOldest((call) => this.mayHaveWritten(call, revision))
+  }
 
-    // Announce the oldest write in flight that fits this revision. Writes that have ended are dropped on the way.
-    for (const call of this.unapplied) {
-      if (call.outcome !== undefined || !call.process.isAlive) {
-        this.unapplied.delete(call)
-      } else if (this.mayHaveWritten(call, revision)) {
-        this.unapplied.delete(call)
+  /** Announces the oldest matching write in flight as applied. On the way, it forgets writes that are over. */
+  private announceOldest(matches: (call: Call) => boolean): void {
+    for (const call of this.unannounced) {
+      const isOver = call.outcome !== undefined || !call.process.isAlive
+      if (isOver) {
+        this.unannounced.delete(call)
+      } else if (matches(call)) {
+        this.unannounced.delete(call)
         this.timeline.announce(call, 'applied')
         return
       }
     }
   }
 
+  /**
+   * The revision in which an ending lease has deleted its keys. A lease without keys creates none, and the store's
+   * current revision is then someone else's. It is the lease's only if it has deleted keys of that lease, just now.
+   */
+  private deletionByLease(id: bigint, currentRevision: number): Revision | undefined {
+    if (this.lastDeletionByLease.get(id) !== currentRevision) return undefined
+
+    const revision = this.revisions.get(currentRevision)
+    return revision?.at === this.loop.now ? revision : undefined
+  }
+
+  /** A lease was revoked, or has expired. Only an expiry is added to the timeline. */
   private leaseEnded(id: bigint, hasExpired: boolean, revisionNumber: number): void {
     if (this.endedLeases.has(id)) return
 
     this.endedLeases.add(id)
 
-    // The store's current revision is the lease's doing only if it has just deleted keys of that lease.
-    const latest = this.deletions.get(id) === revisionNumber ? this.revisions.get(revisionNumber) : undefined
-    const deletion = latest?.at === this.loop.now ? latest : undefined
+    const deletion = this.deletionByLease(id, revisionNumber)
     if (deletion !== undefined) deletion.isExplained = true
     if (!hasExpired) return
 
@@ -140,24 +184,27 @@ export class StoreHistory {
     return this.revisions.get(revision)?.changes ?? []
   }
 
-  /** The cluster has started again with these keys. */
+  /** The cluster was restored from a backup with these keys. Leases that had ended may exist again. */
   restored(kvs: readonly KeyValue[]): void {
     this.endedLeases.clear()
     this.leasedKeys.clear()
     for (const { key, lease } of kvs) if (lease !== 0n) this.leasedKeys.set(keyText(key), lease)
   }
 
-  /** The process whose key is the first in the lock's queue, or undefined if the lock is free. */
+  /**
+   * The name of the process that holds a lock, or undefined if the lock is free. Each contender writes a key below
+   * `lock/` with its own lease, and the oldest such key holds the lock.
+   */
   holderOf(lock: string): string | undefined {
     const prefix = keyText(Buffer.from(`${lock}/`))
     for (const [key, lease] of this.leasedKeys) if (key.startsWith(prefix)) return this.leaseOwners.get(lease)
     return undefined
   }
 
-  /** A client has begun a write. `branches` has its mutations if its conditions hold, and those if they do not. */
-  writeBegan(call: Call, branches: readonly (readonly Mutation[])[]): void {
+  /** A client has begun a write. It is in doubt until `writeSettled` is called, which may be never. */
+  writeBegan(call: Call, branches: readonly Branch[]): void {
     this.inDoubt.set(call, branches)
-    this.unapplied.add(call)
+    this.unannounced.add(call)
     call.effect = () => {
       this.effects ??= this.findEffects()
       return this.effects.get(call)
@@ -165,52 +212,43 @@ export class StoreHistory {
   }
 
   /**
-   * A member is about to respond to a write that has changed nothing. `peer` is the client's address and port. The
-   * oldest call of this method from that address is taken to be the write, and is announced as applied.
+   * A member is about to respond to a write that has changed nothing, so there is no revision to match it with. We take
+   * it to be the oldest call of this method from the client's machine. `peer` is the client's `address:port`.
    */
   responding(method: string, peer: string): void {
-    for (const call of this.unapplied) {
-      const { outcome, process, request } = call
-      if (outcome !== undefined || !process.isAlive) {
-        this.unapplied.delete(call)
-      } else if (request.method === method && peer.startsWith(`${process.host.address}:`)) {
-        this.unapplied.delete(call)
-        this.timeline.announce(call, 'applied')
-        return
-      }
-    }
+    this.announceOldest(
+      ({ process, request }) => request.method === method && peer.startsWith(`${process.host.address}:`),
+    )
   }
 
   /** The caller knows the outcome. `revisionNumber` is the revision that the write created, if any. */
   writeSettled(call: Call, revisionNumber: number | undefined): void {
     this.inDoubt.delete(call)
-    const revision = this.revisions.get(revisionNumber ?? 0)
+    if (revisionNumber === undefined) return
+
+    const revision = this.revisions.get(revisionNumber)
     if (revision !== undefined) revision.isExplained = true
   }
 
-  /** Whether one branch of the write explains all of the revision's changes, and the revision has all of its puts. */
+  /** Whether the write began in time to have created the revision, and one of its branches fits the changes. */
   private mayHaveWritten(call: Call, { at, changes }: Revision): boolean {
-    const causes = ({ keys, checksum }: Mutation, change: Revision['changes'][number]): boolean =>
-      checksum === change.checksum && change.key >= keys.start && (keys.end === undefined || change.key < keys.end)
-    const fits = (branch: readonly Mutation[]): boolean =>
-      changes.every((change) => branch.some((mutation) => causes(mutation, change))) &&
-      branch.every((mutation) => mutation.checksum === undefined || changes.some((change) => causes(mutation, change)))
-
-    return call.at <= at && this.inDoubt.get(call)?.some(fits) === true
+    return call.at <= at && this.inDoubt.get(call)?.some((branch) => fits(branch, changes)) === true
   }
 
-  /** Requests have no IDs, so each unexplained revision is matched with a write by its keys and values. */
+  /** At the end of the run, works out what each write in doubt did, by matching it with an unexplained revision. */
   private findEffects(): Map<Call, string> {
     const unmatched = new Set(this.inDoubt.keys())
     const effects = new Map([...unmatched].map((call) => [call, 'it changed nothing']))
 
     for (const [revisionNumber, revision] of this.revisions) {
-      const candidates = revision.isExplained
-        ? []
-        : [...unmatched].filter((call) => this.mayHaveWritten(call, revision))
+      if (revision.isExplained) continue
+
+      const candidates = [...unmatched].filter((call) => this.mayHaveWritten(call, revision))
       const latest = candidates.at(-1)
       if (latest === undefined) continue
 
+      // Several writes may fit, such as a write and its retries. We cannot tell which was applied, so all get the same
+      // text. But a revision uses up only one of them, and the others may still match later revisions.
       unmatched.delete(latest)
       const which = candidates.length === 1 ? 'it' : 'it or an identical write'
       for (const call of candidates)
@@ -218,4 +256,21 @@ export class StoreHistory {
     }
     return effects
   }
+}
+
+/**
+ * Whether the branch would make exactly these changes. Each change needs a mutation that causes it. Each put must also
+ * have caused a change, but a deletion need not have, because it may have found no key.
+ */
+function fits(branch: Branch, changes: readonly Change[]): boolean {
+  const isDeletion = (mutation: Mutation): boolean => mutation.checksum === undefined
+  return (
+    changes.every((change) => branch.some((mutation) => causes(mutation, change))) &&
+    branch.every((mutation) => isDeletion(mutation) || changes.some((change) => causes(mutation, change)))
+  )
+}
+
+function causes({ keys, checksum }: Mutation, change: Change): boolean {
+  const coversKey = change.key >= keys.start && (keys.end === undefined || change.key < keys.end)
+  return coversKey && checksum === change.checksum
 }

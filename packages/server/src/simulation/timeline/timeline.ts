@@ -4,6 +4,9 @@ import type { Route } from '../os/network.ts'
 import type { Process } from '../os/process.ts'
 import { sketch } from './sketch.ts'
 
+// The timeline is the log of one simulation: the calls that its processes make, and notes about faults, elections and
+// restarts. The report of a failed run prints it.
+
 /**
  * The text of a line, or a function that formats it. The function is called only if the timeline is printed or
  * compared, so it must not read anything that may have changed by then.
@@ -14,22 +17,28 @@ export function textOf(text: Text): string {
   return typeof text === 'string' ? text : text()
 }
 
-/**
- * Decides what a long timeline keeps. Every `fault` is shown. An `incident` is unusual, and is shown with the lines
- * around it. A `log` line is from `world.log`, and `output` is what a process has printed. `routine` lines are folded
- * first.
- */
-export type Importance = 'fault' | 'incident' | 'log' | 'output' | 'routine'
+/** Decides which lines are kept when a long timeline is shortened for a report. */
+export type Importance =
+  /** Injected by the simulator. It is always shown. */
+  | 'fault'
+  /** An unusual event, which is shown with the lines around it. */
+  | 'incident'
+  /** Written by the test, with `world.log`. */
+  | 'log'
+  /** Printed by a process. */
+  | 'output'
+  /** Everything else. These lines are left out first. */
+  | 'routine'
 
 /** A line that is not about a call. */
 export interface Note {
-  /** Milliseconds of world time. */
+  /** Simulated milliseconds since the start of the run. */
   readonly at: number
   /** The name in the line's second column: a member, a process, or a label such as `fault 3`. */
   readonly source: string
   readonly text: Text
   readonly importance: Importance
-  /** The member or process that it concerns. */
+  /** The member or process that it concerns. That is usually the source, but for a fault it is the victim. */
   readonly subject: string
 }
 
@@ -38,7 +47,7 @@ export type TimelineEntry = Note | Call
 
 /** What a process asks for. */
 export interface Request {
-  /** Calls with the same method are counted together, and each method gets its share of the faults. */
+  /** Such as `put`. Reports count calls by method, and the simulator spreads its faults over the methods. */
   readonly method: string
   readonly isWrite: boolean
   readonly text: Text
@@ -46,21 +55,28 @@ export interface Request {
   readonly isStream?: boolean
   /** The part of the result that has arrived, for a call that has not ended. */
   readonly partialResult?: () => string | undefined
-  /** Set if a user's process serves it. The request then has its own line, before what that process does. */
+  /**
+   * Set if one of the test's own processes serves the request, rather than the cluster. The request then gets a line of
+   * its own, so that it appears before that process's work.
+   */
   readonly isServedByUser?: boolean
-  /** Returns whether the response can arrive on this route. Default: it can arrive on any. */
+  /** Whether the response can arrive on this route, which is one direction of a connection. Default: on any. */
   readonly isAnsweredOn?: (route: Route) => boolean
   /** Says what a call without a result is waiting for, at the end of the run. */
   readonly waitsFor?: (() => string | undefined) | undefined
 }
 
-/** `applied` is known only for writes to the members' store. It comes before the response is sent. */
+/**
+ * The moments of a call that listeners hear of. `applied` exists only for writes to the cluster's key-value store: the
+ * write has taken effect, but its response has not been sent yet.
+ */
 export type CallMoment = 'began' | 'applied' | 'ended'
 
 /** A call that a process has begun. Only its first outcome counts. */
 export class Call {
   readonly process: Process
   readonly request: Request
+  /** When the call began. */
   readonly at: number
   /** Undefined until the call ends. It stays so if the process ends first. */
   outcome: { readonly at: number; readonly text: Text; readonly hasFailed: boolean } | undefined
@@ -101,15 +117,13 @@ function errorText(error: unknown): Text {
   if (!isError(error)) return typeof error === 'string' ? error : sketch(error)
 
   const { name, message } = error
+  // Only the first line of the message is shown.
   return () => `${name}: ${message.split('\n', 1).join()}`
 }
 
-/**
- * What has happened in one run: the calls of its processes, and notes about faults, elections and restarts. A failure's
- * report prints it. Its listeners hear of each call as it happens, which is how faults are aimed at calls.
- */
 export class Timeline {
   readonly entries: TimelineEntry[] = []
+  /** They hear of each call as it happens. The simulator uses this to inject a fault in the middle of a call. */
   readonly listeners: Set<(call: Call, moment: CallMoment) => void> = new Set()
   private readonly loop: EventLoop
 
@@ -121,7 +135,7 @@ export class Timeline {
     this.entries.push({ at: this.loop.now, source, text, importance, subject })
   }
 
-  /** Call this before the request is sent. */
+  /** Records the beginning of a call. Do so before the request is sent, and report the outcome to the result. */
   call(process: Process, request: Request): Call {
     const call = new Call(this, process, request)
     this.entries.push(call)
@@ -133,7 +147,7 @@ export class Timeline {
     for (const listener of this.listeners) listener(call, moment)
   }
 
-  /** The world times at which this source wrote a fixed text that begins with `start`. */
+  /** The times of this source's notes that begin with `start`. Notes whose text is a function are not searched. */
   timesOf(source: string, start: string): number[] {
     const matches = (note: Note): boolean => typeof note.text === 'string' && note.text.startsWith(start)
     return this.entries

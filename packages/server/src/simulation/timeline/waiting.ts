@@ -5,11 +5,12 @@ import { seconds, shortened } from './lines.ts'
 import { someOf } from './sketch.ts'
 import { Call, textOf } from './timeline.ts'
 
+/** How many of a process's open calls are listed. */
 const callsMax = 5
 
 /**
- * Says what the process on a user's machine is waiting for, with one line for each call in flight. A scenario that has
- * reached its time limit shows this in its report.
+ * When a simulation reaches its time limit, something is probably stuck. This returns the lines of the report that say
+ * what the process on one machine is waiting for, usually one for each call that has not returned.
  */
 export function waitsOf({ name, process, site, isFinished }: Machine): string[] {
   if (isFinished) return [`${name} has finished`]
@@ -30,7 +31,7 @@ export function waitsOf({ name, process, site, isFinished }: Machine): string[] 
   return lines
 }
 
-/** Describes a process that has no call in flight. */
+/** Describes a process without an open call: since when it has been idle, and which timers or sockets it has. */
 function idleText(process: Process, lastCall: Call | undefined): string {
   const lastEnd = lastCall?.outcome?.at
   const since = lastEnd === undefined ? '' : ` since ${seconds(lastEnd)}`

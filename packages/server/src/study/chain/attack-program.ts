@@ -7,10 +7,12 @@ import type { Setting } from '../../config/options.ts'
 import type { DoubleSpendOptions, GrowthOptions, SelfishOptions, TimewarpOptions } from './attack.ts'
 import type { BalancingOptions, LeakOptions, SplitOptions, TwoBlocksOptions } from './stake-attacks.ts'
 
-/**
- * Adds `synod chain attack` to the command line, with a subcommand for each built-in attack. Their code is loaded only
- * when they run, and `done` receives the exit code. `environment: false` means that a flag has no environment variable.
- */
+// Declares `synod chain attack` and its subcommands. In the flags, `fallback` is the default value, and
+// `environment: false` means that the flag cannot be set through an environment variable.
+//
+// Each subcommand imports its code only when it runs, so that the program starts quickly.
+
+/** Adds the command, with a subcommand for each built-in attack. Each passes its exit code to `done`. */
 export function addAttack(chain: Command, done: Done): void {
   const attack = addCommand(chain, 'attack', 'Simulate an attack on a blockchain.', [])
     .addHelpText(
@@ -39,10 +41,22 @@ Examples:
   synod chain attack ./my-attack.ts`,
     )
     .argument('[attack]', 'Attack name, or a module with your own attack; omit it to list the attacks')
-    .action(async (name: string | undefined) => done(await (await import('./attack.ts')).attackNamed(name)))
+    .action(async (name: string | undefined) => {
+      const { attackNamed } = await import('./attack.ts')
+      done(await attackNamed(name))
+    })
 
+  addDoubleSpend(attack, done)
+  addSelfish(attack, done)
+  addGrowth(attack, done)
+  addStakeAttacks(attack, done)
+  addSplit(attack, done)
+  addTimewarp(attack, done)
+}
+
+function addDoubleSpend(attack: Command, done: Done): void {
   addCommand(attack, 'double-spend', 'Reverse a payment that has been confirmed.', [
-    shareFlag(0.3),
+    shareFlag({ fallback: 0.3 }),
     {
       flag: '--confirmations',
       argument: 'blocks',
@@ -51,13 +65,18 @@ Examples:
       description: 'Number of blocks that the merchant waits for',
       environment: false,
     },
-    ...samplingFlags('races', 1_000_000),
+    ...samplingFlags('races', { fallback: 1_000_000 }),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack double-spend --share 0.1 --confirmations 2')
-    .action(async (options: DoubleSpendOptions) => done(await (await import('./attack.ts')).doubleSpend(options)))
+    .action(async (options: DoubleSpendOptions) => {
+      const { doubleSpend } = await import('./attack.ts')
+      done(await doubleSpend(options))
+    })
+}
 
+function addSelfish(attack: Command, done: Done): void {
   addCommand(attack, 'selfish', 'Withhold blocks to earn more than a fair share of the chain.', [
-    shareFlag(0.35),
+    shareFlag({ fallback: 0.35 }),
     {
       flag: '--followed',
       argument: 'part',
@@ -66,14 +85,13 @@ Examples:
       description: "Fraction of honest miners that build on the attacker's block in a tie",
       environment: false,
     },
-    ...samplingFlags('rounds', 200_000),
+    ...samplingFlags('rounds', { fallback: 200_000 }),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack selfish --share 0.4 --followed 0.5')
-    .action(async (options: SelfishOptions) => done(await (await import('./attack.ts')).selfish(options)))
-
-  addGrowth(attack, done)
-  addStakeAttacks(attack, done)
-  addTimewarp(attack, done)
+    .action(async (options: SelfishOptions) => {
+      const { selfish } = await import('./attack.ts')
+      done(await selfish(options))
+    })
 }
 
 function addGrowth(attack: Command, done: Done): void {
@@ -94,51 +112,69 @@ function addGrowth(attack: Command, done: Done): void {
       description: 'Number of miners, all with equal hash power; the exact value assumes very many',
       environment: false,
     },
-    ...samplingFlags('blocks', 200_000),
+    ...samplingFlags('blocks', { fallback: 200_000 }),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack growth --blocks-per-delay 0.5 --miners 4')
-    .action(async (options: GrowthOptions) => done(await (await import('./attack.ts')).growth(options)))
+    .action(async (options: GrowthOptions) => {
+      const { growth } = await import('./attack.ts')
+      done(await growth(options))
+    })
 }
 
-/** Adds the attacks on proof of stake and delegated proof of stake. */
+/** Adds the attacks on proof of stake. */
 function addStakeAttacks(attack: Command, done: Done): void {
   addCommand(attack, 'nothing-at-stake', 'Vote on both sides of a fork.', [])
     .addHelpText('after', '\nExample:\n  synod chain attack nothing-at-stake')
-    .action(async () => done((await import('./stake-attacks.ts')).nothingAtStake()))
+    .action(async () => {
+      const { nothingAtStake } = await import('./stake-attacks.ts')
+      done(nothingAtStake())
+    })
 
   addCommand(attack, 'two-blocks', 'Sign two blocks for one slot, and spend the same money in both.', [
-    countFlag('slots', 100, 1, 1000, 'Number of slots, a quarter of which belong to the attacker'),
+    countFlag('slots', 'Number of slots, a quarter of which belong to the attacker', { fallback: 100, max: 1000 }),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack two-blocks --slots 40')
-    .action(async (options: TwoBlocksOptions) => done((await import('./stake-attacks.ts')).twoBlocks(options)))
+    .action(async (options: TwoBlocksOptions) => {
+      const { twoBlocks } = await import('./stake-attacks.ts')
+      done(twoBlocks(options))
+    })
 
   addCommand(attack, 'long-range', "Forge a history with former validators' keys.", [])
     .addHelpText('after', '\nExample:\n  synod chain attack long-range')
-    .action(async () => done((await import('./stake-attacks.ts')).longRange()))
+    .action(async () => {
+      const { longRange } = await import('./stake-attacks.ts')
+      done(longRange())
+    })
 
   addCommand(attack, 'balancing', 'Time a few votes to keep honest validators split.', [
-    countFlag('slots', 64, 1, 10_000, 'Maximum number of slots'),
+    countFlag('slots', 'Maximum number of slots', { fallback: 64, max: 10_000 }),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack balancing --slots 100')
-    .action(async (options: BalancingOptions) => done((await import('./stake-attacks.ts')).balancing(options)))
+    .action(async (options: BalancingOptions) => {
+      const { balancing } = await import('./stake-attacks.ts')
+      done(balancing(options))
+    })
 
   addCommand(attack, 'leak', 'Partition the network until both halves finalize blocks.', [
-    countFlag(
-      'quotient',
-      100,
-      1,
-      10_000,
-      'Inactivity penalty quotient: higher values leak stake more slowly. Ethereum uses 2^24',
-    ),
+    countFlag('quotient', 'Inactivity penalty quotient: higher values leak stake more slowly. Ethereum uses 2^24', {
+      fallback: 100,
+      max: 10_000,
+    }),
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack leak --quotient 1000')
-    .action(async (options: LeakOptions) => done((await import('./stake-attacks.ts')).leak(options)))
+    .action(async (options: LeakOptions) => {
+      const { leak } = await import('./stake-attacks.ts')
+      done(leak(options))
+    })
+}
 
+/** Adds the attack on delegated proof of stake. */
+function addSplit(attack: Command, done: Done): void {
   addCommand(
     attack,
     'split',
     "Delay honest producers' blocks until two branches are irreversible.",
-    samplingFlags('runs', 5000, 10),
+    samplingFlags('runs', { fallback: 5000, min: 10 }),
   )
     .addHelpText(
       'after',
@@ -148,19 +184,10 @@ synod explore delegated-proof-of-stake tries all orders of messages.
 Example:
   synod chain attack split --runs 1000`,
     )
-    .action(async (options: SplitOptions) => done(await (await import('./stake-attacks.ts')).split(options)))
-}
-
-/** A flag that takes an integer from `min` to `max`. `fallback` is its default. */
-function countFlag(name: string, fallback: number, min: number, max: number, description: string): Setting {
-  return {
-    flag: `--${name}`,
-    argument: 'count',
-    fallback,
-    parse: integerIn(min, max),
-    description,
-    environment: false,
-  }
+    .action(async (options: SplitOptions) => {
+      const { split } = await import('./stake-attacks.ts')
+      done(await split(options))
+    })
 }
 
 function addTimewarp(attack: Command, done: Done): void {
@@ -175,11 +202,26 @@ function addTimewarp(attack: Command, done: Done): void {
     },
   ])
     .addHelpText('after', '\nExample:\n  synod chain attack timewarp --periods 10')
-    .action(async (options: TimewarpOptions) => done((await import('./attack.ts')).timewarpAttack(options)))
+    .action(async (options: TimewarpOptions) => {
+      const { timewarpAttack } = await import('./attack.ts')
+      done(timewarpAttack(options))
+    })
+}
+
+/** A flag that takes an integer from 1 to `max`. */
+function countFlag(name: string, description: string, { fallback, max }: { fallback: number; max: number }): Setting {
+  return {
+    flag: `--${name}`,
+    argument: 'count',
+    fallback,
+    parse: integerIn(1, max),
+    description,
+    environment: false,
+  }
 }
 
 /** The attacker's share of the hash power. */
-function shareFlag(fallback: number): Setting {
+function shareFlag({ fallback }: { fallback: number }): Setting {
   return {
     flag: '--share',
     argument: 'part',
@@ -190,8 +232,8 @@ function shareFlag(fallback: number): Setting {
   }
 }
 
-/** The flags of an attack that is measured by random trials: their number, and the seed. */
-function samplingFlags(unit: string, fallback: number, min = 1000): Setting[] {
+/** The two flags of an attack that is measured by random trials: their number, such as `--races`, and the seed. */
+function samplingFlags(unit: string, { fallback, min = 1000 }: { fallback: number; min?: number }): Setting[] {
   return [
     {
       flag: `--${unit}`,
@@ -216,6 +258,7 @@ function samplingFlags(unit: string, fallback: number, min = 1000): Setting[] {
 function between(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text)
+    // `Number` would read an empty string as 0.
     const isInRange = text.trim() !== '' && value >= min && value <= max
     if (!isInRange) throw new InvalidArgumentError(`Expected a number from ${min} to ${max}.`)
     return value

@@ -6,8 +6,9 @@ import type { ChainDevOptions } from './dev/dev.ts'
 import { chainEngineNames } from './dev/engine-names.ts'
 
 /**
- * Adds `synod chain dev` to the command line. Its code is loaded only when it runs, and `done` receives the exit code.
- * `environment: false` means that a flag has no environment variable.
+ * Declares the command `synod chain dev`. It imports its code only when it runs, and passes its exit code to `done`. In
+ * the flags, `fallback` is the default value, and `environment: false` means that no environment variable sets the
+ * flag.
  */
 export function addDev(chain: Command, done: Done): void {
   addCommand(chain, 'dev', 'Run a blockchain with four nodes in this terminal.', [
@@ -55,5 +56,8 @@ Examples:
   synod chain dev --engine proof-of-stake
   synod chain dev < double-spend.txt`,
     )
-    .action(async (options: ChainDevOptions) => done(await (await import('./dev/dev.ts')).chainDev(options)))
+    .action(async (options: ChainDevOptions) => {
+      const { chainDev } = await import('./dev/dev.ts')
+      done(await chainDev(options))
+    })
 }

@@ -7,7 +7,7 @@ import { readBytes, readStandardBytes } from '../../base/input.ts'
 // Reads the input files of `synod chain verify`: Bitcoin headers, blocks, transactions and proofs, as other programs
 // have written them.
 
-/** Enough for 12 million headers in hexadecimal. Bitcoin Core's block files have at most 134 MB. */
+/** The size limit for one file. It allows 12 million headers in hexadecimal. Bitcoin Core's block files have 134 MB. */
 const limit = { bytes: 2_000_000_000, advice: 'Split it into several files, and name them in order' }
 
 /** The name of a file in messages. */
@@ -15,11 +15,12 @@ export function nameOf(file: string): string {
   return file === '-' ? 'standard input' : file
 }
 
-/** Reads a file that is either binary or hexadecimal, as `bitcoin-cli` prints it. */
+/** Returns the bytes of a file, which may be binary, or hexadecimal text as `bitcoin-cli` prints it. `-` is stdin. */
 export async function readChainFile(file: string): Promise<Uint8Array> {
   const name = nameOf(file)
   const bytes = file === '-' ? await readStandardBytes(limit) : readBytes(file, name, limit)
 
+  // Besides digits, allow `0x`, white space, and the punctuation that other programs put into lists.
   const looksHexadecimal = /^[\s0-9a-fx,;|"'[\]]+$/i.test(beginningAsText(bytes))
   if (looksHexadecimal) return decodeHexadecimal(bytes, name)
 
@@ -31,40 +32,44 @@ export async function readChainFile(file: string): Promise<Uint8Array> {
 /** The bytes that occur in the byte order marks of UTF-8 and UTF-16. */
 const byteOrderMarks = new Set([0xef, 0xbb, 0xbf, 0xfe, 0xff])
 
-// The kinds of bytes that are not digits. They follow the values of the digits, 0 to 15.
+// The decoder looks up each byte of the text in the table `meanings`. A hexadecimal digit maps to its value, from 0 to
+// 15. Every other byte maps to one of these three codes.
 const separator = 16
-/** The `x` of `0x`. */
-const prefix = 17
-const other = 18
+const letterX = 17
+const invalid = 18
 
-/**
- * The value of each hexadecimal digit, or the kind of any other byte. Separators are white space, punctuation from the
- * lists of other programs, byte order marks, and the zero bytes of UTF-16, which PowerShell writes.
- */
-const kinds = Uint8Array.from({ length: 256 }, (_, byte) => {
+const meanings = Uint8Array.from({ length: 256 }, (_, byte) => {
   const character = String.fromCharCode(byte)
   if (/[0-9a-f]/i.test(character)) return Number.parseInt(character, 16)
-  if (/x/i.test(character)) return prefix
-  return byte <= 0x20 || byte >= 0x80 || ',;|"\'[]'.includes(character) ? separator : other
+  if (/x/i.test(character)) return letterX
+
+  // PowerShell writes UTF-16, in which each digit comes with a zero byte. Bytes from 0x80 include byte order marks.
+  const isSpaceOrEncoding = byte <= 0x20 || byte >= 0x80
+  const isListPunctuation = ',;|"\'[]'.includes(character)
+  return isSpaceOrEncoding || isListPunctuation ? separator : invalid
 })
 
-/** Decodes the digits without making a string, which would not fit on the heap for a whole chain. */
+/**
+ * Decodes hexadecimal text, skipping separators and `0x` prefixes. It works on bytes, because the text of a whole chain
+ * would not fit on the heap as a string.
+ */
 function decodeHexadecimal(text: Uint8Array, file: string): Uint8Array {
   const bytes = new Uint8Array(text.length >> 1)
   let digits = 0
-  // The first digit of the byte that is being decoded.
-  let high = 0
+  // Two digits make a byte. While `digits` is odd, this holds the first of the two.
+  let firstDigit = 0
 
   for (let at = 0; at < text.length; at++) {
-    const kind = kinds[text[at] ?? 0] ?? other
-    if (kind < separator) {
-      if (digits % 2 === 0) high = kind
-      else bytes[digits >> 1] = (high << 4) | kind
+    const meaning = meanings[text[at] ?? 0] ?? invalid
+    const isDigit = meaning < separator
+    if (isDigit) {
+      if (digits % 2 === 0) firstDigit = meaning
+      else bytes[digits >> 1] = (firstDigit << 4) | meaning
       digits++
-    } else if (kind === prefix && digits % 2 === 1 && high === 0) {
-      // The zero before this byte began `0x`, and was not a digit.
+    } else if (meaning === letterX && digits % 2 === 1 && firstDigit === 0) {
+      // We have just counted a 0 as a first digit, but it was the start of `0x`. Take it back.
       digits--
-    } else if (kind !== separator) {
+    } else if (meaning !== separator) {
       throw unexpectedCharacter(text, at, file)
     }
   }
@@ -80,15 +85,17 @@ function decodeHexadecimal(text: Uint8Array, file: string): Uint8Array {
 const lineFeed = 0x0a
 
 function unexpectedCharacter(text: Uint8Array, at: number, file: string): UsageError {
-  const line = text.subarray(0, at).reduce((count, byte) => count + Number(byte === lineFeed), 1)
+  const lineFeedsBefore = text.subarray(0, at).reduce((count, byte) => count + Number(byte === lineFeed), 0)
+  const line = lineFeedsBefore + 1
   const found = JSON.stringify(String.fromCharCode(text[at] ?? 0))
   return new UsageError(`${file}: line ${line}: expected hexadecimal digits, found ${found}`)
 }
 
-/** The first bytes as text, without byte order marks or UTF-16 padding. */
+/** The first bytes as text, for guessing the format. A byte order mark and the zero bytes of UTF-16 are left out. */
 function beginningAsText(bytes: Uint8Array): string {
-  const begin = bytes.subarray(0, 200).filter((byte, i) => byte !== 0 && !(i < 3 && byteOrderMarks.has(byte)))
-  return Buffer.from(begin).toString('latin1')
+  const isByteOrderMark = (byte: number, position: number): boolean => position < 3 && byteOrderMarks.has(byte)
+  const beginning = bytes.subarray(0, 200).filter((byte, i) => byte !== 0 && !isByteOrderMark(byte, i))
+  return Buffer.from(beginning).toString('latin1')
 }
 
 /** How compressed files begin: gzip, bzip2, xz, Zstandard, zip. */
@@ -101,18 +108,22 @@ function rejectUnsupported(file: string, bytes: Uint8Array): void {
   const begin = Buffer.from(bytes.subarray(0, 4)).toString('hex')
   if (compressed.some((mark) => begin.startsWith(mark))) throw new UsageError(`${file} is compressed: unpack it first`)
 
-  if (/^[\s\x20-\x7e]+$/.test(beginningAsText(bytes)))
+  const isPrintableText = /^[\s\x20-\x7e]+$/.test(beginningAsText(bytes))
+  if (isPrintableText)
     throw new UsageError(
       `${file} is text, but not hexadecimal. These bitcoin-cli commands print plain hexadecimal: ` +
         'getblockheader HASH false, getblock HASH 0, getrawtransaction ID 0 BLOCK, gettxoutproof',
     )
 }
 
-/** Bitcoin Core 28 and newer obfuscate their files of blocks with the key in xor.dat. This undoes that in place. */
+/**
+ * From version 28, Bitcoin Core obfuscates its block files by XORing them with a key, which it keeps in xor.dat. If the
+ * bytes are from such a file, this restores them in place.
+ */
 function undoXor(bytes: Uint8Array, keyFile: string): void {
   if (hasMagic(bytes) || !existsSync(keyFile)) return
 
-  // Change the file only if the key turns its first bytes into a network's magic number.
+  // The file may be of another kind, and only lie beside xor.dat. So try the key on the first four bytes.
   const key = readBytes(keyFile)
   const begin = bytes.slice(0, 4).map((byte, i) => byte ^ (key[i] ?? 0))
   if (!hasMagic(begin)) return
@@ -121,7 +132,7 @@ function undoXor(bytes: Uint8Array, keyFile: string): void {
   deobfuscate(bytes, key)
 }
 
-/** Whether the bytes begin like one of Bitcoin Core's block files. */
+/** Whether the bytes begin like one of Bitcoin Core's block files: with the "magic number" that names the network. */
 export function hasMagic(bytes: Uint8Array): boolean {
   if (bytes.length < 4) return false
 

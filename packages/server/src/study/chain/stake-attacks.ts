@@ -9,22 +9,28 @@ import { printLine } from '../../terminal/output.ts'
 import { exitCodes } from '../../base/exit.ts'
 import { ProgressLine } from '../../terminal/progress-line.ts'
 
-// The attacks of `synod chain attack` on proof of stake and delegated proof of stake. Each function prints the outcome
-// without and with the defense, and returns the exit code. attack-program.ts explains their options.
+// The attacks of `synod chain attack` on proof of stake and delegated proof of stake. Each function runs its attack
+// first without and then with the defense, prints both outcomes, and returns the command's exit code.
+//
+// In these protocols, time is divided into slots, each of which has one block, and a number of slots make an epoch.
 
 export interface BalancingOptions {
+  /** The attack is given up after this many slots. */
   readonly slots: number
 }
 
 export interface TwoBlocksOptions {
+  /** How many slots to simulate. */
   readonly slots: number
 }
 
 export interface LeakOptions {
+  /** The higher it is, the more slowly an absent validator loses its stake. */
   readonly quotient: number
 }
 
 export interface SplitOptions {
+  /** The number of random runs for each combination of defenses. */
   readonly runs: number
   readonly seed: number
 }
@@ -36,15 +42,16 @@ function printRow(defense: string, outcome: string): void {
   printLine(`${defense.padEnd(defenseWidth)}${outcome}`)
 }
 
+/** Voting on both sides of a fork costs nothing, unless it is punished by "slashing", the loss of one's stake. */
 export function nothingAtStake(): number {
   printLine('Two of four validators vote on both sides of a partition. Both sides finalize blocks.')
 
   for (const slashing of [false, true]) {
-    const { splitsFinality, kept } = voteOnBothSides({ slashing })
+    const { splitsFinality, kept: stakeKept } = voteOnBothSides({ slashing })
     const outcome = splitsFinality ? 'the final blocks conflict' : 'the final blocks agree'
     printRow(
       slashing ? 'with slashing' : 'without slashing',
-      `${outcome}; the attackers keep ${100 * kept} % of their stake`,
+      `${outcome}; the attackers keep ${100 * stakeKept} % of their stake`,
     )
   }
   return exitCodes.ok
@@ -53,10 +60,11 @@ export function nothingAtStake(): number {
 export function twoBlocks({ slots }: TwoBlocksOptions): number {
   printLine('One of four producers makes two blocks in each of its slots, and spends the same money in both.')
 
-  for (const [protocol, spend] of [
-    ['proof of stake', spendAsValidator],
-    ['delegated proof of stake', spendAsProducer],
-  ] as const) {
+  const protocols = [
+    { protocol: 'proof of stake', spend: spendAsValidator },
+    { protocol: 'delegated proof of stake', spend: spendAsProducer },
+  ]
+  for (const { protocol, spend } of protocols) {
     printLine(`\n${protocol}, ${counted(slots, 'slot')}`)
     for (const punishment of [false, true]) {
       const { paid, takenBack } = spend({ slots, punishment })
@@ -66,14 +74,17 @@ export function twoBlocks({ slots }: TwoBlocksOptions): number {
   return exitCodes.ok
 }
 
+/** The defense against a forged history is a checkpoint: a recent block that the new node is told to trust. */
 export function longRange(): number {
   printLine('Former validators have sold their keys. A new node receives the forged history first.')
 
-  for (const checkpoint of [false, true])
+  for (const checkpoint of [false, true]) {
+    const isDeceived = rewritePast({ checkpoint })
     printRow(
       checkpoint ? 'with a checkpoint' : 'without a checkpoint',
-      rewritePast({ checkpoint }) ? 'the node finalizes forged blocks' : 'the node follows the real chain',
+      isDeceived ? 'the node finalizes forged blocks' : 'the node follows the real chain',
     )
+  }
   return exitCodes.ok
 }
 
@@ -95,9 +106,11 @@ export function balancing({ slots }: BalancingOptions): number {
   return exitCodes.ok
 }
 
+/** Absent validators slowly lose their stake. In a long partition, each half thus comes to hold enough to finalize. */
 export function leak({ quotient }: LeakOptions): number {
   printLine('The network is split in half, and each half reduces the stake of the validators that it cannot reach.')
 
+  // `epochs` is undefined if the simulation has reached its limit of 400 epochs without a conflict.
   const { epochs, punished } = leakApart(quotient)
   printLine(
     epochs === undefined
@@ -109,28 +122,29 @@ export function leak({ quotient }: LeakOptions): number {
 }
 
 /**
- * Each combination of DPoS's two defenses: making a block irreversible in two stages, and confirming each height only
- * once. The flaws `oneStage` and `confirmsAgain` switch them off.
+ * Delegated proof of stake has two defenses: a block becomes irreversible in two stages, and a producer confirms each
+ * height only once. The simulation has both, unless it is given a flaw that removes one: `oneStage` removes the first,
+ * and `confirmsAgain` the second. Each row is named for the defenses that remain.
  */
-const defenses: readonly (readonly [string, SplitFlaws])[] = [
-  ['neither', { oneStage: true, confirmsAgain: true }],
-  ['heights confirmed once', { oneStage: true }],
-  ['two stages', { confirmsAgain: true }],
-  ['both', {}],
+const defenses: readonly { readonly name: string; readonly flaws: SplitFlaws }[] = [
+  { name: 'neither', flaws: { oneStage: true, confirmsAgain: true } },
+  { name: 'heights confirmed once', flaws: { oneStage: true } },
+  { name: 'two stages', flaws: { confirmsAgain: true } },
+  { name: 'both', flaws: {} },
 ]
 
 export async function split({ runs, seed }: SplitOptions): Promise<number> {
   printLine('Four honest producers take turns, and half of their blocks come late.')
   printRow('Defense', `Runs with two irreversible branches, of ${grouped(runs)}`)
 
-  for (const [name, flaws] of defenses) {
-    const stream = seeded(seed)
+  for (const { name, flaws } of defenses) {
+    const generator = seeded(seed)
     let splits = 0
     let done = 0
     const progress = new ProgressLine(() => `${grouped(done)} of ${grouped(runs)} runs`)
 
     for (; done < runs; done++) {
-      if (producersSplit(flaws, stream)) splits++
+      if (producersSplit(flaws, generator)) splits++
       // Let the progress line update.
       if (done % 50 === 0) await nextTick()
     }

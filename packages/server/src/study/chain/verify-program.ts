@@ -5,8 +5,8 @@ import { integerIn } from '../../config/options.ts'
 import type { VerifyOptions } from './verify.ts'
 
 /**
- * Adds `synod chain verify` to the command line. Its code is loaded only when it runs, and `done` receives the exit
- * code. `environment: false` means that a flag has no environment variable.
+ * Declares the command `synod chain verify`. It imports its code only when it runs, and passes its exit code to `done`.
+ * `environment: false` means that no environment variable sets a flag.
  */
 export function addVerify(chain: Command, done: Done): void {
   addCommand(chain, 'verify', 'Verify Bitcoin headers or blocks, and a payment in them, without a node.', [
@@ -64,7 +64,8 @@ Examples:
   bitcoin-cli getrawtransaction ID 0 BLOCK > payment
   synod chain verify headers.dat --proof proof --transaction payment`,
     )
-    .action(async (files: string[], options: VerifyOptions) =>
-      done(await (await import('./verify.ts')).verify(files, options)),
-    )
+    .action(async (files: string[], options: VerifyOptions) => {
+      const { verify } = await import('./verify.ts')
+      done(await verify(files, options))
+    })
 }

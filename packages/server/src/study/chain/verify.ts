@@ -22,28 +22,34 @@ import { printJson, printLine } from '../../terminal/output.ts'
 import { freeHeapBytes, largerHeapAdvice } from '../../terminal/heap.ts'
 import { hasMagic, nameOf, readChainFile } from './files.ts'
 
+// `synod chain verify` checks files of Bitcoin headers or blocks, and can report which block contains a transaction.
+//
+// A `ChainReader` does the validation. The files may have gaps, so it sorts the headers into "segments", each of which
+// holds headers that are linked to each other. A segment is a `HeaderTree`, because it may contain forks. Its first
+// header is `start`, and `best` is the tip with the most work. `reader.tree` is the main segment.
+
 export interface VerifyOptions {
+  /** The ID of a transaction, or a file with the raw transaction. */
   readonly transaction?: string
+  /** A file with a Merkle proof, which shows that a block contains a transaction without the full block. */
   readonly proof?: string
+  /** The height of the first header, if the files do not start at genesis. */
   readonly height?: number
   readonly network?: string
   readonly json?: boolean
 }
 
-/** A transaction of the chain. */
+/** Where a transaction was found. */
 interface Inclusion {
   readonly id: string
-  /** The segment of the chain that has the block. */
+  /** The segment that has the block. */
   readonly tree: HeaderTree
   readonly block: AcceptedHeader
-  /** What a Merkle proof has left unproven. */
-  readonly open: readonly OpenQuestion[]
+  /** What a Merkle proof has left unproven. It is empty if the transaction was found in a full block. */
+  readonly notProven: readonly OpenQuestion[]
 }
 
-/**
- * `synod chain verify`: verifies files of Bitcoin headers or blocks, and reports which block contains the transaction.
- * If the files have gaps, the reader splits them into segments of linked headers, and `reader.tree` is the main one.
- */
+/** Runs the command, and returns its exit code. Throws if the chain is invalid, or lacks the transaction. */
 export async function verify(files: readonly string[], options: VerifyOptions): Promise<number> {
   const transaction = await wantedTransaction(options.transaction)
   const proof = options.proof === undefined ? undefined : await parseFile(options.proof, readProof)
@@ -64,7 +70,7 @@ export async function verify(files: readonly string[], options: VerifyOptions): 
   const inclusions = proof === undefined ? findInBlocks(reader, transaction) : findInProof(reader, proof, transaction)
 
   if (options.json === true) printJson(asJson(reader, tree, inclusions))
-  else print(reader, tree, inclusions)
+  else printReport(reader, tree, inclusions)
   return exitCodes.ok
 }
 
@@ -99,7 +105,7 @@ async function readInto(reader: ChainReader, files: readonly string[]): Promise<
     if (cause instanceof Malformed) throw new UsageError(cause.message, { cause })
     if (!(cause instanceof InvalidHeader || cause instanceof InvalidBlock)) throw cause
 
-    // The reader assumes mainnet, where another network's targets are wrong.
+    // If nothing names the network, the reader assumes mainnet. Another network's headers then have the wrong target.
     const mayBeOtherNetwork = reader.network === undefined && cause.detail.code === 'wrong-target'
     const hint = mayBeOtherNetwork ? '. The files do not name their network: add --network if it is not mainnet' : ''
     throw new CommandError(`not valid: ${cause.message}${hint}`, exitCodes.failed, { cause })
@@ -111,10 +117,11 @@ const heapBytesPerHeader = 120
 
 /** Throws `UsageError` if a file of headers would exhaust the heap. Files of blocks have too few headers to matter. */
 function checkHeap(bytes: Uint8Array, file: string): void {
-  const headers = hasMagic(bytes) ? 0 : Math.floor(bytes.length / headerBytes)
-  const missing = headers * heapBytesPerHeader - freeHeapBytes()
-  if (missing > 0)
-    throw new UsageError(`${file}: not enough memory for ${headers} headers: ${largerHeapAdvice(missing)}`)
+  const isBlockFile = hasMagic(bytes)
+  const headers = isBlockFile ? 0 : Math.floor(bytes.length / headerBytes)
+  const missingBytes = headers * heapBytesPerHeader - freeHeapBytes()
+  if (missingBytes > 0)
+    throw new UsageError(`${file}: not enough memory for ${headers} headers: ${largerHeapAdvice(missingBytes)}`)
 }
 
 /** Finds the transaction in the full blocks. Throws `CommandError` if it is in none. */
@@ -123,8 +130,12 @@ function findInBlocks(reader: ChainReader, transaction: Wanted | undefined): Inc
 
   const { id } = transaction
   const location = reader.locate(reader.blocksWith(id))
-  if (location !== undefined) return [{ id, ...checkConfirmed(reader, location, `${id} is in`), open: [] }]
+  if (location !== undefined) {
+    const { tree, block } = requireConfirmed(reader, location, `${id} is in`)
+    return [{ id, tree, block, notProven: [] }]
+  }
 
+  // It was not found. If some blocks were given only as headers, it may be in one of those.
   const advice = `headers do not contain transactions: add --proof FILE with the output of \`bitcoin-cli gettxoutproof '["${id}"]'\``
   if (!reader.hasBlocks) throw new CommandError(advice)
   throw new CommandError(
@@ -132,7 +143,9 @@ function findInBlocks(reader: ChainReader, transaction: Wanted | undefined): Inc
   )
 }
 
-/** Returns the transactions that a Merkle proof places in the chain, or only the wanted one. */
+/**
+ * Returns the wanted transaction if the Merkle proof covers it. If none is wanted, returns all that the proof covers.
+ */
 function findInProof(reader: ChainReader, proof: MerkleProof, transaction: Wanted | undefined): Inclusion[] {
   const hash = headerHash(proof.header)
   const location = reader.locate([hash])
@@ -142,19 +155,18 @@ function findInProof(reader: ChainReader, proof: MerkleProof, transaction: Wante
     throw new CommandError(`the proof is for block ${hash}, which is not in these files${hint}`)
   }
 
-  const { tree, block } = checkConfirmed(reader, location, 'the proof is for')
+  const { tree, block } = requireConfirmed(reader, location, 'the proof is for')
   const proven = proof.proven.filter(({ id }) => transaction === undefined || id === transaction.id)
   if (proven.length === 0) throw new CommandError(`the proof does not cover ${transaction?.id ?? 'any transaction'}`)
 
-  const known = transaction?.size === undefined ? undefined : { id: transaction.id, size: transaction.size }
-  return proven.map(({ id }) => ({ id, tree, block, open: openQuestions(proof, known) }))
+  // A proof alone cannot tell a transaction from an inner node of the Merkle tree. The size of the transaction settles
+  // that, and is known if the user has passed the raw transaction.
+  const sized = transaction?.size === undefined ? undefined : { id: transaction.id, size: transaction.size }
+  return proven.map(({ id }) => ({ id, tree, block, notProven: openQuestions(proof, sized) }))
 }
 
-/**
- * Throws unless the block is on the best chain. If the files have a chain from genesis, the block must also be linked
- * to it, because it proves nothing otherwise. `subject` begins the error message.
- */
-function checkConfirmed(
+/** Returns the block and its segment, or throws if the block confirms nothing. `subject` begins the error message. */
+function requireConfirmed(
   reader: ChainReader,
   location: BlockLocation,
   subject: string,
@@ -163,12 +175,17 @@ function checkConfirmed(
   const found = `${subject} block ${tree.hashOf(header)}`
   if (!isOnBestChain) throw new CommandError(`${found}, which is not part of the chain with the most work`)
 
-  if (tree === reader.tree || reader.tree?.fromGenesis !== true) return { tree, block: header }
-  throw new UsageError(
-    `${found}, which is not linked to the chain from genesis: add the file with the parent of block ${tree.hashOf(tree.start)}`,
-  )
+  // If the files have a chain from genesis, a block that is not linked to that chain proves nothing.
+  const isDetachedFromGenesis = reader.tree?.fromGenesis === true && tree !== reader.tree
+  if (isDetachedFromGenesis)
+    throw new UsageError(
+      `${found}, which is not linked to the chain from genesis: add the file with the parent of block ${tree.hashOf(tree.start)}`,
+    )
+
+  return { tree, block: header }
 }
 
+/** A range of heights, including both ends. */
 interface Gap {
   readonly from: number
   readonly to: number
@@ -176,14 +193,13 @@ interface Gap {
 
 /** The heights that are missing before and between the segments whose heights are known. */
 function gapsOf({ segments }: ChainReader): Gap[] {
-  // `from` is the lowest height above the segments so far.
   const gaps: Gap[] = []
-  let from = 0
   const known = segments.filter(({ heightsKnown }) => heightsKnown)
 
+  let firstUncovered = 0
   for (const { start, best } of known.toSorted((a, b) => a.start.height - b.start.height)) {
-    if (start.height > from) gaps.push({ from, to: start.height - 1 })
-    from = Math.max(from, best.height + 1)
+    if (start.height > firstUncovered) gaps.push({ from: firstUncovered, to: start.height - 1 })
+    firstUncovered = Math.max(firstUncovered, best.height + 1)
   }
   return gaps
 }
@@ -193,12 +209,12 @@ function gapsText(gaps: readonly Gap[]): string {
 }
 
 /** The number of confirmations: the transaction's block and those above it in its segment. */
-function depth({ tree, block }: Inclusion): number {
+function confirmationsOf({ tree, block }: Inclusion): number {
   return tree.best.height - block.height + 1
 }
 
-/** The total work of the confirming blocks. */
-function workAbove({ tree, block }: Inclusion): bigint {
+/** The work of the transaction's block and those above it. A header's `work` is cumulative, so this is a difference. */
+function confirmingWork({ tree, block }: Inclusion): bigint {
   return tree.best.work - (block.parent?.work ?? 0n)
 }
 
@@ -207,8 +223,8 @@ function countUnlinked({ segments, tree }: ChainReader): number {
   return segments.reduce((sum, segment) => sum + (segment === tree ? 0 : segment.size), 0)
 }
 
-function print(reader: ChainReader, tree: HeaderTree, inclusions: readonly Inclusion[]): void {
-  printLine(`${extent(tree)}, to ${time(tree.best)}: valid`)
+function printReport(reader: ChainReader, tree: HeaderTree, inclusions: readonly Inclusion[]): void {
+  printLine(`${extentText(tree)}, to ${timeText(tree.best)}: valid`)
 
   if (!tree.fromGenesis)
     printLine(`Not linked to ${chainName(tree)} genesis block: only their own proof of work supports these blocks.`)
@@ -228,41 +244,41 @@ function print(reader: ChainReader, tree: HeaderTree, inclusions: readonly Inclu
   if (inclusions.some((inclusion) => inclusion.tree !== tree))
     printLine('That block is among those checked separately: its depth and work count only the blocks linked to it.')
 
-  const questions = new Set(inclusions.flatMap(({ open }) => open))
-  for (const question of questions) printLine(openTexts[question])
+  const questions = new Set(inclusions.flatMap(({ notProven }) => notProven))
+  for (const question of questions) printLine(notProvenTexts[question])
 }
 
 function inclusionText(inclusion: Inclusion): string {
   const { id, tree, block } = inclusion
   const place = tree.heightsKnown ? block.height : tree.hashOf(block)
-  const confirmations = counted(depth(inclusion), 'confirmation')
-  const bits = Math.log2(Number(workAbove(inclusion))).toFixed(1)
-  return `${short(id)} is in block ${place}, with ${confirmations} and 2^${bits} hashes of work`
+  const confirmations = counted(confirmationsOf(inclusion), 'confirmation')
+  const bits = Math.log2(Number(confirmingWork(inclusion))).toFixed(1)
+  return `${shortId(id)} is in block ${place}, with ${confirmations} and 2^${bits} hashes of work`
 }
 
-const openTexts: Readonly<Record<OpenQuestion, string>> = {
+const notProvenTexts: Readonly<Record<OpenQuestion, string>> = {
   'inner-node':
     'Not proven: that this is a transaction rather than an inner node of the Merkle tree. Pass the raw transaction with --transaction FILE.',
   depth: "Not proven: the depth of the Merkle tree. Include the block's first transaction in gettxoutproof.",
 }
 
-/** Says which blocks the segment covers. */
-function extent(tree: HeaderTree): string {
-  const blocks = tree.best.height - tree.start.height
-  if (tree.fromGenesis) return `${blocks} blocks after ${chainName(tree)} genesis`
-  if (blocks === 0) return '1 block'
-  return tree.heightsKnown ? `blocks ${tree.start.height} to ${tree.best.height}` : `${blocks + 1} blocks`
+/** Says which blocks the segment covers. The genesis block is not counted, but any other first block is. */
+function extentText(tree: HeaderTree): string {
+  const afterFirst = tree.best.height - tree.start.height
+  if (tree.fromGenesis) return `${afterFirst} blocks after ${chainName(tree)} genesis`
+  if (afterFirst === 0) return '1 block'
+  return tree.heightsKnown ? `blocks ${tree.start.height} to ${tree.best.height}` : `${afterFirst + 1} blocks`
 }
 
 function chainName({ network }: HeaderTree): string {
   return network.name === 'mainnet' ? "Bitcoin's" : `${network.name}'s`
 }
 
-function time(header: AcceptedHeader): string {
+function timeText(header: AcceptedHeader): string {
   return new Date(header.time * 1000).toISOString().replace('T', ' ').replace('.000Z', ' UTC')
 }
 
-function short(id: string): string {
+function shortId(id: string): string {
   return `${id.slice(0, 8)}…${id.slice(-4)}`
 }
 
@@ -271,7 +287,9 @@ function asJson(reader: ChainReader, tree: HeaderTree, inclusions: readonly Incl
   return {
     network: network.name,
     fromGenesis,
+    // The target changes at certain heights, so it can be checked only if the heights are known.
     targetsChecked: heightsKnown,
+    // As in `extentText`, the genesis block is not counted.
     blocks: best.height - tree.start.height + (fromGenesis ? 0 : 1),
     leftOut: countUnlinked(reader),
     gaps: gapsOf(reader),
@@ -281,9 +299,9 @@ function asJson(reader: ChainReader, tree: HeaderTree, inclusions: readonly Incl
       id: inclusion.id,
       block: blockJson(inclusion.tree, inclusion.block),
       linkedToTip: inclusion.tree === tree,
-      depth: depth(inclusion),
-      work: String(workAbove(inclusion)),
-      notProven: inclusion.open,
+      depth: confirmationsOf(inclusion),
+      work: String(confirmingWork(inclusion)),
+      notProven: inclusion.notProven,
     })),
   }
 }

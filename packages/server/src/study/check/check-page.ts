@@ -25,22 +25,25 @@ export function checkPage(title: string, pictures: readonly Picture[]): string {
 }
 
 /**
- * The script for the browser, which is picture/page. It is read in the same form in which this module runs: compiled,
- * bundled, or as TypeScript, whose types are then removed.
+ * Returns the JavaScript that draws the timelines in the browser. It is the module picture/page, which we read as text.
+ * That module exists in the same form as this one, of which there are three:
+ *
+ * - `.js`: compiled, in the sibling folder `picture`.
+ * - `.cjs`: bundled, with all files in one folder.
+ * - `.ts`: the source, whose types must be removed first.
  */
 function pageScript(): string {
   const extension = extname(import.meta.filename)
-  // All files of the bundle are in one folder.
   const folder = extension === '.cjs' ? '.' : '../picture'
   const code = readPackageFile(join(import.meta.dirname, folder, `page${extension}`)).toString()
 
-  // Node.js 20 cannot strip types, and would fail on a static import of the function. It only runs the compiled file.
+  // `stripTypeScriptTypes` is looked up only when it is needed. Node.js 20 lacks it, and would fail on a static import.
   const script =
     extension === '.ts'
       ? process.getBuiltinModule('node:module').stripTypeScriptTypes(code)
       : code.replace(/^\/\/# sourceMappingURL=.*$/m, '')
 
-  // The compiler adds an empty export to a module that exports only types.
+  // Remove the `export {}` that the compiler adds to a module that exports only types.
   return script.replace(/^export \{\}.*$/m, '')
 }
 
@@ -60,9 +63,9 @@ function escapeScript(text: string): string {
   return text.replaceAll(/<(?=[!/a-z])/gi, String.raw`\u003c`)
 }
 
-// `.tip`, the panel with an operation's details, sticks to the bottom of the window and covers what is behind it, so
-// scrolling stops above it. Its height is constant: if it grew with its text, it would move under the pointer, which
-// would change the text again.
+// `.tip` is the panel with an operation's details. It sticks to the bottom of the window, and `--panel` is its height.
+// `scroll-padding-bottom` keeps the browser from scrolling an operation to behind it. The height is fixed on purpose: a
+// panel that grew with its text could move under the pointer, which would change the text again.
 const style = `
 :root { color-scheme: light dark; --panel: min(128px, 40vh); scroll-padding-bottom: calc(var(--panel) + 8px); --back: #fff; --text: #1c1e21; --soft: #5a6069; --line: #d5d9df; --box: #e8ecf2;
   --edge: #8a93a0; --bad: #b3261e; --bad-back: #fbdcd9; --proof: #8a5a00; --proof-back: #fff0cc; --route: #1257b0; }

@@ -22,19 +22,31 @@ export interface CheckOptions {
   readonly json?: boolean
 }
 
-/** The exit codes of `synod check`: different from those of other commands, and the same as other checkers use. */
-const codes = { linearizable: exitCodes.ok, 'not-linearizable': exitCodes.failed, unknown: exitCodes.usage } as const
+/** `synod check` uses the exit codes of other linearizability checkers, which differ from those of other commands. */
+const exitCodeByOutcome = {
+  linearizable: exitCodes.ok,
+  'not-linearizable': exitCodes.failed,
+  unknown: exitCodes.usage,
+} as const
 
+/** Files have the default size limit. This is the advice for one that exceeds it. */
 const inputLimit = { advice: 'Split the history into several files, each with a shorter run or fewer keys' }
+
+// Checking a history is a search for a valid order of its operations, which can take much memory.
 const searchBytesDefault = 2 ** 30
+/** With less free memory than this, the search is not even started. */
 const searchBytesMin = 1_000_000
 
 /**
- * `synod check`: checks whether the histories in a file, or on standard input for `-`, are linearizable. Exit code 1
- * must always mean "not linearizable", so an internal error exits with 2 here, unlike in other commands.
+ * `synod check`: checks whether the histories in a file are linearizable, and returns the exit code. The file `-` is
+ * standard input.
+ *
+ * Other commands exit with 1 after an internal error. Here, 1 must always mean "not linearizable", so such an error is
+ * turned into a `UsageError`, which exits with 2.
  */
 export async function checkFile(file: string, options: CheckOptions): Promise<number> {
-  // The exit code is the result, so go on even if whoever reads standard output closes it, as `head` does.
+  // Normally the program ends when the reader of its output goes away, as in `synod check … | head`. But the exit code
+  // is the result here, so the check must finish even then.
   reader.needed = false
   try {
     return await checkHistories(file, options)
@@ -50,7 +62,8 @@ async function checkHistories(file: string, options: CheckOptions): Promise<numb
   const name = file === '-' ? 'standard input' : basename(file)
   const bytes = file === '-' ? await readStandardBytes(inputLimit) : readBytes(file, file, inputLimit)
 
-  // Running out of heap would crash the process, so the search gets only what the parsed history leaves.
+  // Running out of heap would crash the process. So estimate what the parsed history will take, and limit the search to
+  // the rest.
   const freeBytes = freeHeapBytes() - heapNeeded(bytes)
   if (freeBytes < searchBytesMin)
     throw new UsageError(
@@ -66,6 +79,7 @@ async function checkHistories(file: string, options: CheckOptions): Promise<numb
     else printLine(histories.length === 1 ? result.text : `${result.heading}\n${result.text}\n`)
   }
 
+  // If the heap's size has cut the search short, raising --max-memory would not help. Say what would.
   const ranOutOfMemory = checked.some(({ verdict }) => verdict.outcome === 'unknown' && verdict.limit === 'memory')
   if (ranOutOfMemory && freeBytes < wantedBytes) {
     const megabytes = Math.floor(freeBytes / 1_000_000)
@@ -77,7 +91,7 @@ async function checkHistories(file: string, options: CheckOptions): Promise<numb
   if (options.html !== undefined) writePage(options.html, name, checked)
   else if (options.json !== true && worst === 'not-linearizable') printLine(`\n${timelineHint(file, options)}`)
 
-  return codes[worst]
+  return exitCodeByOutcome[worst]
 }
 
 function worstOutcome(checked: readonly CheckedHistory[]): Verdict['outcome'] {
@@ -87,7 +101,8 @@ function worstOutcome(checked: readonly CheckedHistory[]): Verdict['outcome'] {
 }
 
 /**
- * The estimated heap usage for each value of an input byte. Punctuation counts for the object, field or line it starts.
+ * How many bytes of heap one byte of input is estimated to cost after parsing, indexed by that byte's value. Most cost
+ * little. But a line break stands for a whole event, a bracket for an object or an array, and a comma for a field.
  */
 const heapPerByte = Uint16Array.from({ length: 256 }, (_, byte) => {
   const character = String.fromCharCode(byte)
@@ -119,15 +134,17 @@ function timelineHint(file: string, { model }: CheckOptions): string {
   return `For an interactive timeline, run: ${invocation()} check ${quoted(file)} ${modelFlag}--html history.html`
 }
 
-/** A history's verdict, with the `Picture` that `--html` would show of it. */
+/** A history's verdict. It extends `Picture`, the heading, text and drawing that the page of `--html` shows. */
 interface CheckedHistory extends Picture {
   readonly verdict: Verdict
+  /** Why the history is not linearizable. Undefined for the other verdicts. */
   readonly explanation: Explanation | undefined
   readonly name: string | undefined
   readonly model: string
   readonly milliseconds: number
 }
 
+/** Drawing takes time, so this takes its place unless `--html` was given. */
 const noDrawing: Picture['drawing'] = { lanes: [], calls: [], partials: [], states: [], operations: 0 }
 
 /** Checks one history. Headings show `shortName`, the file's name without its directory, and errors show `path`. */
@@ -197,7 +214,7 @@ function asJson({ verdict, explanation, name, model, milliseconds }: CheckedHist
   }
 }
 
-/** Only prints an error if the timeline cannot be written, because the verdict and its exit code are still valid. */
+/** Writes the page of `--html`. A failure is printed and not thrown, because the verdict's exit code is still valid. */
 function writePage(path: string, name: string, checked: readonly CheckedHistory[]): void {
   const pictures = checked.map(({ heading, text, outcome, drawing }) => ({ heading, text, outcome, drawing }))
   try {

@@ -20,9 +20,13 @@ export interface ExerciseOptions {
   readonly seeds: number
 }
 
-/** `synod exercise`: writes the skeleton, or runs the checks up to the first failure. Throws a `CommandError`. */
+/**
+ * `synod exercise`, in which a student implements Paxos or Raft. If `file` does not exist, this writes a skeleton to
+ * start from. Otherwise it runs the checks on the student's code, up to the first failure. Returns the exit code, or
+ * throws `CommandError`.
+ */
 export async function runExercise(name: 'paxos' | 'raft', file: string, options: ExerciseOptions): Promise<number> {
-  const command = `npx synod exercise ${name} ${quoted(file)}`
+  const command = commandLine(name, file)
   if (isExecutable())
     throw new UsageError(`the single executable cannot load your code: install Synod with npm, and run \`${command}\``)
 
@@ -31,6 +35,7 @@ export async function runExercise(name: 'paxos' | 'raft', file: string, options:
   const runsAllChecks = checks.length === all.length
 
   if (!existsSync(file)) {
+    // Someone who selects checks expects the file to exist, and has probably mistyped its name.
     if (!runsAllChecks) throw new UsageError(`${file} does not exist. To write the skeleton, run \`${command}\``)
 
     writeSkeleton(name, file)
@@ -46,26 +51,17 @@ export async function runExercise(name: 'paxos' | 'raft', file: string, options:
     if (beginsStage && i > 0) printLine('')
     if (beginsStage) printLine(headingOf(check.stage))
 
-    const failure = await runCheck(check, solution)
-    if (failure === 'interrupted') {
+    const outcome = await runCheck(check, solution)
+    if (outcome === 'interrupted') {
       printError(`Interrupted during ${check.name}, after ${i} of ${checks.length} checks had passed.`)
       return exitCodes.interrupted
     }
 
-    printLine(`  ${failure === undefined ? 'ok  ' : 'FAIL'}  ${check.name.padEnd(18)} ${check.title}`)
-    if (failure === undefined) continue
-
-    const replayFile = `synod-${name}-exercise.json`
-    const saveError = saveReplay(replayFile, failure.replay)
-    const seedsFlag = check.runs.length > 1 ? ` --seeds ${options.seeds}` : ''
-
-    printLine(`\n${failureText(failure, file)}\n`)
-    printLine(
-      saveError === undefined ? `Watch it:   npx synod play ${replayFile}` : `The run was not saved: ${saveError}`,
-    )
-    printLine(`Repeat it:  ${command} --check ${check.name}${seedsFlag}`)
-    for (const lesson of check.stage.lessons) printLine(`Lesson:     npx synod play ${lesson}`)
-    return exitCodes.failed
+    printLine(`  ${outcome === 'passed' ? 'ok  ' : 'FAIL'}  ${check.name.padEnd(18)} ${check.title}`)
+    if (outcome !== 'passed') {
+      reportFailure(outcome, check, { name, file, seeds: options.seeds })
+      return exitCodes.failed
+    }
   }
 
   printLine(
@@ -74,6 +70,30 @@ export async function runExercise(name: 'paxos' | 'raft', file: string, options:
       : `\n${checks.length} of ${all.length} checks ran, and passed.`,
   )
   return exitCodes.ok
+}
+
+/** The command that the student types, for use in messages. */
+function commandLine(name: string, file: string): string {
+  return `npx synod exercise ${name} ${quoted(file)}`
+}
+
+/** Saves the failed run for the playground, explains the failure, and says what the student can do next. */
+function reportFailure(
+  failure: Failure,
+  check: Check,
+  { name, file, seeds }: { name: string; file: string; seeds: number },
+): void {
+  const replayFile = `synod-${name}-exercise.json`
+  const saveError = saveReplay(replayFile, failure.replay)
+  // A random check repeats its failure only if it gets as many seeds again.
+  const seedsFlag = check.runs.length > 1 ? ` --seeds ${seeds}` : ''
+
+  printLine(`\n${failureText(failure, file)}\n`)
+  printLine(
+    saveError === undefined ? `Watch it:   npx synod play ${replayFile}` : `The run was not saved: ${saveError}`,
+  )
+  printLine(`Repeat it:  ${commandLine(name, file)} --check ${check.name}${seedsFlag}`)
+  for (const lesson of check.stage.lessons) printLine(`Lesson:     npx synod play ${lesson}`)
 }
 
 /** Applies `--stage` and `--check`. Throws `UsageError` if they match nothing. */
@@ -94,14 +114,14 @@ function headingOf({ number, title, lessons }: Check['stage']): string {
   return `Stage ${number}: ${title} (lesson: npx synod play ${lessons[0]})`
 }
 
-/** Returns the first failure among the check's runs, `interrupted` after Ctrl-C, or undefined if all of them pass. */
-async function runCheck({ runs }: Check, solution: Solution): Promise<Failure | 'interrupted' | undefined> {
+/** Executes the check's runs up to the first failure. The result is `interrupted` if the student presses Ctrl-C. */
+async function runCheck({ runs }: Check, solution: Solution): Promise<Failure | 'passed' | 'interrupted'> {
   try {
     for (const run of runs) {
       const failure = await run(solution)
       if (failure !== undefined) return failure
     }
-    return undefined
+    return 'passed'
   } catch (error) {
     if (error instanceof Interrupted) return 'interrupted'
     throw error

@@ -3,14 +3,20 @@ import type { Json, ParticipantEnvironment, ParticipantNode, Plan } from 'synod/
 import type { GenericSchema } from 'valibot'
 import type { Script } from './script.ts'
 
-// The types of `synod exercise`. An exercise (raft/, paxos/) has stages. Each stage runs a student's class in scripts
-// and in random runs. A `Monitor` sees every call of the class as a step, and checks it against the stage's rules.
+// The types of `synod exercise`, in which a student implements Paxos or Raft as a class, the `Solution`.
+//
+// An `Exercise` is divided into `Stage`s. Each stage tests the solution in scripted scenarios and in random runs.
+// During both, every call of one of the solution's handlers is recorded as a `Step`, and is checked against the `Rule`s
+// of the protocol. The first mistake becomes a `Finding`, and is reported to the student as a `Failure`.
+//
+// Throughout, `State` is the state of one node, and `Message` is what the nodes send each other.
 
 /** Any message of an exercise: an object with a `type`. */
 export interface Typed {
   readonly type: string
 }
 
+/** The `env` that a solution gets. Through it, a node sends messages, sets timers, persists records and decides. */
 export type Environment = ParticipantEnvironment<unknown, unknown>
 
 /** One node of a student's solution. */
@@ -23,8 +29,9 @@ export type Solution = new (env: Environment, nodes: readonly NodeId[]) => Parti
 
 /** One call of a handler, with its effects. States and messages are copies. */
 export interface Step<State, Message> {
-  /** The node that ran the handler, and all nodes of the cluster. */
+  /** The node that ran the handler. */
   readonly id: NodeId
+  /** All nodes of the cluster. */
   readonly nodes: readonly NodeId[]
   readonly handler: 'start' | 'receive' | 'timeout' | 'propose'
   /** The handler's first argument. */
@@ -37,9 +44,12 @@ export interface Step<State, Message> {
   /** The node's state before and after the call. */
   readonly before: State
   readonly after: State
-  /** `durable` is the state that the records persisted before the message would restore. */
+  /**
+   * The messages that the handler sent. `durable` is the state to which the node would return if it crashed right after
+   * sending. Rules use it to check that a node has persisted what its message promises.
+   */
   readonly sent: readonly { readonly to: NodeId; readonly message: Message; readonly durable: State }[]
-  /** What the handler passed to `env.decide`. The value of a no-op is undefined. */
+  /** What the handler passed to `env.decide`. The value is undefined for a no-op, an entry without a command. */
   readonly decided: readonly { readonly index: number; readonly value: Json | undefined }[]
   /** The number of earlier decisions since the node started. */
   readonly decidedBefore: number
@@ -47,7 +57,10 @@ export interface Step<State, Message> {
   readonly inbox: readonly { readonly from: NodeId; readonly message: Message }[]
 }
 
-/** A rule of the paper. It finds a mistake in the step that makes it, which may be long before the damage. */
+/**
+ * A rule from the protocol's paper. Checking it in every step finds a mistake where it is made, which may be long
+ * before it does any damage.
+ */
 export interface Rule<State, Message> {
   /** The part of the paper that states the rule. */
   readonly source: string
@@ -74,35 +87,41 @@ export interface Random<State, Message> {
   readonly title: string
   /** Whether the faults include crashes and power failures, besides those of the network. */
   readonly crashes: boolean
-  /** Removes from a run's plan, which lists its faults and requests, what only a later stage can handle. */
+  /** Edits a run's plan, which lists its faults and requests, to remove what only a later stage can handle. */
   readonly restrict?: (plan: Plan) => Plan
-  /** A later stage's rule that these runs cannot avoid. A run ends without a verdict if it breaks this rule. */
+  /**
+   * A rule that the student learns only in a later stage, but that a random run may already put to the test. A run that
+   * breaks this rule is abandoned, and does not count as a failure.
+   */
   readonly postponed?: Rule<State, Message>
 }
 
 /** A part of the protocol that a student can write and check without the later parts. */
 export interface Stage<State, Message extends Typed> {
   readonly title: string
-  /** Lessons of the playground. */
+  /** The names of the lessons in the browser playground that teach this stage. */
   readonly lessons: readonly string[]
-  /** These rules and invariants apply to all later stages too. */
+  /** What each single step must obey. These rules apply to all later stages too. */
   readonly rules: readonly Rule<State, Message>[]
+  /** What must hold across all nodes, such as agreement. These apply to all later stages too. */
   readonly invariants: readonly Invariant<ParticipantNode<State>>[]
   readonly scripts: readonly Scripted<State, Message>[]
   readonly random: Random<State, Message>
 }
 
-/** A protocol for students to implement. The shapes describe the state and the messages that its checks read. */
+/** A protocol for students to implement. */
 export interface Exercise<State, Message extends Typed> {
   readonly name: string
   /** The class that the student's file must export. */
   readonly className: string
+  /** The checks read the student's state and messages, so both are validated against these schemas first. */
   readonly stateShape: GenericSchema<unknown, State>
   readonly messageShape: GenericSchema<unknown, Message>
+  /** Summarizes a node's state for the report. */
   readonly stateText: (state: State) => string
   /** How long a script waits for progress, on the nodes' clocks. */
   readonly timeLimit: Milliseconds
-  /** The simulator's time scale, which is close to the protocol's timeouts. */
+  /** About as long as the protocol's timeouts. The simulator scales the length of runs and faults by it. */
   readonly pace: Milliseconds
   /** Whether the nodes decide one value, rather than a log. */
   readonly decidesOnce: boolean
@@ -130,8 +149,9 @@ export interface Finding {
   readonly advice: string
   /** The stack of an exception. */
   readonly stack?: string | undefined
-  /** The last events up to the finding, and each node's state after them. */
+  /** The last events up to the finding. */
   readonly events: readonly string[]
+  /** Each node's state after those events. */
   readonly states: readonly string[]
 }
 
@@ -139,7 +159,9 @@ export interface Finding {
 export interface Failure extends Finding {
   /** The script's notes, or the random run's faults, up to the finding. */
   readonly situation: readonly string[]
-  /** How the script went on, if the mistake led to the violation of a safety property. */
+  /**
+   * A script goes on after a mistake. If that leads to real damage, such as two different decisions, this tells how.
+   */
   readonly consequence: readonly string[]
   /** The text of the replay file. */
   readonly replay: string

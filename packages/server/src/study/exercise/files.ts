@@ -31,9 +31,13 @@ export async function loadSolution(file: string, className: string): Promise<Sol
   )
 }
 
-/** Writes a replay file, over no file but an earlier one. Returns undefined on success, and otherwise the reason. */
+/**
+ * Writes a replay file. It overwrites an earlier replay file, but never a file of another kind. Returns undefined on
+ * success, and otherwise the reason for the failure.
+ */
 export function saveReplay(file: string, text: string): string | undefined {
   try {
+    // A replay file is a JSON object whose first key is "synod".
     const isOtherFile = existsSync(file) && !/^\{\s*"synod":/.test(readFileSync(file, 'utf8'))
     if (isOtherFile) return `${file} exists, and is not a replay file`
 

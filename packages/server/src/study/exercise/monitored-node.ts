@@ -3,12 +3,15 @@ import { jsonCodec, jsonOf, valueText, type Json } from 'synod/internal/simulato
 import * as v from 'valibot'
 import type { Attempt, Environment, Participant, Step, Typed } from './exercise.ts'
 
-/** A solution has broken the skeleton's contract. The message completes a sentence about a handler. */
+/**
+ * The student's code has used `env` wrongly, or has broken another rule of the skeleton. The report puts the handler's
+ * name before the message, so the message reads like "sent a message to x, which is not a node".
+ */
 export class Misuse extends Error {
   override readonly name = 'Misuse'
 }
 
-/** What a node reports to the `Monitor`. */
+/** What a node reports to the monitor, which checks the protocol's rules. */
 export interface NodeObserver<State, Message> {
   /** Runs the student's code, and reports an exception. */
   guard<Result>(call: Call, run: () => Result): Result
@@ -28,33 +31,38 @@ export interface Call {
 }
 
 /** The most calls of `env` that one handler may make. It stops an endless loop before that fills the memory. */
-const effectsMax = 10_000
+const envCallsMax = 10_000
 const codec = jsonCodec()
 
 /**
- * One incarnation of a student's node. It stands between the student's class and the script or simulator that runs it:
- * it validates each use of `env`, and reports each call of a handler to the observer as a step.
+ * Wraps a student's node, from its start until it crashes. The script or the simulator calls this class, which calls
+ * the student's. In between, it validates each use of `env`, and reports each call of a handler to the observer as a
+ * step.
+ *
+ * Many rules ask what a node would still know after a crash. To answer that at any moment, we create two instances of
+ * the student's class. `live` is the real node. `recovered` never handles an event, and only has each persisted record
+ * passed to its `restore` method, as would happen after a restart.
  */
 export class MonitoredNode<State, Message extends Typed> implements Participant {
+  /** The student's class, and the exercise that it solves. */
   private readonly attempt: Attempt<State, Message>
   private readonly observer: NodeObserver<State, Message>
   private readonly id: NodeId
   private readonly nodes: readonly NodeId[]
-  /** The instance that handles the events. */
   private readonly live: Participant
-  /** A second instance, which gets only the persisted records. Its state is what a crash would leave. */
-  private readonly disk: Participant
+  private readonly recovered: Participant
+  /** The messages that the node has received since it started. */
   private readonly inbox: Step<State, Message>['inbox'][number][] = []
-  /** The messages of the current step. */
-  /** The decisions since the node started. */
+  /** The messages that the node has sent in the current step. */
   private readonly sent: Step<State, Message>['sent'][number][] = []
+  /** The decisions since the node started. */
   private readonly decided: Step<State, Message>['decided'][number][] = []
-  /** A copy of `live`'s state after the last step. */
-  private latest: State | undefined
-  /** A cached copy of `disk`'s state. The next record clears it. */
+  /** A copy of the state of `live`. It also serves as the state before the next step. */
+  private stateAfterLastStep: State | undefined
+  /** A cached copy of the state of `recovered`. The next record clears it. */
   private durable: State | undefined
-  /** How often the current handler has called `env`. Undefined while `env` must not be used. */
-  private effects: number | undefined
+  /** How often the running handler has called `env`. Undefined outside a handler, where `env` must not be used. */
+  private envCalls: number | undefined
 
   constructor(
     attempt: Attempt<State, Message>,
@@ -71,7 +79,7 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
     const create = (): Participant =>
       observer.guard({ id: env.self, handler: 'constructor' }, () => new attempt.Solution(monitoredEnv, [...nodes]))
     this.live = create()
-    this.disk = create()
+    this.recovered = create()
   }
 
   get state(): unknown {
@@ -79,7 +87,7 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
   }
 
   restore(record: unknown): void {
-    for (const instance of [this.live, this.disk]) this.restoreInto(instance, record)
+    for (const instance of [this.live, this.recovered]) this.restoreInto(instance, record)
   }
 
   start(): void {
@@ -88,6 +96,7 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
   }
 
   receive(message: unknown, from: NodeId): void {
+    // Parsing makes a copy, so the record stays intact even if the student's code modifies the message.
     const received = v.parse(this.attempt.exercise.messageShape, message)
     this.inbox.push({ from, message: received })
     this.step({ handler: 'receive', argument: received, received, from }, () => this.live.receive(message, from))
@@ -110,41 +119,45 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
     const decidedBefore = this.decided.length
 
     const outcome = observer.guard({ id, ...event }, () => {
-      const before = this.latest ?? this.stateOf(this.live, 'began with')
+      const before = this.stateAfterLastStep ?? this.copyState(this.live, 'began with')
 
-      this.effects = 0
+      this.envCalls = 0
+      // Handlers must be synchronous, and `notPromise` throws if one is not.
       const result = notPromise(run(), 'the handler', event.handler)
-      this.effects = undefined
+      this.envCalls = undefined
 
-      this.latest = this.stateOf(this.live, 'left')
-      return { result, before, after: this.latest }
+      this.stateAfterLastStep = this.copyState(this.live, 'left')
+      return { result, before, after: this.stateAfterLastStep }
     })
 
     const sent = this.sent.splice(0)
     const decided = this.decided.slice(decidedBefore)
     const step = { id, nodes, inbox, sent, decided, decidedBefore, ...event, ...outcome }
-    observer.stepped(step, this.live.state as State, this.disk.state as State)
+    observer.stepped(step, this.live.state as State, this.recovered.state as State)
 
     return outcome.result
   }
 
   private restoreInto(instance: Participant, record: unknown): void {
-    // `restore` must not use `env`, even if it is called for a record that a handler is persisting.
-    const { id, effects } = this
-    this.effects = undefined
+    // `restore` must not use `env`. We may be inside a handler that is persisting a record, so forbid `env` for the
+    // duration of this call, and allow it again afterwards.
+    const { id, envCalls } = this
+    this.envCalls = undefined
 
     this.observer.guard({ id, handler: 'restore', argument: record }, () => {
+      // The round trip through JSON gives the instance its own copy, as reading from a disk would.
       notPromise(instance.restore(JSON.parse(JSON.stringify(record))), 'the handler', 'restore')
     })
 
-    this.effects = effects
+    this.envCalls = envCalls
     this.durable = undefined
   }
 
   /**
-   * Returns a validated copy of an instance's state. `verb` completes an error such as "receive left a state that…".
+   * Returns a validated copy of an instance's state. `verb` goes into the error message: with "left", that reads
+   * "receive left a state that does not fit the skeleton's type".
    */
-  private stateOf({ state }: Participant, verb: string): State {
+  private copyState({ state }: Participant, verb: string): State {
     return parseOrThrow(this.attempt.exercise.stateShape, state, `${verb} a state`)
   }
 
@@ -152,14 +165,14 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
   private monitorEnvironment(env: Environment): Environment {
     const methods: Partial<Environment> = {
       send: (to, content) => {
-        this.countEffect()
+        this.countEnvCall()
         if (!this.nodes.includes(to)) throw new Misuse(`sent a message to ${valueText(to)}, which is not a node`)
 
         const message = parseOrThrow(this.attempt.exercise.messageShape, content, 'sent a message')
         // Encoding throws if the message is not plain JSON.
         codec.message(content, new Writer(64))
 
-        this.durable ??= this.stateOf(this.disk, 'relied on records that restore')
+        this.durable ??= this.copyState(this.recovered, 'relied on records that restore')
         this.sent.push({ to, message, durable: this.durable })
         env.send(to, content)
       },
@@ -167,14 +180,14 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
         throw new Misuse('called env.sendAhead, which does not wait for the disk: use env.send')
       },
       persist: (record) => {
-        this.countEffect()
+        this.countEnvCall()
         // Encoding throws if the record is not plain JSON.
         codec.record(record, new Writer(64))
-        this.restoreInto(this.disk, record)
+        this.restoreInto(this.recovered, record)
         env.persist(record)
       },
       setTimer: (timer, min, max) => {
-        this.countEffect()
+        this.countEnvCall()
 
         const isValidRange = min >= 0 && max >= min && max < Infinity
         if (!isValidRange)
@@ -182,7 +195,7 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
         env.setTimer(timer, min, max)
       },
       decide: (index, term, command) => {
-        this.countEffect()
+        this.countEnvCall()
         if (command !== undefined && !isInstance((command as Command | null)?.bytes, Uint8Array))
           throw new Misuse(
             `passed ${valueText(command)} to env.decide: pass jsonCommand(value), or undefined for a no-op`,
@@ -199,9 +212,10 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
     return overlay(env, methods) as Environment
   }
 
-  private countEffect(): void {
-    if (this.effects === undefined) throw new Misuse('used env, which is available only from start on')
-    if (++this.effects > effectsMax) throw new Misuse(`called env ${effectsMax} times: look for an endless loop`)
+  /** Every checked method of `env` calls this first. It throws if the call is not allowed now, or is one too many. */
+  private countEnvCall(): void {
+    if (this.envCalls === undefined) throw new Misuse('used env, which is available only from start on')
+    if (++this.envCalls > envCallsMax) throw new Misuse(`called env ${envCallsMax} times: look for an endless loop`)
   }
 }
 

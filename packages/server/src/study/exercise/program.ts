@@ -4,8 +4,9 @@ import { integerIn } from '../../config/options.ts'
 import type { ExerciseOptions } from './command.ts'
 
 /**
- * Adds `synod exercise` to the command line. Its code is loaded only when it runs, and `done` receives the exit code.
- * `environment: false` means that a flag has no environment variable.
+ * Declares the command `synod exercise`. It imports its code only when it runs, and passes its exit code to `done`. In
+ * the flags, `fallback` is the default value, and `environment: false` means that no environment variable sets the
+ * flag.
  */
 export function addExercise(program: Command, done: Done): void {
   addCommand(program, 'exercise', 'Implement Paxos or Raft yourself, and check it in stages.', [
@@ -41,7 +42,8 @@ Examples:
   synod exercise raft my-raft.mts
   synod exercise raft --check figure-8`,
     )
-    .action(async (name: 'paxos' | 'raft', file: string | undefined, options: ExerciseOptions) =>
-      done(await (await import('./command.ts')).runExercise(name, file ?? `${name}.mts`, options)),
-    )
+    .action(async (name: 'paxos' | 'raft', file: string | undefined, options: ExerciseOptions) => {
+      const { runExercise } = await import('./command.ts')
+      done(await runExercise(name, file ?? `${name}.mts`, options))
+    })
 }

@@ -7,19 +7,29 @@ import type { Attempt, Environment, Failure, Finding, Typed } from './exercise.t
 import { Monitor, stormName } from './monitor.ts'
 import { Watchdog, watched, within } from './watchdog.ts'
 
+// The random checks of `synod exercise`, which run a student's solution in the simulator. Some terms:
+//
+// - A plan lists the nodes, faults and requests of one run. It is drawn from a seed, and determines the run completely.
+// - A subject is a protocol in the form that the simulator can run.
+// - The monitor checks every step of the solution against the protocol's rules. Its first complaint is the finding.
+// - A violation is the simulator's own report of a failed run.
+// - `watched` runs the student's code under a watchdog, which turns an endless loop into an exception.
+
 const networkFaults: readonly FaultType[] = ['partition', 'loss', 'duplication', 'reordering', 'latency', 'stall']
 const crashFaults: readonly FaultType[] = ['crash', 'powerCut', 'blackout', 'slowDisk']
 const shrinkRunsMax = 150
 /** The time limit for shrinking. Only an endless loop in one of the smaller runs should reach it. */
 const shrinkMs = 20_000
+/** The report lists at most this many of the last faults before the failure. */
 const faultsShown = 8
 
+// The length of a run and its rate of requests are measured in the exercise's `pace`, which is about one timeout.
+const pacesPerRun = 15
+const requestsPerPace = 3
+
 /**
- * Runs a student's solution in the simulator, under the faults of one seed. If the run fails, it is shrunk to fewer
- * faults and requests, so that the report is short. Resolves with undefined if it passes.
- *
- * A plan lists everything that happens in a run, and a subject is a protocol in the form that the simulator runs.
- * `watched` runs the student's code so that an endless loop becomes an exception.
+ * Runs the solution under the faults of one seed, and resolves with undefined if it passes. A failed run is "shrunk"
+ * before it is reported: the simulator looks for a plan with fewer faults and requests that fails in the same way.
  */
 export async function runSeed<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
@@ -27,15 +37,15 @@ export async function runSeed<State, Message extends Typed>(
 ): Promise<Failure | undefined> {
   const { exercise, stage } = attempt
   const { subject } = monitoredSubject(attempt, new Watchdog())
-  // `pace` is the protocol's time scale, close to its timeouts. `load` is in requests per second, so this is 3 per
-  // pace.
-  const drawn = drawPlan(subject, seed, { duration: 15 * exercise.pace, load: 3000 / exercise.pace })
+  const duration = pacesPerRun * exercise.pace
+  const requestsPerSecond = (requestsPerPace * 1000) / exercise.pace
+  const drawn = drawPlan(subject, seed, { duration, load: requestsPerSecond })
   const plan = stage.random.restrict?.(drawn) ?? drawn
 
   const original = await runPlan(attempt, plan)
   if (original === undefined) return undefined
 
-  // Shrinking repeats the run many times, which takes too long after an endless loop or a message storm.
+  // Shrinking repeats the run many times. That would take too long if the solution loops or floods the network.
   const isSlow = original.watchdog.hasFired || original.finding.name === stormName
   if (isSlow) return watched(() => failureOf(attempt, original))
 
@@ -46,6 +56,7 @@ export async function runSeed<State, Message extends Typed>(
 
 interface FailedRun {
   readonly plan: Plan
+  /** A hash of the run's events, by which a replay can verify that it is the same run. */
   readonly trace: string
   readonly violation: Violation
   readonly finding: Finding
@@ -68,7 +79,9 @@ function monitoredSubject<State, Message extends Typed>(
     decidesOnce,
     inputs: { propose: drawValue },
     faults: crashes ? [...networkFaults, ...crashFaults] : networkFaults,
-    // The monitor does the checking. These only end the run when it has found something.
+    // The simulator stops when an invariant's check returns a message, and `watch` creates that check. The monitor does
+    // the real checking, so these two only stop the run: at a finding, or when the solution has broken the `postponed`
+    // rule. That rule belongs to a later stage, and makes the run void rather than failed.
     invariants: [
       { name: 'the rules of the paper', watch: () => () => monitor.finding?.happened },
       { name: 'a later stage', watch: () => () => (monitor.isVoid ? postponed?.text : undefined) },
@@ -77,7 +90,7 @@ function monitoredSubject<State, Message extends Typed>(
   return { subject: subject as unknown as Subject, monitor }
 }
 
-/** Simulates a plan. Returns undefined if the run passes, or has no verdict. */
+/** Simulates a plan. Returns undefined if the run passes or is void. */
 async function runPlan<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   plan: Plan,
@@ -98,14 +111,17 @@ function describeViolation<State, Message extends Typed>(
   monitor: Monitor<State, Message>,
   { invariant, message }: Violation,
 ): Finding {
-  if (invariant !== 'progress') return monitor.describe(invariant, message, '')
+  const noAdvice = ''
+  if (invariant !== 'progress') return monitor.describe(invariant, message, noAdvice)
 
-  // The message ends with the nodes' states, which the report shows in a shorter form.
+  // The message has the form "nodes a, b made no progress …: a has …". Cut off the nodes' states at its end, because
+  // the report shows them in a shorter form.
   const happened = `After the faults ended, ${message.replace(/: \w+ has .*/s, '')}.`
 
-  // The simulator cuts off the nodes that the message does not begin with, so their states explain nothing.
+  // The simulator may leave some nodes disconnected, and then names the others. Only their states can explain the
+  // stall.
   const connected = /^nodes (.+?) made no progress/.exec(message)?.[1]?.split(', ')
-  const states = [...monitor.latestStates()].filter(([id]) => connected?.includes(id) ?? true)
+  const states = [...monitor.latestStates()].filter(([id]) => connected === undefined || connected.includes(id))
   const hint = exercise.progressHint(new Map(states))
 
   return monitor.describe(invariant, happened, `What to check: ${hint}`)
@@ -120,11 +136,12 @@ async function shrinkPlan<State, Message extends Typed>(
   // Shrinking plays many runs, and each needs a monitor of its own.
   const reusable: Subject = {
     ...subject,
-    // A solution does not have to work in a smaller cluster.
+    // Keep the shrinker from removing too many nodes: a solution need not work below the usual cluster sizes.
     tolerates: ({ nodes }) => nodes.length >= Math.min(...subject.sizes),
     play: (...run) => monitoredSubject(attempt, watchdog).subject.play(...run),
   }
 
+  // The time limit may stop `shrink` before it returns, so we keep each improvement as it is reported.
   let smallest = plan
   let runs = 0
   const options = {
@@ -141,9 +158,10 @@ async function shrinkPlan<State, Message extends Typed>(
 /** Builds the report of a failed run, and repeats the run to record it for the playground. */
 function failureOf<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
-  { plan, trace, violation: raw, finding, watchdog }: FailedRun,
+  { plan, trace, violation: simulatorViolation, finding, watchdog }: FailedRun,
 ): Failure {
-  const violation = { ...raw, invariant: finding.name, message: finding.happened }
+  // The simulator may know only that the monitor has stopped the run. The finding has the real name and message.
+  const violation = { ...simulatorViolation, invariant: finding.name, message: finding.happened }
   const faults = plan.faults.filter(({ at }) => at <= violation.at)
   const situation = [
     `A random run of ${plan.nodes.length} nodes, which fails after ${Math.round(violation.at)} ms.`,

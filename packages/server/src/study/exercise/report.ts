@@ -2,7 +2,9 @@ import { realpathSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import type { Failure } from './exercise.ts'
 
+/** The width to which the report is wrapped. */
 const columns = 100
+/** How many lines of an exception's stack trace are shown. */
 const framesShown = 4
 
 /**
@@ -28,10 +30,11 @@ export function failureText(failure: Failure, file: string): string {
     .join('\n\n')
 }
 
-/** The lines of a stack trace that are in the student's file. */
+/** The lines of a stack trace that are in the student's file, with the file's URL shortened to the name as typed. */
 function framesIn(file: string, stack = ''): string[] {
   const { href } = pathToFileURL(realpathSync(file))
   const frames = stack.split('\n').filter((line) => line.includes(href))
+  // The replacement is a function, so that a `$` in the file's name has no special meaning.
   return frames.slice(0, framesShown).map((line) => `  ${line.trim().replace(href, () => file)}`)
 }
 
@@ -45,7 +48,9 @@ function bullet(text: string): string[] {
   return wrap(text).map((line, i) => `${i === 0 ? '-' : ' '} ${line}`)
 }
 
-/** Breaks a text at spaces, into lines that leave room for the indentation and a bullet. */
+/** Breaks a text at spaces, into lines that leave four columns for the indentation and a bullet. */
 function wrap(text: string): string[] {
-  return text.match(new RegExp(String.raw`\S.{0,${columns - 5}}(?=\s|$)|\S+`, 'g')) ?? []
+  // A line is one visible character, and as many more as fit before a space. A word that is too long gets its own line.
+  const line = new RegExp(String.raw`\S.{0,${columns - 5}}(?=\s|$)|\S+`, 'g')
+  return text.match(line) ?? []
 }

@@ -1,6 +1,8 @@
 import type { Milliseconds, NodeId } from 'synod/internal/core'
 
-// The interface through which the exercises' scripts control a cluster. scripted-run.ts implements it.
+// A script is a hand-written scenario of `synod exercise`. It drives a small cluster that runs a student's code through
+// one particular situation, by deciding which messages arrive, whose timers fire, and who crashes. This file defines
+// what a script can do.
 
 export interface Envelope<Message> {
   readonly from: NodeId
@@ -18,15 +20,18 @@ export function among(...ids: NodeId[]): Filter<unknown> {
   return ({ from, to }) => ids.includes(from) && ids.includes(to)
 }
 
-/** A part of a script, in which messages take no time. */
+/**
+ * The conditions under which the cluster runs for a while. Messages take no time. Once none is in flight, the clocks
+ * jump to the next timer.
+ */
 export interface Phase<Message> {
-  /** The nodes at which time passes when no message is in flight. The other nodes' timers stand still. */
+  /** The nodes whose clocks run. The other nodes still handle messages, but their timers never fire. */
   readonly clocks: readonly NodeId[]
   /** The messages that arrive. The others are lost, except for those that a node sends to itself. Default: none. */
   readonly network?: Filter<Message>
   /**
-   * Replaces each message that is sent during the phase with another that a correct node could have sent. If this is
-   * set, the messages that are already in flight are lost.
+   * Replaces each message that is sent during the phase. The result must be one that a correct node could have sent
+   * too. Messages that are already in flight have not been altered, so they are lost when such a phase begins.
    */
   readonly alter?: (message: Message) => Message
   /** The phase ends once this returns true. The remaining messages stay in flight. */
@@ -36,7 +41,7 @@ export interface Phase<Message> {
 /** Controls the clocks, the network and the crashes of a cluster in which every node runs the student's code. */
 export interface Script<State, Message> {
   readonly nodes: readonly NodeId[]
-  /** Tells the student what happens next. */
+  /** Adds a sentence to the story that the report of a failure tells, about what the script does next. */
   note(text: string): void
   state(id: NodeId): State
   /** Returns the values that the node has decided since it started. */
@@ -49,14 +54,17 @@ export interface Script<State, Message> {
   restart(...ids: NodeId[]): void
   /** Delivers the matching messages, including new ones, and loses the others. No time passes. */
   deliver(network: Filter<Message>): void
-  /** Delivers messages from `sent`: late if they have not arrived yet, and otherwise as duplicates. */
+  /** Delivers messages that `sent` has returned. One that has arrived before arrives again, as a duplicate. */
   deliverLate(envelopes: readonly Envelope<Message>[]): void
-  /** Lets time pass, for at most `duration`. Returns whether `until` ended the phase early. */
+  /** Runs a phase for at most `duration`. Returns whether its `until` became true in that time. */
   runFor(duration: Milliseconds, phase: Phase<Message>): boolean
-  /** Lets time pass until the phase ends. After the exercise's time limit, it fails with `otherwise` and `hint`. */
+  /**
+   * Runs a phase whose `until` must become true. If that does not happen within the exercise's time limit, the script
+   * fails: `otherwise` tells the student what went wrong, and `hint` what to check.
+   */
   run(
     phase: Phase<Message> & { readonly until: () => boolean; readonly otherwise: string; readonly hint: string },
   ): void
-  /** Ends the script with a failure. */
+  /** Ends the script with a failure, which tells the student what has happened and what to check. */
   fail(happened: string, hint: string): never
 }

@@ -7,9 +7,16 @@ import type { Envelope, Filter, Phase, Script } from './script.ts'
 import { watched, type Watchdog } from './watchdog.ts'
 
 /**
- * Plays a script of `synod exercise` against a student's class, and resolves with undefined if it passes. The script
- * continues after a broken rule, to show the damage that the mistake causes. In this file, the `finding` is the first
- * thing that went wrong, and the `violation` is the first broken invariant, such as agreement, which ends the script.
+ * Plays one script of `synod exercise` against a student's class, and resolves with undefined if it passes. A script is
+ * a hand-written scenario, which decides which messages arrive, whose timers fire, and who crashes.
+ *
+ * A monitor checks every step of the student's nodes, and keeps two results:
+ *
+ * - `finding` is the first thing that went wrong, such as a vote that was not persisted.
+ * - `violation` is the first broken invariant, such as two nodes that decide different values.
+ *
+ * The script goes on after a finding, so that the report can show the damage that the mistake causes. It ends at a
+ * violation. If the first thing to go wrong is itself a violation, the two are the same object.
  */
 export async function runScript<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
@@ -18,9 +25,10 @@ export async function runScript<State, Message extends Typed>(
   return watched((watchdog) => new ScriptedRun(attempt, scripted.nodes, watchdog).play(scripted))
 }
 
-/** The most events that may happen while no time passes. */
-const burstMax = 1000
+/** If the nodes exchange this many messages while no time passes, they are taken to be in an endless exchange. */
+const messagesWithoutPauseMax = 1000
 
+/** What the run keeps for each node. */
 interface Machine {
   /** Undefined while the node is down. */
   process: Participant | undefined
@@ -37,15 +45,15 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   readonly nodes: readonly NodeId[]
   private readonly timeLimit: Milliseconds
   private readonly monitor: Monitor<State, Message>
-  /** Records each event, for the replay file. */
+  /** Records each event for the replay file: `step` describes an event, and `node` a node's state after it. */
   private readonly tape: StepTape
   private readonly machines: ReadonlyMap<NodeId, Machine>
-  private readonly stream = seeded(1)
+  private readonly generator = seeded(1)
   private readonly notes: string[] = []
-  /** Every message so far, with the function that records its arrival. */
+  /** Every message so far, with the function that records its arrival on the tape. */
   private readonly envelopes = new Map<Envelope<Message>, () => void>()
   private inFlight: Envelope<Message>[] = []
-  /** The current phase's replacement for messages. */
+  /** The function with which the current phase replaces each message that is sent, if it has one. */
   private alter: Phase<Message>['alter']
   /** The report of the first finding, as of the moment at which it was found. */
   private failure: Failure | undefined
@@ -61,26 +69,36 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   }
 
   play(scripted: Scripted<State, Message>): Failure | undefined {
-    const { monitor } = this
     try {
       for (const id of this.nodes) this.boot(id)
       scripted.play(this)
     } catch (error) {
-      // An exception without a finding is a bug in the script.
-      if (monitor.finding === undefined) throw error
+      // An exception is the normal way to end a failed script. But without a finding, it is a bug in the script itself.
+      const { finding } = this.monitor
+      if (finding === undefined) throw error
 
-      // The replay file must name every node, even if it failed before it started.
-      for (const id of this.nodes) {
-        if (!monitor.nodes.has(id)) this.tape.node(id, undefined)
-      }
-      this.failure ??= this.failureOf(monitor.finding)
+      this.recordUnstartedNodes()
+      this.failure ??= this.failureOf(finding)
     }
 
-    const { failure } = this
-    const { violation, finding } = monitor
-    if (failure === undefined || violation === undefined || violation === finding) return failure
+    return this.failure === undefined ? undefined : this.withConsequence(this.failure)
+  }
 
-    // The script went on after a broken rule, and reached a violation. The report and the replay file include both.
+  /** The replay file must name every node, even if the script has failed before some were started. */
+  private recordUnstartedNodes(): void {
+    for (const id of this.nodes) {
+      if (!this.monitor.nodes.has(id)) this.tape.node(id, undefined)
+    }
+  }
+
+  /**
+   * If the script went on after the finding and reached a violation, this adds that part to the report and the replay.
+   */
+  private withConsequence(failure: Failure): Failure {
+    const { violation, finding } = this.monitor
+    if (violation === undefined || violation === finding) return failure
+
+    // `situation` holds the notes up to the finding.
     const laterNotes = this.notes.slice(failure.situation.length)
     const consequence = [...laterNotes, `${violation.happened} ${violation.advice}`]
     return { ...failure, consequence, replay: this.failureOf(violation).replay }
@@ -96,6 +114,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   }
 
   decided(id: NodeId): readonly unknown[] {
+    // The monitor keeps decisions across restarts, and `incarnation` counts a node's starts. A no-op has no command.
     const { decided, incarnation } = present(this.monitor.nodes.get(id), `${id} has started`)
     const sinceStart = decided.filter((decision) => decision.incarnation === incarnation)
     return sinceStart.map(({ command }) => command && jsonOf(command))
@@ -111,7 +130,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   propose(id: NodeId, ...values: string[]): void {
     for (const value of values) {
       this.tape.step(callText({ id, handler: 'propose', argument: value }))
-      this.act(id, (process) => process.propose(value))
+      this.callHandler(id, (process) => process.propose(value))
     }
   }
 
@@ -122,6 +141,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     this.inFlight = this.inFlight.filter(({ to }) => to !== id)
 
     this.tape.step(`${id} crashes`)
+    // On the tape, a node without a state is down.
     this.tape.node(id, undefined)
   }
 
@@ -143,16 +163,22 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     for (const envelope of envelopes) this.receive(envelope)
   }
 
+  /**
+   * Alternates between delivering all messages and jumping to the next timer, until the phase's `until` holds or
+   * `duration` has passed. Returns whether `until` holds.
+   */
   runFor(duration: Milliseconds, phase: Phase<Message>): boolean {
     const { clocks, alter } = phase
     const machines = clocks.map((id) => this.machine(id))
     this.alter = alter
+    // The messages in flight were sent unaltered, so a phase that alters messages begins without them.
     if (alter !== undefined) this.inFlight = []
 
     let remaining = duration
-    let hasEnded = this.settle(phase)
+    let hasEnded = this.deliverInFlight(phase)
     while (!hasEnded) {
-      // Advance the running clocks to the next timer, or to the end of the phase.
+      // Advance the running clocks to the next timer, or to the end of the phase. Without timers, the minimum is
+      // Infinity.
       const delays = machines.flatMap(({ deadlines, now }) => [...deadlines.values()].map((at) => at - now))
       const untilNextTimer = Math.min(...delays)
       for (const machine of machines) machine.now += Math.min(untilNextTimer, remaining)
@@ -160,7 +186,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
 
       remaining -= untilNextTimer
       for (const id of clocks) this.fireTimers(id)
-      hasEnded = this.settle(phase)
+      hasEnded = this.deliverInFlight(phase)
     }
 
     this.alter = undefined
@@ -177,9 +203,12 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     throw new Error(happened)
   }
 
-  /** Delivers or loses the messages in flight. Returns true as soon as `until` holds, and false once none is left. */
-  private settle({ network, until }: Phase<Message>): boolean {
-    for (let events = 0; events < burstMax; events++) {
+  /**
+   * Delivers or loses the messages in flight, including those that their handlers send. Returns true as soon as `until`
+   * holds, and false once no message is left.
+   */
+  private deliverInFlight({ network, until }: Phase<Message>): boolean {
+    for (let events = 0; events < messagesWithoutPauseMax; events++) {
       // A node's messages to itself arrive first, are never lost, and are handled before the phase may end.
       const toSelf = this.inFlight.find(({ from, to }) => from === to)
       if (toSelf !== undefined) {
@@ -194,7 +223,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     }
 
     return this.fail(
-      `The nodes exchanged ${burstMax} messages without a pause.`,
+      `The nodes exchanged ${messagesWithoutPauseMax} messages without a pause.`,
       'Two handlers keep answering each other. Send again only if something has changed, or when a timer fires.',
     )
   }
@@ -207,7 +236,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     this.tape.step(callText({ id: to, handler: 'receive', argument: message, from }))
     const recordArrival = this.envelopes.get(envelope)
     recordArrival?.()
-    this.act(to, (process) => process.receive(copy(message), from))
+    this.callHandler(to, (process) => process.receive(copy(message), from))
   }
 
   private fireTimers(id: NodeId): void {
@@ -217,7 +246,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
 
       deadlines.delete(timer)
       this.tape.step(callText({ id, handler: 'timeout', argument: timer }))
-      this.act(id, (process) => process.timeout(timer))
+      this.callHandler(id, (process) => process.timeout(timer))
     }
   }
 
@@ -225,11 +254,14 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     const machine = this.machine(id)
     machine.process = this.monitor.make(this.environment(id, machine), this.nodes)
     for (const record of machine.records) machine.process.restore(record)
-    this.act(id, (process) => process.start())
+    this.callHandler(id, (process) => process.start())
   }
 
-  /** Calls a node's handler, and records what the monitor found. Throws to end the script at a violated invariant. */
-  private act(id: NodeId, call: (process: Participant) => unknown): void {
+  /**
+   * Calls a node's handler, and then looks at the monitor. The first finding is saved as the failure, while the notes
+   * and the tape still end at that moment. A violation throws, which ends the script.
+   */
+  private callHandler(id: NodeId, call: (process: Participant) => unknown): void {
     call(present(this.machine(id).process, `${id} is up`))
 
     const { finding, violation, nodes } = this.monitor
@@ -251,6 +283,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     return present(this.machines.get(id), `${id} is a node`)
   }
 
+  /** The `env` through which a node sends, persists and sets timers. */
   private environment(id: NodeId, machine: Machine): Environment {
     const send = (to: NodeId, content: unknown): void => {
       const message = copy(this.alter?.(content as Message) ?? (content as Message))
@@ -265,11 +298,11 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
       sendAhead: send,
       persist: (record) => void machine.records.push(copy(record)),
       setTimer: (timer, min, max) => {
-        const delay = Math.ceil(min + random(this.stream) * (max - min))
+        const delay = Math.ceil(min + random(this.generator) * (max - min))
         machine.deadlines.set(timer, machine.now + Math.max(1, delay))
       },
       clearTimer: (timer) => void machine.deadlines.delete(timer),
-      choose: (alternatives) => choose(this.stream, alternatives),
+      choose: (alternatives) => choose(this.generator, alternatives),
       now: () => machine.now,
       // The monitor records decisions.
       decide: () => undefined,

@@ -8,63 +8,67 @@ export class Interrupted extends Error {
   override readonly name = 'Interrupted'
 }
 
-/**
- * Finds an endless loop in a student's code. It numbers the calls of that code in a run. Runs are deterministic, so
- * `watched` can repeat one that hangs, with a watchdog that throws in place of the call that never returned.
- */
+// A student's code may contain an endless loop. We want to report that like any other mistake, with the events that
+// led up to it. But a run that is stopped from outside leaves no report. The solution relies on runs being
+// deterministic:
+//
+// 1. A `Watchdog` numbers all calls of the student's code in a run.
+// 2. If the run takes too long, it is stopped, and repeated with twice the time. A run that was merely slow gets
+//    further.
+// 3. If it is stopped in the same call twice in a row, that call is taken to be endless.
+// 4. The run is repeated once more, and the watchdog throws instead of making that call. This gives a normal report.
+
 export class Watchdog {
-  /** The number of the call in progress. If a run is stopped from outside, it tells where. Undefined between calls. */
-  current: number | undefined
+  /** The number of the call in progress, or undefined between calls. After a stop, it tells where the run was. */
+  currentCall: number | undefined
   private calls = 0
   /** The number of the call that is known to be endless. */
-  private readonly endless: number | undefined
+  private readonly endlessCall: number | undefined
 
-  constructor(endless?: number) {
-    this.endless = endless
+  constructor(endlessCall?: number) {
+    this.endlessCall = endlessCall
   }
 
   /** Whether an earlier repetition of the run has found an endless loop. */
   get hasFired(): boolean {
-    return this.endless !== undefined
+    return this.endlessCall !== undefined
   }
 
+  /** Starts the numbering over, for a watchdog that serves several runs. */
   beginRun(): void {
     this.calls = 0
   }
 
   /** Runs the student's code. Calls may be nested. */
   call<Result>(run: () => Result): Result {
-    const outer = this.current
-    this.current = ++this.calls
-    if (this.current === this.endless) throw new Misuse('never returns: look for an endless loop')
+    const outer = this.currentCall
+    this.currentCall = ++this.calls
+    if (this.currentCall === this.endlessCall) throw new Misuse('never returns: look for an endless loop')
 
     const result = run()
-    this.current = outer
+    this.currentCall = outer
     return result
   }
 }
 
-/**
- * Executes a deterministic run, and repeats it with twice the time whenever it takes too long. A slow machine then gets
- * further, whereas an endless loop stops in the same call again. That call throws in the last repetition.
- */
+/** Executes a deterministic run, and repeats it as described above until it finishes. */
 export async function watched<Result>(run: (watchdog: Watchdog) => Result): Promise<Result> {
-  let stoppedIn: number | undefined
-  let endless: number | undefined
+  let lastStoppedCall: number | undefined
+  let endlessCall: number | undefined
 
-  // `limit` is in milliseconds.
-  for (let limit = 1000; ; limit *= 2) {
-    const watchdog = new Watchdog(endless)
-    const finished = await within(limit, () => run(watchdog))
+  for (let limitMs = 1000; ; limitMs *= 2) {
+    const watchdog = new Watchdog(endlessCall)
+    const finished = await within(limitMs, () => run(watchdog))
     if (finished !== undefined) return finished.result
 
-    // The run was stopped. If that happened in the same call as last time, this call is taken to be endless.
-    if (watchdog.current === stoppedIn) endless ??= stoppedIn
-    stoppedIn = watchdog.current
+    const stoppedCall = watchdog.currentCall
+    if (stoppedCall === lastStoppedCall) endlessCall ??= stoppedCall
+    lastStoppedCall = stoppedCall
   }
 }
 
-// A `vm` script is the only way to stop synchronous code after a timeout.
+// Only `node:vm` can stop synchronous code after a timeout. So we put our function into a context as `run`, and execute
+// a script that does nothing but call it.
 const context = createContext({})
 const script = new Script('run()')
 
@@ -73,7 +77,7 @@ const script = new Script('run()')
  * it was stopped after `timeout` ms. Rejects with `Interrupted` after Ctrl-C.
  */
 export async function within<Result>(timeout: number, run: () => Result): Promise<{ result: Result } | undefined> {
-  // Lets buffered output through.
+  // The code below blocks the event loop, so first let any buffered output be written.
   await setImmediate()
 
   const restore = forbidNondeterminism((what) => new Misuse(what))

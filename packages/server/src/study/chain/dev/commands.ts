@@ -20,14 +20,14 @@ status                   show the chain's length, and how much of it is decided
 wait 3                   wait until all are three blocks past the longest chain
 quit`
 
-/** The nodes that found every chain. On a stake chain, they hold all stake. */
+/** The nodes with which every chain begins. Under proof of stake, they hold all the stake. */
 export const founders: readonly string[] = ['a', 'b', 'c', 'd']
 /** The nodes that may join. The founders must know their public keys in advance. */
 export const joiners: readonly string[] = ['e', 'f', 'g', 'h']
 
 /**
- * Parses a line, given the names of the running nodes and of the accounts. Returns undefined if the line is empty or a
- * comment. Throws `UsageError`.
+ * Parses one line of input. `members` are the names of the running nodes. Returns undefined if the line is empty or a
+ * comment, and throws `UsageError` if it is invalid.
  */
 export function parseCommand(
   line: string,
@@ -35,9 +35,11 @@ export function parseCommand(
   accounts: readonly string[],
 ): DevCommand | undefined {
   const withoutComment = line.replace(/#.*/, '')
+  // The spaces make `|` a word of its own, even in `a b|c d`.
   const [name = '', ...words] = withoutComment.replaceAll('|', ' | ').trim().split(/\s+/)
 
-  switch (name.toLowerCase()) {
+  const type = name.toLowerCase()
+  switch (type) {
     case '':
       return undefined
     case 'pay':
@@ -57,13 +59,13 @@ export function parseCommand(
     case 'help':
     case 'quit':
       if (words.length > 0) throw new UsageError(`${name} takes no arguments, found ${words.join(' ')}`)
-      return { type: name.toLowerCase() as 'heal' }
+      return { type }
     default:
       throw new UsageError(`unknown command ${name}: type help`)
   }
 }
 
-/** Parses `FROM TO AMOUNT`, which may be followed by `at NODE`. */
+/** Parses `FROM TO AMOUNT`, which may be followed by `at NODE`. By default, the payment goes to the first node. */
 function parsePayment(words: readonly string[], members: readonly string[], accounts: readonly string[]): DevCommand {
   const [from = '', to = '', amount = '', preposition = 'at', at = members[0] ?? ''] = words
   const hasValidLength = words.length === 3 || words.length === 5
@@ -90,7 +92,10 @@ function parseJoin(words: readonly string[], members: readonly string[]): DevCom
   return { type: 'join', node }
 }
 
-/** Parses a list of producers, which may be followed by `at` and a list of voters. */
+/**
+ * Parses `PRODUCERS`, which may be followed by `at VOTERS`. Both are lists of nodes, separated by spaces or commas. By
+ * default, all founders vote.
+ */
 function parseElection(words: readonly string[], members: readonly string[]): DevCommand {
   const names = words.flatMap((word) => word.split(',')).filter((word) => word !== '')
   const positionOfAt = names.indexOf('at')
@@ -105,6 +110,7 @@ function parseElection(words: readonly string[], members: readonly string[]): De
     throw new UsageError(`unknown node ${unknown}: ${advice}`)
   }
 
+  // The chain has as many seats for producers as it has founders.
   if (producers.length > founders.length || new Set(producers).size < producers.length)
     throw new UsageError(`name at most ${founders.length} producers, each of them once`)
 

@@ -23,28 +23,35 @@ export interface ChainDevOptions {
 
 const defaultBlockInterval = 2000
 
+/** The accounts of a new chain, with their money. */
 const balances = { alice: 10, bob: 0, carol: 0 }
 const accounts = Object.keys(balances)
 
 /**
- * `synod chain dev`: runs four blockchain nodes and any joiners in this process, and executes commands from standard
- * input. The `Launcher` starts the nodes, and the `ChainSession` executes the commands. Returns the exit code.
+ * `synod chain dev` runs a small blockchain in this process, and returns the exit code when it ends. The chain begins
+ * with four nodes, the founders, and further nodes may join. Three objects share the work:
+ *
+ * - The `Terminal` reads commands from standard input, and prints.
+ * - The `ChainSession` executes the commands, and reports what happens to the chain.
+ * - The `Launcher` starts and stops the nodes.
  */
-export async function chainDev({ engine: name, dataDir, basePort, ...given }: ChainDevOptions): Promise<number> {
+export async function chainDev(options: ChainDevOptions): Promise<number> {
+  const { engine: name, dataDir, basePort } = options
   const engine = chainEngines[name]
   const directory = join(resolve(dataDir), name)
-  const { time, blockInterval } = chainTiming(directory, given.blockInterval)
+  const { time, blockInterval } = loadOrCreateTiming(directory, options.blockInterval)
   const chain: ChainSettings = { balances, blockInterval, time }
   const keys = playKeys([...founders, ...joiners, ...accounts])
 
-  // Whatever ends the command resolves this with the exit code. A second stop signal ends the process at once.
+  // The command can end in many ways: the end of the input, Ctrl-C, a signal, or a node that stops. Each resolves this.
   const exit = withResolvers<number>()
-  const terminal = new Terminal(() => exit.resolve(exitCodes.ok))
-  const unlisten = onStopSignals(
-    () => exit.resolve(exitCodes.ok),
-    () => process.exit(exitCodes.failed),
-  )
+  const exitNormally = (): void => exit.resolve(exitCodes.ok)
+  const terminal = new Terminal(exitNormally)
+  const exitAtOnce = (): void => process.exit(exitCodes.failed)
+  // The first stop signal shuts the nodes down in order. A second one does not wait for that.
+  const removeSignalHandlers = onStopSignals(exitNormally, exitAtOnce)
 
+  // The session and the launcher call each other, but only once both exist.
   const session: ChainSession = new ChainSession(founders, {
     keys,
     accounts,
@@ -65,19 +72,20 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
     },
   })
 
-  const run = async (): Promise<void> => {
+  const startAndRunCommands = async (): Promise<void> => {
     const members = [...session.members.values()]
     await launcher.start(members)
     if (launcher.isClosed) return
 
     // The height of the chain that the nodes have read from their disks. It is 0 for a new chain.
-    const height = Math.max(...members.map(({ restored }) => restored))
+    const height = Math.max(...members.map(({ restoredHeight }) => restoredHeight))
     terminal.print(
       `${founders.join(', ')} ${engine.verb} a block about every ${blockInterval / 1000} s. ` +
         `${height === 0 ? 'alice has 10' : `Resuming after block ${height}`}. Type help for the commands.`,
     )
 
-    // A user who has forgotten --engine would otherwise take the stored chain for lost.
+    // Each engine has its own directory. A user who has forgotten --engine gets a new chain, and might think that the
+    // stored one is lost.
     const other = chainEngineNames.find((engineName) => engineName !== name && existsSync(join(dataDir, engineName)))
     if (height === 0 && other !== undefined)
       terminal.print(`This is a new ${name} chain. To resume the stored one instead, pass --engine ${other}.`)
@@ -96,48 +104,50 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
   }
 
   try {
-    void run().then(() => exit.resolve(exitCodes.ok), exit.reject)
+    void startAndRunCommands().then(exitNormally, exit.reject)
     return await exit.promise
   } finally {
-    unlisten()
+    removeSignalHandlers()
     session.end()
     terminal.close()
     await launcher.close()
   }
 }
 
-/** The version of the file that stores when the chain began. */
-const version = 2
+/** The version of the format of chain.json, the file that stores a chain's timing. */
+const formatVersion = 2
 
+/** When a chain began, in seconds since 1970, and the milliseconds between its blocks. Neither may ever change. */
 type Timing = Pick<ChainSettings, 'time' | 'blockInterval'>
 
 /**
- * When the chain in this directory began, in seconds since 1970, and its interval. A new chain begins now. `given` is
- * `--block-interval`. `guarded` turns an error of the file system into a message for the user.
+ * Reads the timing of the chain in this directory. If there is no chain, it stores the timing of one that begins now.
  */
-function chainTiming(directory: string, given: number | undefined): Timing {
+function loadOrCreateTiming(directory: string, requestedInterval: number | undefined): Timing {
+  // `guarded` turns an error of the file system into a message for the user.
   return guarded(directory, () => {
     const file = join(directory, 'chain.json')
     createDirectory(directory)
-    if (existsSync(file)) return storedTiming(file, given)
+    if (existsSync(file)) return storedTiming(file, requestedInterval)
 
-    const blockInterval = given ?? defaultBlockInterval
+    const blockInterval = requestedInterval ?? defaultBlockInterval
     const time = Math.floor(Date.now() / 1000)
 
-    // The rename keeps a crash from leaving half a file.
+    // Write under another name and then rename, so that a crash cannot leave half a file.
     const temporary = `${file}-aside`
-    writeFileSync(temporary, `${JSON.stringify({ v: version, time, blockInterval })}\n`, { mode: 0o600 })
+    writeFileSync(temporary, `${JSON.stringify({ v: formatVersion, time, blockInterval })}\n`, { mode: 0o600 })
     renameSync(temporary, file)
     return { time, blockInterval }
   })
 }
 
-function storedTiming(file: string, given: number | undefined): Timing {
+/** Throws `CommandError` if the file cannot be understood, or the user has asked for another interval. */
+function storedTiming(file: string, requestedInterval: number | undefined): Timing {
   const { v, time, blockInterval: stored } = fieldsIn(readFileSync(file, 'utf8'))
-  if (v !== version || typeof time !== 'number' || typeof stored !== 'number')
+  if (v !== formatVersion || typeof time !== 'number' || typeof stored !== 'number')
     throw new CommandError(`${file} cannot be read by this version: use another --data-dir, or delete ${dirname(file)}`)
 
-  if (given === undefined || given === stored) return { time, blockInterval: stored }
+  if (requestedInterval === undefined || requestedInterval === stored) return { time, blockInterval: stored }
   throw new CommandError(
     `this chain was created with --block-interval ${stored}: pass that value, use another --data-dir, or delete ${dirname(file)}`,
   )
@@ -156,7 +166,10 @@ function fieldsIn(text: string): Readonly<Record<string, unknown>> {
 /** The PKCS #8 prefix of an Ed25519 private key. The 32-byte seed follows it. */
 const keyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
 
-/** Derives a key from each name. Anyone can therefore sign for any account, so there is no secret to keep. */
+/**
+ * For each name, returns an object that signs as that name and verifies the signatures of all. The private keys are
+ * derived from the names, so anyone can sign for any account. This is play money, and there is no secret to keep.
+ */
 function playKeys(names: readonly string[]): ReadonlyMap<string, Signs> {
   const keys = names.map((name) => [name, playKey(name)] as const)
   const publicKeys = Object.fromEntries(keys.map(([name, key]) => [name, createPublicKey(key)]))

@@ -18,7 +18,8 @@ import { runParticipant } from 'synod/internal/runtime'
 import type { RunningParticipant, RunParticipantOptions } from 'synod/internal/runtime'
 import type { ChainEngineName } from './engine-names.ts'
 
-// How `synod chain dev` starts a node of each blockchain protocol, with settings for a small chain on one machine.
+// How `synod chain dev` starts a node of each blockchain protocol, or "engine", with settings for a small chain on one
+// machine. The chain begins with a fixed set of nodes, the founders. Nodes that come later are joiners.
 
 /** The part of a node that this command uses, whichever protocol it runs. */
 export interface ChainNode {
@@ -34,10 +35,11 @@ export interface ChainSettings {
   readonly time: number
   /** How long a block takes on average, in milliseconds. */
   readonly blockInterval: number
+  /** The money in each account at the start. */
   readonly balances: Readonly<Record<string, number>>
 }
 
-/** The settings of one node. */
+/** The settings of one node. The inherited ones, such as its name and its data directory, go to `runParticipant`. */
 export interface MemberSettings extends Pick<
   RunParticipantOptions<never, never, never>,
   'node' | 'data' | 'group' | 'members' | 'onHalt' | 'segmentBytes'
@@ -47,14 +49,14 @@ export interface MemberSettings extends Pick<
   readonly observer: {
     /** The node is starting. `records` are those that it has read from its disk. */
     begin(node: ChainNode, records: readonly unknown[]): void
-    /** Its chain has changed above the height `kept`. */
+    /** Its chain has changed. The first `kept` blocks are the same as before. */
     adopts(kept: number): void
     /** Its chain is final up to this height. */
     decides(height: number): void
   }
-  /** The member's own key, and those of all accounts. */
+  /** Signs with the node's own key, and verifies the signatures of all nodes and accounts. */
   readonly signs: Signs
-  /** Whether messages reach this peer. */
+  /** Whether messages reach this peer. It is false while the user has partitioned the network between the two. */
   readonly reaches: (peer: NodeId) => boolean
 }
 
@@ -67,70 +69,83 @@ export interface ChainEngine {
 /** Hashes per second for each node, a small fraction of what a CPU can do. */
 const hashRate = 10_000
 
-/** A block is final after about two epochs. */
+/** Proof of stake finalizes a block after about two epochs, so short epochs let the user see that happen. */
 const slotsPerEpoch = 4
 
+// In all engines, producing a block earns no reward, so that only the user's payments change the balances.
 export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
-  'proof-of-work': {
-    verb: 'mine',
-    start: async ({ time, blockInterval, balances }, { signs, reaches, joinsAt, ...member }) => {
-      // The target is chosen so that all nodes together find one block per interval.
-      const hashesPerBlock = (hashRate * Object.keys(member.members).length * blockInterval) / 1000
-      const bits = bitsOf(2n ** 256n / BigInt(Math.ceil(hashesPerBlock)))
-      const options = { ...defaultProofOfWorkOptions, genesis: { time, bits, balances }, blockInterval, reward: 0 }
-
-      return runParticipant<ProofOfWork, Message, Durable>({
-        ...member,
-        ...joining(joinsAt, { signs: false }),
-        hashRate,
-        codec: proofOfWorkCodec,
-        make: (env, nodes) => new ProofOfWork(nodeEnvironment(env, reaches, signs), nodes, options),
-      })
-    },
-  },
-  'proof-of-stake': {
-    verb: 'make',
-    start: async ({ time, blockInterval, balances }, { signs, reaches, joinsAt, ...member }) => {
-      const genesis = { time, balances, stakes: equalStakes(member) }
-      // All nodes stop together, so nobody can offer them a forged history, however long they were absent.
-      const rules = { blockInterval, slotsPerEpoch, reward: 0, absenceMax: Infinity }
-      const options = { ...defaultProofOfStakeOptions, genesis, ...rules }
-
-      return runParticipant<ProofOfStake, StakeMessage, StakeDurable>({
-        ...member,
-        ...joining(joinsAt, { signs: false }),
-        codec: proofOfStakeCodec,
-        make: (env, nodes) => new ProofOfStake(nodeEnvironment(env, reaches, signs), nodes, options),
-      })
-    },
-  },
-  'delegated-proof-of-stake': {
-    verb: 'make',
-    start: async ({ time, blockInterval, balances }, { signs, reaches, joinsAt, ...member }) => {
-      const schedule = Object.keys(member.members)
-      const genesis = { time, balances, stakes: equalStakes(member), schedule }
-      const producers = schedule.length
-      // The safe election rules apply from the first slot, even to a chain stored by a release that lacked them. Those
-      // releases had no `elect` command, so such a chain has never had an election.
-      const rules = { genesis, blockInterval, producers, reward: 0, safeElectionsFrom: 0 }
-      const options = { ...defaultDelegatedProofOfStakeOptions, ...rules }
-
-      return runParticipant<DelegatedProofOfStake, DelegatedMessage, DelegatedDurable>({
-        ...member,
-        ...joining(joinsAt, { signs: true }),
-        codec: delegatedProofOfStakeCodec,
-        make: (env, nodes) => new DelegatedProofOfStake(nodeEnvironment(env, reaches, signs), nodes, options),
-      })
-    },
-  },
+  'proof-of-work': { verb: 'mine', start: startProofOfWork },
+  'proof-of-stake': { verb: 'make', start: startProofOfStake },
+  'delegated-proof-of-stake': { verb: 'make', start: startDelegatedProofOfStake },
 }
 
-/** The option that makes a node a joiner. Only a DPoS joiner signs, because it may be elected. */
-function joining(
+async function startProofOfWork(
+  { time, blockInterval, balances }: ChainSettings,
+  { signs, reaches, joinsAt, ...member }: MemberSettings,
+): Promise<RunningParticipant<ChainNode>> {
+  // A block is valid if its 256-bit hash is below the target. We choose the target so that all founders together find
+  // one block per interval. `bits` is the compact form in which a block stores it.
+  const hashesPerBlock = (hashRate * Object.keys(member.members).length * blockInterval) / 1000
+  const target = 2n ** 256n / BigInt(Math.ceil(hashesPerBlock))
+  const genesis = { time, bits: bitsOf(target), balances }
+  const options = { ...defaultProofOfWorkOptions, genesis, blockInterval, reward: 0 }
+
+  return runParticipant<ProofOfWork, Message, Durable>({
+    ...member,
+    ...joinOption(joinsAt, { joinerSigns: false }),
+    hashRate,
+    codec: proofOfWorkCodec,
+    make: (env, nodes) => new ProofOfWork(nodeEnvironment(env, reaches, signs), nodes, options),
+  })
+}
+
+async function startProofOfStake(
+  { time, blockInterval, balances }: ChainSettings,
+  { signs, reaches, joinsAt, ...member }: MemberSettings,
+): Promise<RunningParticipant<ChainNode>> {
+  const genesis = { time, balances, stakes: equalStakes(member) }
+  // `absenceMax` normally limits how long a node may be away, because it could be offered a forged history afterwards.
+  // Here all nodes stop and start together, so nobody could offer one.
+  const rules = { blockInterval, slotsPerEpoch, reward: 0, absenceMax: Infinity }
+  const options = { ...defaultProofOfStakeOptions, genesis, ...rules }
+
+  return runParticipant<ProofOfStake, StakeMessage, StakeDurable>({
+    ...member,
+    ...joinOption(joinsAt, { joinerSigns: false }),
+    codec: proofOfStakeCodec,
+    make: (env, nodes) => new ProofOfStake(nodeEnvironment(env, reaches, signs), nodes, options),
+  })
+}
+
+async function startDelegatedProofOfStake(
+  { time, blockInterval, balances }: ChainSettings,
+  { signs, reaches, joinsAt, ...member }: MemberSettings,
+): Promise<RunningParticipant<ChainNode>> {
+  // The schedule lists the producers, which take turns. Until the first election, they are the founders.
+  const schedule = Object.keys(member.members)
+  const genesis = { time, balances, stakes: equalStakes(member), schedule }
+  const producers = schedule.length
+
+  // `safeElectionsFrom` is the slot from which the current election rules apply. It can be 0 even for a chain that an
+  // older release has stored. Those releases had no `elect` command, so such a chain has never had an election.
+  const rules = { genesis, blockInterval, producers, reward: 0, safeElectionsFrom: 0 }
+  const options = { ...defaultDelegatedProofOfStakeOptions, ...rules }
+
+  return runParticipant<DelegatedProofOfStake, DelegatedMessage, DelegatedDurable>({
+    ...member,
+    // Only in this protocol can a joiner be elected, and then it signs blocks.
+    ...joinOption(joinsAt, { joinerSigns: true }),
+    codec: delegatedProofOfStakeCodec,
+    make: (env, nodes) => new DelegatedProofOfStake(nodeEnvironment(env, reaches, signs), nodes, options),
+  })
+}
+
+/** The `join` option of `runParticipant` for a joiner. A founder has no `address` here, and gets no such option. */
+function joinOption(
   address: string | undefined,
-  { signs }: { readonly signs: boolean },
+  { joinerSigns }: { readonly joinerSigns: boolean },
 ): Pick<RunParticipantOptions<never, never, never>, 'join'> {
-  return address === undefined ? {} : { join: { address, signs } }
+  return address === undefined ? {} : { join: { address, signs: joinerSigns } }
 }
 
 /** Each founder's stake. It is large enough that absent validators can lose small fractions of it. */
@@ -142,12 +157,12 @@ function equalStakes({ members }: Pick<MemberSettings, 'members'>): Readonly<Rec
 
 type Sends = Pick<Environment<never, never>, 'self' | 'send' | 'sendAhead'>
 
-/** Adds the session's partitions and the node's keys to an environment. */
+/** A protocol reaches the outside world through its environment. This adds partitions and signatures to one. */
 function nodeEnvironment<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean, signs: Signs): Env & Signs {
   return Object.assign(partitioned(env, reaches), boundMethodsOf(signs))
 }
 
-/** Messages to peers that are out of reach are lost. */
+/** Returns the environment with both of its send methods replaced, so that they lose messages to unreachable peers. */
 function partitioned<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean): Env {
   return overlay(env, {
     send: (to: NodeId, message: never) => {

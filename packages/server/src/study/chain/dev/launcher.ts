@@ -13,13 +13,17 @@ export interface LauncherParts {
   readonly chain: ChainSettings
   /** The chain's directory, which has one subdirectory for each node. */
   readonly directory: string
+  /** The port of the first node. The others use the following ones. */
   readonly basePort: number
+  /** Each node's signing key, by its name. */
   readonly keys: ReadonlyMap<string, Signs>
+  /** False while the user has partitioned the network between the two nodes. */
   canReach(from: NodeId, to: NodeId): boolean
   /** Called if a node halts after it has started. */
   stopped(id: NodeId, reason: Halt): void
 }
 
+/** The size of each file of a node's journal. */
 const segmentBytes = 1024 * 1024
 const pollMs = 10
 const portMax = 65_535
@@ -27,7 +31,10 @@ const portMax = 65_535
 /** Starts and stops the nodes of `synod chain dev`, and explains why one cannot start. */
 export class Launcher {
   private readonly parts: LauncherParts
-  /** Each node that was started, and a promise that settles once it has opened its directory or has failed to. */
+  /**
+   * Every node that was started. Its promise resolves once the node has opened its directory and port, or has failed
+   * to. `close` waits for that, because a node cannot be closed while it is still opening.
+   */
   private readonly opening = new Map<ChainMember, Promise<unknown>>()
   /** Set by `close`. No further node starts, and `start` stops waiting. */
   isClosed = false
@@ -44,18 +51,21 @@ export class Launcher {
   private async startOne(member: ChainMember): Promise<void> {
     if (this.isClosed) return
 
-    // A halt before the node is connected makes the start fail. A later one is reported.
+    // A node halts if it cannot go on, for example because its directory is damaged. A halt while we are waiting below
+    // makes the start fail. After that, nobody is waiting, so it goes to `stopped`.
     let isRunning = false
     let haltAtStart: Halt | undefined
-    const opened = this.open(member, (reason) => {
+    const onHalt = (reason: Halt): void => {
       if (isRunning) this.parts.stopped(member.id, reason)
       else haltAtStart = reason
-    })
+    }
+
+    const opened = this.open(member, onHalt)
     this.opening.set(member, Promise.allSettled([opened]))
 
     try {
       await opened
-      while (!member.runs && !this.isClosed) {
+      while (!member.isConnected && !this.isClosed) {
         if (haltAtStart !== undefined) throw new HaltedAtStart(haltAtStart)
         await sleep(pollMs)
       }
@@ -71,8 +81,10 @@ export class Launcher {
     const { id } = member
     await member.start(engine, chain, {
       data: join(directory, id),
+      // Nodes talk only to peers of the same group, so including the settings keeps different chains apart.
       group: `chain dev ${JSON.stringify(chain)}`,
       members: Object.fromEntries(founders.map((each) => [each, this.addressOf(each)])),
+      // The founders know each other's addresses. Any later node must bring its own.
       joinsAt: founders.includes(id) ? undefined : this.addressOf(id),
       segmentBytes,
       signs: present(keys.get(id), `${id} has a key`),
@@ -99,6 +111,7 @@ function startError(error: unknown, id: NodeId, directory: string): unknown {
   const failure = (message: string): CommandError => new CommandError(message, exitCodes.failed, { cause: error })
 
   if (error instanceof HaltedAtStart && isLostDirectory(error.halt)) {
+    // A founder cannot be replaced, but a joiner can.
     const advice = founders.includes(id)
       ? `Use another --data-dir, or delete ${dirname(directory)} to start a new chain`
       : 'Delete that directory, and join under another name'

@@ -8,19 +8,21 @@ import type { RunningParticipant } from 'synod/internal/runtime'
 import type { ChainEngine, ChainNode, ChainSettings, MemberSettings } from './engines.ts'
 
 /** A payment expires after this many blocks. */
-export const lifetime = 100
+export const paymentLifetime = 100
 
-/** A member's chain was replaced from some height on. */
+/** A node has switched to another branch: it has undone its latest blocks, and applied others in their place. */
 export interface Reorganization {
   readonly member: NodeId
-  /** Block heights, in the order in which they were undone and applied. */
+  /** The heights of the blocks that were undone, from the top down. */
   readonly undone: readonly number[]
+  /** The heights of the blocks that were applied, from the bottom up. */
   readonly redone: readonly number[]
 }
 
-/** The producers of a DPoS chain. `next` has been elected, and takes over once the election is irreversible. */
+/** The producers under delegated proof of stake (DPoS), who take turns in making blocks. */
 export interface Schedule {
   readonly current: readonly NodeId[]
+  /** Producers who have been elected, and who take over once that election is irreversible. */
   readonly next: readonly NodeId[] | undefined
 }
 
@@ -34,22 +36,26 @@ export interface MemberEvents {
 }
 
 /**
- * One node of `synod chain dev`. It runs in this process, with its own directory and port. This class watches the
- * node's chain, and reports new blocks and reorganizations to the session.
+ * One node of `synod chain dev`. It runs in this process, with its own directory and port.
+ *
+ * The protocol tells us only that its chain (`state.applied`, from height 1 on) has changed. This class keeps a copy of
+ * the block IDs, compares the two, and reports the new blocks and the reorganizations to the session.
  */
 export class ChainMember {
   readonly id: NodeId
-  /** The block IDs of its chain as last reported, from height 1 on. */
-  private readonly known: BlockId[] = []
+  /** The block IDs of the chain as of the last report. */
+  private readonly reportedChain: BlockId[] = []
   private readonly events: MemberEvents
+  /** The protocol's instance, for reading its state. Undefined until the node starts. */
   private protocol: ChainNode | undefined
+  /** The runtime around the protocol. Anything that changes the protocol's state must go through its `call`. */
   private participant: RunningParticipant<ChainNode> | undefined
   /** The height up to which its chain is final. */
-  decided = 0
-  /** The height of its chain at the start of this process. */
-  restored = 0
-  /** The chain may have changed above this height since the last report. `Infinity` means that it has not changed. */
-  private changedAfter = Infinity
+  decidedHeight = 0
+  /** The height of the chain that it has read from its disk. */
+  restoredHeight = 0
+  /** Up to this height, the chain is the same as at the last report. Undefined if it has not changed at all. */
+  private unchangedHeight: number | undefined
 
   constructor(id: NodeId, events: MemberEvents) {
     this.id = id
@@ -64,31 +70,35 @@ export class ChainMember {
     const observer = {
       begin: (protocol: ChainNode, records: readonly unknown[]) => {
         this.protocol = protocol
-        // A new node may get its first blocks as it starts, from peers that were admitted earlier.
-        if (records.length === 0) return
-
-        // Some protocols select their chain when they start, just after this call. Restored blocks are not reported.
-        queueMicrotask(() => {
-          this.known.push(...protocol.state.applied.map(({ id }) => id))
-          this.restored = this.known.length
-          this.events.restored(this.known)
-        })
+        // A new node has no records. It may get blocks from its peers at once, and those must not count as restored.
+        const hasStoredChain = records.length > 0
+        // Some protocols select their chain only when they start, just after this call, so look in a microtask.
+        if (hasStoredChain) queueMicrotask(() => this.noteRestoredChain(protocol))
       },
       adopts: (kept: number) => this.noteChange(kept),
       decides: (height: number) => {
-        this.decided = Math.max(this.decided, height)
+        this.decidedHeight = Math.max(this.decidedHeight, height)
       },
     }
 
     this.participant = await engine.start(chain, { ...settings, node: this.id, observer })
   }
 
+  /** The blocks from the disk count as reported already, so that they are not announced as new. */
+  private noteRestoredChain(protocol: ChainNode): void {
+    this.reportedChain.push(...protocol.state.applied.map(({ id }) => id))
+    this.restoredHeight = this.reportedChain.length
+    this.events.restored(this.reportedChain)
+  }
+
   get hasStarted(): boolean {
     return this.protocol !== undefined
   }
 
-  /** Whether the node is connected. A payment submitted earlier would stay on this node until it produces a block. */
-  get runs(): boolean {
+  /**
+   * Until this is true, a submitted payment would not reach the peers, and would wait for this node's own next block.
+   */
+  get isConnected(): boolean {
     return this.hasStarted && this.participant?.isConnected === true
   }
 
@@ -114,11 +124,15 @@ export class ChainMember {
     return branch && { current: branch.schedule, next: branch.next?.schedule }
   }
 
-  /** Whether this node adds blocks to its own chain: as a validator, as a scheduled producer, or as any miner does. */
+  /** Whether this node makes blocks itself. */
   get produces(): boolean {
     const { node } = this
+    // Under proof of stake, only those with stake do.
     if (node instanceof ProofOfStake) return Object.hasOwn(node.options.genesis.stakes, this.id)
-    return this.schedule()?.current.includes(this.id) ?? true
+
+    // Under DPoS, the scheduled producers do. Proof of work has no schedule, and every node mines.
+    const schedule = this.schedule()
+    return schedule === undefined || schedule.current.includes(this.id)
   }
 
   /** Votes with this node's stake. Returns false if the vote is rejected. */
@@ -127,7 +141,8 @@ export class ChainMember {
   }
 
   /**
-   * Finds the pending or confirmed payment with the same sender and sequence number, which may be a rival of this one.
+   * Each account numbers its payments, and a chain accepts only one payment with each number. This finds the pending or
+   * confirmed payment with the given one's sender and number. It is the same payment, or a rival in a double spend.
    */
   paymentOf({ from, sequence }: Payment): Payment | undefined {
     const { state, chain } = this.node
@@ -136,7 +151,7 @@ export class ChainMember {
     const isConfirmed = chain.ledger.account(from).sequence >= sequence
     if (!isConfirmed) return state.pool.payments.find(matches)
 
-    // After a long partition, the payment may be far below the head.
+    // Search the whole chain, from the newest block. After a long partition, the payment may be far down.
     const found = state.applied.findLast(({ id }) => this.block(id)?.payments.some(matches) === true)
     return found && this.block(found.id)?.payments.find(matches)
   }
@@ -152,23 +167,28 @@ export class ChainMember {
     return this.node.state.tree.entries[id]?.block
   }
 
-  /** Notes that the chain has changed above this height. The changes caused by one message get one report. */
+  /**
+   * Notes that the chain has changed above the height `kept`. One message may cause several changes, so the report is
+   * put off to a microtask, and covers all of them.
+   */
   private noteChange(kept: number): void {
-    if (this.changedAfter === Infinity) queueMicrotask(() => this.reportChanges())
-    this.changedAfter = Math.min(this.changedAfter, kept)
+    const isFirstChange = this.unchangedHeight === undefined
+    if (isFirstChange) queueMicrotask(() => this.reportChanges())
+    this.unchangedHeight = Math.min(this.unchangedHeight ?? kept, kept)
   }
 
   private reportChanges(): void {
     const { applied } = this.node.state
 
-    // Find the height up to which the chain is unchanged. At startup a node reports its whole chain as changed.
-    let kept = Math.min(this.changedAfter, this.known.length)
-    this.changedAfter = Infinity
-    while (kept < applied.length && applied[kept]?.id === this.known[kept]) kept++
+    let kept = Math.min(this.unchangedHeight ?? Infinity, this.reportedChain.length)
+    this.unchangedHeight = undefined
+    // More blocks may be the same than the protocol has said. At startup, it declares its whole chain as changed.
+    while (kept < applied.length && applied[kept]?.id === this.reportedChain[kept]) kept++
 
-    const undone = this.known.splice(kept).map((_, i) => kept + 1 + i)
+    // Replace everything above `kept` in our copy. The first such block has the height `kept + 1`.
+    const undone = this.reportedChain.splice(kept).map((_, i) => kept + 1 + i)
     const redone = applied.slice(kept).map(({ id }, i) => ({ id, height: kept + 1 + i, block: this.block(id) }))
-    for (const { id } of redone) this.known.push(id)
+    for (const { id } of redone) this.reportedChain.push(id)
 
     if (undone.length > 0)
       this.events.reorganized({

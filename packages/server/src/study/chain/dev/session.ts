@@ -6,11 +6,11 @@ import type { BlockId, ChainBlock, Payment } from 'synod/internal/chain'
 import { CommandError, messageOf, UsageError } from '../../../base/exit.ts'
 import { founders, helpText, parseCommand } from './commands.ts'
 import type { DevCommand } from './commands.ts'
-import { ChainMember, lifetime } from './member.ts'
+import { ChainMember, paymentLifetime } from './member.ts'
 import type { MemberEvents, Reorganization, Schedule } from './member.ts'
 
-/** Reorganizations within this time are reported together. */
-const batchMs = 100
+/** Reorganizations within this time are printed together, because several nodes usually make the same one. */
+const reorganizationBatchMs = 100
 /** How long to wait for a payment to reach all connected nodes before reporting which ones have it. */
 const propagationMs = 1000
 const pollMs = 10
@@ -19,14 +19,20 @@ const columnWidth = 20
 
 /** The dependencies of `ChainSession`. */
 export interface SessionParts {
+  /** The signing key of each account, by its name. */
   readonly keys: ReadonlyMap<string, Signs>
   readonly accounts: readonly string[]
   readonly print: (line: string) => void
-  /** Starts a joiner, and waits until it is connected or the session ends. Throws `CommandError`. */
+  /** Starts a new node, and waits until it is connected or the session ends. Throws `CommandError`. */
   readonly startJoiner: (member: ChainMember) => Promise<void>
 }
 
-/** Executes the commands of `synod chain dev` on the chain's nodes, and prints what happens to the chain. */
+/**
+ * Executes the commands of `synod chain dev`, and prints what happens to the chain. The first half of the class handles
+ * the events that the nodes report, and the second half the user's commands.
+ *
+ * The nodes a to d, which begin the chain, are the founders. Nodes that are added later are joiners.
+ */
 export class ChainSession implements MemberEvents {
   readonly members: Map<NodeId, ChainMember>
   private readonly startJoiner: SessionParts['startJoiner']
@@ -35,8 +41,8 @@ export class ChainSession implements MemberEvents {
   private readonly print: (line: string) => void
   /** The sides of the current partition. Without one, there is a single group. */
   private groups: readonly (readonly NodeId[])[]
-  /** The IDs of the blocks that must not be printed again. */
-  private readonly reported = new Set<string>()
+  /** Every node reports each block, but it is printed only once. These are the IDs of the blocks that are done. */
+  private readonly printedBlocks = new Set<string>()
   /** The reorganizations that wait to be printed together. */
   private reorganizations: Reorganization[] = []
   /** Payments that this session has made, and that may still get into a chain. */
@@ -60,10 +66,14 @@ export class ChainSession implements MemberEvents {
     return this.groups.find((group) => group.includes(id)) ?? []
   }
 
-  /** The nodes that this one exchanges blocks with, including itself. Joiners hear each other only through a founder. */
+  /**
+   * The nodes that this one exchanges blocks with, including itself. Joiners hear of each other only through a founder,
+   * so a joiner on a side without founders is alone.
+   */
   private connectedTo(id: NodeId): ChainMember[] {
     const group = this.groupOf(id)
-    const ids = group.some((peer) => founders.includes(peer)) ? group : [id]
+    const hasFounder = group.some((peer) => founders.includes(peer))
+    const ids = hasFounder ? group : [id]
     return ids.map((peer) => this.member(peer))
   }
 
@@ -75,16 +85,17 @@ export class ChainSession implements MemberEvents {
 
   restored(blocks: readonly BlockId[]): void {
     // These blocks are from an earlier session, so they are not printed, not even when a joiner fetches them.
-    for (const id of blocks) this.reported.add(id)
+    for (const id of blocks) this.printedBlocks.add(id)
   }
 
+  /** Prints a new block, as in `#7 a: 3f2c`: its height, its producer, and its payments. */
   found(member: NodeId, height: number, { id, parent, producer, payments }: ChainBlock): void {
-    if (this.reported.has(id)) return
-    this.reported.add(id)
+    if (this.printedBlocks.has(id)) return
+    this.printedBlocks.add(id)
 
     // Each side of a partition prints its blocks in its own column.
     const column = this.groups.findIndex((group) => group.includes(member))
-    const names = payments.map((payment) => nameOf(payment))
+    const names = payments.map((payment) => paymentName(payment))
     const contents = names.length === 0 ? '' : `: ${names.join(', ')}`
     const text = `#${height} ${producer ?? ''}${contents}`
     this.print(column === 0 ? text : `${' '.repeat(column * columnWidth - 2)}| ${text}`)
@@ -95,8 +106,9 @@ export class ChainSession implements MemberEvents {
     if (before !== undefined && after !== before) this.print(`the producers after block ${height} are ${after}`)
   }
 
+  /** A node has switched to another branch. The first such event starts the timer for a batch. */
   reorganized(change: Reorganization): void {
-    if (this.reorganizations.length === 0) setTimeout(() => this.reportReorganizations(), batchMs)
+    if (this.reorganizations.length === 0) setTimeout(() => this.reportReorganizations(), reorganizationBatchMs)
     this.reorganizations.push(change)
   }
 
@@ -115,7 +127,10 @@ export class ChainSession implements MemberEvents {
     this.reportDroppedPayments()
   }
 
-  /** Reports payments that every node has dropped. They can no longer enter any chain. */
+  /**
+   * A reorganization can undo a payment for good, for example if the winning branch spends the same money. This reports
+   * the payments that no node has any more, and names the rival payment if there is one.
+   */
   private reportDroppedPayments(): void {
     for (const payment of this.payments) {
       const members = [...this.members.values()].filter(({ hasStarted }) => hasStarted)
@@ -128,8 +143,8 @@ export class ChainSession implements MemberEvents {
       const reason =
         rival === undefined
           ? `${payment.from} can no longer make it`
-          : `payment ${payment.sequence} of ${payment.from} is ${nameOf(rival)}`
-      this.print(`${nameOf(payment)} is dropped: ${reason}`)
+          : `payment ${payment.sequence} of ${payment.from} is ${paymentName(rival)}`
+      this.print(`${paymentName(payment)} is dropped: ${reason}`)
     }
   }
 
@@ -178,6 +193,7 @@ export class ChainSession implements MemberEvents {
         return this.wait(command.blocks)
       case 'help':
         return this.print(helpText)
+      // `execute` ends the session.
       case 'quit':
         return undefined
     }
@@ -186,13 +202,15 @@ export class ChainSession implements MemberEvents {
   private async pay({ from, to, amount, at }: Extract<DevCommand, { type: 'pay' }>): Promise<void> {
     const member = this.member(at)
     const { chain, state } = member.node
+
+    // `chain.pool` gives an account as it will be after its pending payments, so the new one is numbered after those.
     const order = {
       chain: state.ledger.chain,
       from,
       to,
       amount,
       sequence: chain.pool.account(from).sequence + 1,
-      expiry: chain.ledger.height + lifetime,
+      expiry: chain.ledger.height + paymentLifetime,
     }
     const payment = signPayment(order, present(this.keys.get(from), `${from} has a key`))
 
@@ -206,14 +224,17 @@ export class ChainSession implements MemberEvents {
     for (let waited = 0; waited < propagationMs && !hasSpread(); waited += pollMs) await sleep(pollMs)
 
     const holders = group.filter((peer) => peer.has(payment)).map(({ id }) => id)
-    this.print(`${nameOf(payment)}: pending at ${holders.join(', ')}`)
+    this.print(`${paymentName(payment)}: pending at ${holders.join(', ')}`)
   }
 
-  /** Starts a joiner on a's side of any partition, and waits until it has that side's blocks. */
+  /**
+   * Starts a joiner, and waits until it has caught up. During a partition, it joins the side of the first founder. If
+   * it cannot start, the session goes on without it.
+   */
   private async join(id: NodeId): Promise<void> {
     const groupsBefore = this.groups
     const side = this.groupOf(present(founders[0], 'a chain has founders'))
-    const height = Math.min(...side.map((peer) => this.member(peer).height))
+    const heightToReach = Math.min(...side.map((peer) => this.member(peer).height))
 
     const joiner = new ChainMember(id, this)
     this.members.set(id, joiner)
@@ -227,10 +248,10 @@ export class ChainSession implements MemberEvents {
       throw error
     }
 
-    while (!this.isOver && joiner.height < height) await sleep(pollMs)
+    while (!this.isOver && joiner.height < heightToReach) await sleep(pollMs)
 
-    // Lets its reorganizations and decisions be reported first.
-    await sleep(batchMs + pollMs)
+    // Wait for the current batch of reports, so that the joiner's reorganizations are printed before this line.
+    await sleep(reorganizationBatchMs + pollMs)
     if (!this.isOver) this.print(`${id} has joined, and has caught up to block ${joiner.height}`)
   }
 
@@ -248,35 +269,38 @@ export class ChainSession implements MemberEvents {
 
   private printStatus(): void {
     this.printMembers(
-      (member) => `${member.height} blocks, ${member.decided} of them decided`,
-      // Two chains may have the same length.
+      (member) => `${member.height} blocks, ${member.decidedHeight} of them decided`,
+      // Two chains of the same length may differ, so nodes share a line only if they have the same newest block.
       (member) => member.node.chain.head,
     )
     if (this.hasElections) this.printMembers((member) => scheduleText(present(member.schedule(), 'all nodes run DPoS')))
   }
 
   /**
-   * Prints a description of each node. Nodes with the same description share a line, unless `subjectOf`, which is not
-   * printed, tells them apart.
+   * Prints a description of each node. Nodes share a line if they have the same description and the same result of
+   * `distinguish`, which is not printed.
    */
   private printMembers(
     describe: (member: ChainMember) => string,
-    subjectOf: (member: ChainMember) => string = () => '',
+    distinguish: (member: ChainMember) => string = () => '',
   ): void {
-    const groups = new Map<string, { readonly text: string; readonly ids: NodeId[] }>()
+    const lines = new Map<string, { readonly text: string; readonly ids: NodeId[] }>()
     for (const member of this.members.values()) {
       const text = describe(member)
-      const name = `${text} ${subjectOf(member)}`
-      const group = groups.get(name) ?? { text, ids: [] }
-      group.ids.push(member.id)
-      groups.set(name, group)
+      const key = `${text} ${distinguish(member)}`
+      const line = lines.get(key) ?? { text, ids: [] }
+      line.ids.push(member.id)
+      lines.set(key, line)
     }
 
-    for (const { text, ids } of groups.values())
-      this.print(`${text}${groups.size === 1 ? ': the same' : ''} at ${ids.join(', ')}`)
+    const agreement = lines.size === 1 ? ': the same' : ''
+    for (const { text, ids } of lines.values()) this.print(`${text}${agreement} at ${ids.join(', ')}`)
   }
 
-  /** Waits until every node that can get new blocks is this many blocks past the longest chain. */
+  /**
+   * Waits until all nodes are this many blocks past the chain that is now the longest. A node that is cut off from all
+   * producers would never get there, so it is reported instead.
+   */
   private async wait(blocks: number): Promise<void> {
     const members = [...this.members.values()]
     const wanted = Math.max(...members.map(({ height }) => height)) + blocks
@@ -286,8 +310,8 @@ export class ChainSession implements MemberEvents {
     const stuck = members.filter(({ height }) => height < wanted).map(({ id }) => id)
     if (!this.isOver && stuck.length > 0) this.print(`no producer can reach ${stuck.join(', ')}`)
 
-    // Lets reorganizations caused by the last block be reported first.
-    await sleep(batchMs + pollMs)
+    // The last block may have caused reorganizations. Let them be printed before the next command runs.
+    await sleep(reorganizationBatchMs + pollMs)
   }
 }
 
@@ -297,7 +321,7 @@ function scheduleText({ current, next }: Schedule): string {
 }
 
 /** A short name for a payment: the first digits of its digest. */
-function nameOf(payment: Payment): string {
+function paymentName(payment: Payment): string {
   return paymentId(payment).slice(0, 4)
 }
 

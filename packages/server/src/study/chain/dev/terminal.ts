@@ -5,7 +5,10 @@ import { printLine } from '../../../terminal/output.ts'
 /** Reads the commands of `synod chain dev` while events are printed. The line being typed stays below the output. */
 export class Terminal {
   private readonly lines: Interface
-  /** Created in the constructor, because lines that arrive before the iterator exists are lost. */
+  /**
+   * The lines of input. `readline` drops lines that arrive before anyone iterates over them, and commands are read only
+   * once the nodes have started. So the constructor creates the iterator, which buffers the lines until then.
+   */
   private readonly typed: AsyncIterable<string>
   private readonly isInteractive = process.stdin.isTTY && process.stdout.isTTY
 
