@@ -7,6 +7,10 @@ import { scenarioHost } from './os/speeds.ts'
 import { faultNumber } from './random-faults.ts'
 import type { Call, CallMoment } from './timeline/timeline.ts'
 
+// A fault at a random time rarely falls between a request and its response, which is where programs have their bugs. So
+// some of a seed's faults are "aimed": they wait for a call, and begin at a chosen moment of it. A call has three such
+// moments: it `began`, its write was `applied` by a member, and it `ended` with a result for the caller.
+
 /** A way to hit a call: which fault begins, at which moment of the call, and on which machine. */
 interface Shot {
   readonly type: FaultType
@@ -14,174 +18,191 @@ interface Shot {
   readonly target: 'caller' | 'leader'
 }
 
-function shots(target: Shot['target'], moment: CallMoment, types: readonly FaultType[]): Shot[] {
+function shotsAt(target: Shot['target'], moment: CallMoment, types: readonly FaultType[]): Shot[] {
   return types.map((type) => ({ type, moment, target }))
 }
 
 /** A shot that appears more than once is drawn more often. */
 const allShots = [
-  ...shots('caller', 'began', ['lost-response', 'lost-response', 'lost-response', 'lost-response', 'lost-response']),
-  ...shots('caller', 'began', ['crash', 'shutdown', 'pause', 'partition', 'drop-incoming']),
-  ...shots('leader', 'began', ['power-failure']),
-  ...shots('caller', 'applied', ['crash', 'half-open']),
-  ...shots('leader', 'applied', ['crash']),
-  ...shots('caller', 'ended', ['crash', 'crash', 'power-failure', 'pause', 'pause', 'pause', 'partition']),
-  ...shots('caller', 'ended', ['clock-jump', 'compaction']),
+  ...shotsAt('caller', 'began', ['lost-response', 'lost-response', 'lost-response', 'lost-response', 'lost-response']),
+  ...shotsAt('caller', 'began', ['crash', 'shutdown', 'pause', 'partition', 'drop-incoming']),
+  ...shotsAt('leader', 'began', ['power-failure']),
+  ...shotsAt('caller', 'applied', ['crash', 'half-open']),
+  ...shotsAt('leader', 'applied', ['crash']),
+  ...shotsAt('caller', 'ended', ['crash', 'crash', 'power-failure', 'pause', 'pause', 'pause', 'partition']),
+  ...shotsAt('caller', 'ended', ['clock-jump', 'compaction']),
 ]
+
+/** Whether the shot can hit only a write, and not a read. */
+function needsWrite({ type, moment }: Shot): boolean {
+  return type === 'lost-response' || moment === 'applied'
+}
 
 /**
  * Upper limits for a fault's duration, in milliseconds. Each fault draws one of them. The last one outlasts a call's
  * default timeout and a lease's default TTL.
  */
 const durationLimits = [500, 2000, 5000, 25_000]
-/** A process's first calls of each method get faults of their own, because there may be no later ones. */
-const firstCalls = 3
+/** How many calls of each call site are offered an early fault. */
+const earlyOffersPerCallSite = 3
 
-/** A fault that has been drawn, and waits for a call. */
-interface Aimed extends Shot {
-  /** Identifies the fault within its seed, in the timeline and in `onlyFaults`. */
+/** A shot that has been drawn, with all the details of its fault. */
+interface AimedFault extends Shot {
+  /** Identifies the fault within its seed, in the timeline and in the option `onlyFaults`. */
   readonly number: number
   readonly duration: number
+  /** The fault's own random generator, so that its draws do not change any other fault. */
   readonly random: RandomState
 }
 
-/** The calls of one method by one process. */
+/** The calls of one method by one process, such as all `put` calls of `worker-1`. */
 interface CallSite {
   readonly isWrite: boolean
-  /** How many of its calls found no fault in `next`. The first few of those may take an early fault. */
-  calls: number
-  /** The fault for the next call. */
-  next: Aimed | undefined
+  /** How many of its calls were offered an early fault. */
+  earlyOffers: number
+  /** A later fault that will hit its next call. */
+  faultForNextCall: AimedFault | undefined
 }
 
 /** What the sources of random faults need from the `FaultInjector`. */
 export interface FaultSink {
   /**
-   * Whether the fault with this number may begin now. It may not in a quiet period, after the world is healed, or if it
-   * is left out by shrinking, which repeats a failed seed with fewer faults.
+   * Whether the fault with this number may begin now. It may not in a quiet period, or after the world is healed. Nor
+   * may it if it is left out by shrinking, which repeats a failed seed with fewer faults.
    */
-  wants(number: number): boolean
+  mayBegin(number: number): boolean
   begin(number: number, fault: Fault, duration: number): void
   /** Returns undefined while the cluster has no leader. */
   leader(): Machine | undefined
 }
 
 /**
- * Aims random faults at calls in flight and at the instant after a call, which a random time rarely hits. It learns of
- * calls from the timeline. A few early faults are offered to the first calls of each call site, and later ones are
- * assigned to a random call site from time to time. Each method of each process is thus equally likely, however rarely
- * it is called.
+ * Draws a seed's aimed faults, and assigns them to calls in two ways:
  *
- * A fault that shrinking leaves out is still assigned to its call, so that the other faults keep theirs.
+ * - A few "early" faults are offered to the first calls of each call site, because a program may make no later ones.
+ * - "Later" faults are given to a random call site from time to time. Every call site is thus equally likely to be hit,
+ *   however rarely it is called.
+ *
+ * A fault that shrinking leaves out is still assigned to its call, and then just does not begin. Otherwise another
+ * fault would take that call, and the run would change in more than the one fault.
  */
 export class AimedFaults {
-  private readonly site: Site
+  /** The simulated world's event loop, timeline and random generators. It is unrelated to a `CallSite`. */
+  private readonly world: Site
   private readonly sink: FaultSink
-  private readonly shots: readonly Shot[]
+  private readonly allowedShots: readonly Shot[]
   private readonly callSites = new Map<string, CallSite>()
-  /** The faults that have their call, and wait for their moment in it. */
-  private readonly waiting = new WeakMap<Call, Aimed>()
+  private readonly faultByCall = new WeakMap<Call, AimedFault>()
   /** The early faults that no call has taken yet. */
-  private readonly early: Aimed[] = []
-  private plannedCount = 0
+  private readonly earlyFaults: AimedFault[] = []
+  private faultsDrawn = 0
 
-  constructor(site: Site, allowed: readonly FaultType[], sink: FaultSink) {
-    this.site = site
+  constructor(world: Site, allowed: readonly FaultType[], sink: FaultSink) {
+    this.world = world
     this.sink = sink
-    this.shots = allShots.filter(({ type }) => allowed.includes(type))
+    this.allowedShots = allShots.filter(({ type }) => allowed.includes(type))
   }
 
   start(): void {
-    if (this.shots.length === 0) return
+    if (this.allowedShots.length === 0) return
 
-    const seedRandom = this.site.draws.for('aimed faults')
+    const seedRandom = this.world.draws.for('aimed faults')
+    this.drawEarlyFaults(seedRandom)
+    this.scheduleLaterFaults(pick(seedRandom, [2000, 5000, 15_000]))
 
-    // Only a lost response reliably shows how a program with a single write handles `Unknown`.
-    const lost = this.shots.filter(({ type }) => type === 'lost-response')
-    if (lost.length > 0 && chance(seedRandom, 0.4)) this.early.push(this.plan(lost))
-    for (let left = pick(seedRandom, [0, 2, 3, 4]); left > 0; left--) this.early.push(this.plan())
+    // The timeline announces each moment of each call. The scenario's own calls are spared, as it cannot have faults.
+    this.world.timeline.listeners.add((call, moment) => {
+      if (moment === 'began' && call.source !== scenarioHost) this.assignFaultTo(call)
 
-    this.planLater(pick(seedRandom, [2000, 5000, 15_000]))
-
-    this.site.timeline.listeners.add((call, moment) => {
-      if (moment === 'began' && call.source !== scenarioHost) this.assign(call)
-
-      const aimed = this.waiting.get(call)
-      if (aimed?.moment === moment && this.sink.wants(aimed.number)) this.fire(aimed, call)
+      const fault = this.faultByCall.get(call)
+      if (fault?.moment === moment && this.sink.mayBegin(fault.number)) this.fire(fault, call)
     })
   }
 
-  private plan(choices: readonly Shot[] = this.shots): Aimed {
-    const number = faultNumber('aimed', this.plannedCount++)
-    const random = this.site.draws.for(`fault ${number}`)
+  private drawEarlyFaults(seedRandom: RandomState): void {
+    // A program must handle a write whose outcome is unknown. If it makes only a single write, a lost response is the
+    // only reliable way to test that. So many seeds get an additional early fault of that type.
+    const lostResponses = this.allowedShots.filter(({ type }) => type === 'lost-response')
+    if (lostResponses.length > 0 && chance(seedRandom, 0.4)) this.earlyFaults.push(this.drawFault(lostResponses))
+
+    const count = pick(seedRandom, [0, 2, 3, 4])
+    for (let i = 0; i < count; i++) this.earlyFaults.push(this.drawFault(this.allowedShots))
+  }
+
+  private drawFault(choices: readonly Shot[]): AimedFault {
+    const number = faultNumber('aimed', this.faultsDrawn++)
+    const random = this.world.draws.for(`fault ${number}`)
     const shot = pick(random, choices)
     const duration = between(random, 20, pick(random, durationLimits))
     return { ...shot, number, random, duration }
   }
 
   /**
-   * Plans one fault for a random call site after a random gap, and then repeats itself. The gaps grow, so that a
+   * After a random gap, gives one fault to a random call site, and then repeats itself. The gaps grow, so that a
    * program that starts over after each crash can still finish.
    */
-  private planLater(longestGap: number): void {
-    const aimed = this.plan()
-    this.site.loop.schedule.after(between(aimed.random, 0, longestGap), () => {
-      const candidates = [...this.callSites.values()].filter(({ isWrite }) => isWrite || !needsWrite(aimed))
-      if (candidates.length > 0) pick(aimed.random, candidates).next = aimed
-      this.planLater(longestGap * 1.25)
+  private scheduleLaterFaults(longestGapMs: number): void {
+    const fault = this.drawFault(this.allowedShots)
+    this.world.loop.schedule.after(between(fault.random, 0, longestGapMs), () => {
+      const candidates = [...this.callSites.values()].filter(({ isWrite }) => isWrite || !needsWrite(fault))
+      if (candidates.length > 0) pick(fault.random, candidates).faultForNextCall = fault
+      this.scheduleLaterFaults(longestGapMs * 1.25)
     })
   }
 
-  /** Gives a call that has just begun its fault, if there is one for it. */
-  private assign(call: Call): void {
+  /** A call has just begun. It gets the later fault that waits at its call site, or else perhaps an early fault. */
+  private assignFaultTo(call: Call): void {
     const { method, isWrite } = call.request
     const name = `${call.source} ${method} ${isWrite}`
-    const callSite = this.callSites.get(name) ?? { isWrite, calls: 0, next: undefined }
-
+    const callSite = this.callSites.get(name) ?? { isWrite, earlyOffers: 0, faultForNextCall: undefined }
     this.callSites.set(name, callSite)
 
-    let aimed = callSite.next
-    callSite.next = undefined
-    if (aimed === undefined) {
-      callSite.calls++
-      if (callSite.calls <= firstCalls) aimed = this.takeEarly(isWrite)
+    if (callSite.faultForNextCall !== undefined) {
+      this.faultByCall.set(call, callSite.faultForNextCall)
+      callSite.faultForNextCall = undefined
+    } else if (callSite.earlyOffers < earlyOffersPerCallSite) {
+      callSite.earlyOffers++
+      const earlyFault = this.takeEarlyFault(isWrite)
+      if (earlyFault !== undefined) this.faultByCall.set(call, earlyFault)
     }
-
-    if (aimed !== undefined) this.waiting.set(call, aimed)
   }
 
-  /** Lets chance pick one of the early faults for a call, and removes it from the list. Undefined if none is picked. */
-  private takeEarly(isWrite: boolean): Aimed | undefined {
-    const isTaken = (aimed: Aimed): boolean => {
-      if (needsWrite(aimed)) return isWrite && chance(aimed.random, 0.6)
-      return chance(aimed.random, 0.3)
-    }
-
-    const index = this.early.findIndex(isTaken)
-    return index < 0 ? undefined : this.early.splice(index, 1)[0]
+  /** Gives each early fault in turn a chance to hit a call. Removes and returns the first that does, if any. */
+  private takeEarlyFault(isWrite: boolean): AimedFault | undefined {
+    const index = this.earlyFaults.findIndex((fault) =>
+      needsWrite(fault) ? isWrite && chance(fault.random, 0.6) : chance(fault.random, 0.3),
+    )
+    return index < 0 ? undefined : this.earlyFaults.splice(index, 1)[0]
   }
 
   /** The call has reached the moment at which the fault is aimed. Schedules the fault's beginning. */
-  private fire({ type, moment, target, number, duration, random }: Aimed, call: Call): void {
+  private fire(fault: AimedFault, call: Call): void {
+    const { type, moment, target, number, duration, random } = fault
     const { sink } = this
     const begin = (): void => {
       const machine = target === 'caller' ? machineOf(call.process) : sink.leader()
-      if (machine !== undefined && sink.wants(number))
+      if (machine !== undefined && sink.mayBegin(number))
         sink.begin(number, { type, target: machine, peer: undefined, call }, duration)
     }
 
-    const { schedule } = this.site.loop
-    // A delay lets the request leave, or lets the caller begin to act on the result.
-    const isDelayed = moment === 'began' ? type !== 'lost-response' : moment === 'ended' && chance(random, 0.3)
+    const { schedule } = this.world.loop
+    const isDelayed = drawIsDelayed(fault)
     schedule.after(isDelayed ? between(random, 0, 1) : 0, begin)
 
-    // Pause the caller until the fault has begun, or it would make its next call first. `pause` takes effect at once,
-    // and returns the function that resumes the process.
-    if (moment === 'ended' && !isDelayed) schedule.after(0, call.process.pause())
+    // Even without a delay, the fault begins in a later event of the loop. A caller that has just got its result would
+    // run on before that, and make its next call. So hold the caller until the fault has begun.
+    if (moment === 'ended' && !isDelayed) {
+      const resumeCaller = call.process.pause()
+      schedule.after(0, resumeCaller)
+    }
   }
 }
 
-/** Whether the shot can hit only a write, and not a read. */
-function needsWrite({ type, moment }: Shot): boolean {
-  return type === 'lost-response' || moment === 'applied'
+/** Decides whether a fault begins right at its moment, or up to a millisecond later. */
+function drawIsDelayed({ type, moment, random }: AimedFault): boolean {
+  // Let the request leave first. A lost response needs no such delay, because it does nothing to the request.
+  if (moment === 'began') return type !== 'lost-response'
+  // Sometimes let the caller begin to act on its result.
+  if (moment === 'ended') return chance(random, 0.3)
+  return false
 }

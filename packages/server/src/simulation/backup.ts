@@ -20,21 +20,24 @@ export interface Backup {
 }
 
 /**
- * The state that `synod snapshot restore --bump-revision BUMP --mark-compacted` makes from a backup of the store. Its
- * revision is `bump` higher than the store's, and all earlier revisions count as compacted.
+ * Builds the state that `synod snapshot restore --bump-revision BUMP --mark-compacted` would make from a backup of the
+ * store. It has the store's current keys, leases and users, but no history: its revision is `bump` higher than the
+ * store's, and all earlier revisions count as compacted.
  */
 export function backupOf(store: Store, bump: number): Backup {
   const state = new ReplicatedStore(nativeChecksum)
   const revision = store.revision + bump
-  const head = {
+  const header = {
     revision,
     compacted: revision,
+    // Nothing was written or deleted at the new revision, so there are no changes to keep for it.
     hasCompactedRevision: false,
     leases: store.leases.count,
     users: store.users,
   }
 
-  const writer = new StateWriter(state.install(), nativeChecksum, head)
+  // Encode the contents as a snapshot, and feed that straight into the empty state, as if it came from a peer.
+  const writer = new StateWriter(state.install(), nativeChecksum, header)
   for (const { id, ttlSeconds } of store.leases.values()) writer.lease(id, ttlSeconds)
   for (const [position, kv] of keysInWriteOrder(store).entries()) writer.change(kv, position)
   writer.finish()
@@ -51,11 +54,13 @@ function keysInWriteOrder(store: Store): KeyValue[] {
 /** Restores the backup: writes a member's data directory on the simulated disk of the process's machine. */
 export async function restoreIn(process: Process, config: ServerConfig, { state }: Backup): Promise<void> {
   const { directory, engine } = config
+  // A restored cluster gets a new ID. All members derive the same one from the backup's revision.
   const cluster = restoredCluster(config.cluster, String(state.store.revision))
   const restored = { ...initialMemberIdentity(config), directory, engine, cluster, state }
 
   const lock = machineOf(process).storage.lock(directory, process)
-  const disk = lock.openDisk((call) => call())
+  // A disk passes each of its callbacks to this function. No member is running yet, so they can simply be called.
+  const disk = lock.openDisk((callback) => callback())
   const error = await new Promise<DiskError | undefined>((done) => writeRestoredFiles(restored, disk, done))
   await disk.close()
   lock.release()

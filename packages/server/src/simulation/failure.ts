@@ -5,13 +5,19 @@ import { runSeed } from './run.ts'
 import type { Run, Setup } from './run.ts'
 import { timelineLines, timelineText } from './timeline/text.ts'
 
-/** Limits the work of shrinking. It counts callbacks and not time, so that the result is the same on every machine. */
+// What happens when a seed fails: it is "shrunk", and then reported. Shrinking repeats the seed with fewer and fewer
+// faults for as long as it still fails in the same way, so that the report shows only the faults that matter.
+
+/**
+ * Limits the work of shrinking. It counts the simulation's callbacks and not real time, so that the result is the same
+ * on every machine.
+ */
 const shrinkCallbacksMax = 1_500_000
 
-/** A failed seed after shrinking, which repeats the seed with fewer and fewer faults for as long as it still fails. */
+/** A failed run that is ready to be reported. */
 export interface Failure {
   readonly run: Run
-  /** A sentence on the result of shrinking. */
+  /** A sentence for the report, such as "Shrunk from 12 random faults to 2." */
   readonly remark: string
 }
 
@@ -21,11 +27,15 @@ function messageOf(error: unknown): string {
 }
 
 function firstLineOf(error: unknown): string {
-  return messageOf(error).split('\n', 1).join()
+  const [firstLine = ''] = messageOf(error).split('\n', 1)
+  return firstLine
 }
 
-/** Two failures are of the same kind if their first lines differ only in numbers. Undefined if the run has passed. */
-function kindOf({ failure }: Run): string | undefined {
+/**
+ * The first line of a run's error, with every number replaced by 0. Two runs fail "in the same way" if they have the
+ * same signature. Undefined if the run has passed.
+ */
+function signatureOf({ failure }: Run): string | undefined {
   if (failure === undefined) return undefined
 
   return firstLineOf(failure.error).replaceAll(/\d+/g, '0')
@@ -38,50 +48,61 @@ export function shrinkingNotice({ seed, failure, randomFaults }: Run): string {
 }
 
 /**
- * Repeats the failed run, and then removes as many of its random faults and bottlenecks as possible. A removal is kept
- * if the seed still fails in the same way. Both `simulateCluster` and `synod simulate server` report the result.
+ * Removes as many of a failed run's random faults and bottlenecks as possible, while it still fails in the same way.
  */
-export async function shrinkFailure(setup: Setup, failed: Run): Promise<Failure> {
-  const { seed, randomFaults } = failed
+export async function shrinkFailure(setup: Setup, original: Run): Promise<Failure> {
+  const { seed } = original
+  const failsInSameWay = (run: Run): boolean => signatureOf(run) === signatureOf(original)
   const isAborted = (): boolean => setup.signal?.aborted === true
-  const stoppedEarly = (run: Run): Failure => {
-    const caveat = run.randomFaults.length > 0 ? ' Shrinking stopped early, so fewer may be enough.' : ''
-    return { run, remark: shrunkText(failed, run) + caveat }
-  }
 
-  let run = await runSeed(setup, seed, randomFaults)
-  if (isAborted()) return stoppedEarly(failed)
+  // Step 1: shrinking needs a failure that repeats, so run the seed again unchanged. An equal checksum shows that all
+  // events had the same times. Mere values may differ between the runs, such as IDs from a library's pool.
+  const repeated = await runSeed(setup, seed, original.randomFaults)
+  if (isAborted()) return partlyShrunk(original, original)
+  if (!failsInSameWay(repeated) || repeated.checksum !== original.checksum)
+    return { run: original, remark: differenceBetween(original, repeated) ?? differenceCauses }
 
-  // Shrinking needs a failure that repeats. Values may differ between the two runs, such as IDs from a library's pool,
-  // as long as the same events lead to the same failure.
-  if (kindOf(run) !== kindOf(failed) || run.checksum !== failed.checksum)
-    return { run: failed, remark: differenceBetween(failed, run) ?? differenceCauses }
-
-  // Try to remove all faults at once, then each half, each quarter and so on, down to single faults.
+  // Step 2: try to remove all faults at once, then each half, each quarter and so on, down to single faults.
+  let smallest = repeated
   let callbacksSpent = 0
-  for (let size = randomFaults.length; size > 0; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let at = 0; at < run.randomFaults.length;) {
-      if (callbacksSpent > shrinkCallbacksMax || isAborted()) return stoppedEarly(run)
+  for (const chunkSize of halvings(original.randomFaults.length)) {
+    let chunkStart = 0
+    while (chunkStart < smallest.randomFaults.length) {
+      if (callbacksSpent > shrinkCallbacksMax || isAborted()) return partlyShrunk(original, smallest)
 
-      const candidate = await runSeed(setup, seed, run.randomFaults.toSpliced(at, size))
+      const candidate = await runSeed(setup, seed, smallest.randomFaults.toSpliced(chunkStart, chunkSize))
       callbacksSpent += candidate.callbacks
-      if (kindOf(candidate) === kindOf(failed)) run = candidate
-      else at += size
+      // If the chunk is not needed, it stays removed, and the next chunk moves up to `chunkStart`.
+      if (failsInSameWay(candidate)) smallest = candidate
+      else chunkStart += chunkSize
     }
   }
 
-  // Then try to remove the bottlenecks (slow links, disks and state machines), one type at a time.
+  // Step 3: try to remove the bottlenecks (slow links, disks and state machines), one type at a time.
   let { bottlenecks = [] } = setup
   for (const type of new Set(bottlenecks.map((bottleneck) => bottleneck.type))) {
     const fewer = bottlenecks.filter((bottleneck) => bottleneck.type !== type)
-    const candidate = await runSeed({ ...setup, bottlenecks: fewer }, seed, run.randomFaults)
-    if (kindOf(candidate) === kindOf(failed)) {
-      run = candidate
+    const candidate = await runSeed({ ...setup, bottlenecks: fewer }, seed, smallest.randomFaults)
+    if (failsInSameWay(candidate)) {
+      smallest = candidate
       bottlenecks = fewer
     }
   }
 
-  return isAborted() ? stoppedEarly(run) : { run, remark: shrunkText(failed, run) }
+  if (isAborted()) return partlyShrunk(original, smallest)
+  return { run: smallest, remark: shrunkText(original, smallest) }
+}
+
+/** For 10, yields 10, 5, 3, 2 and 1. For 0, yields nothing. */
+function* halvings(count: number): Generator<number> {
+  for (let size = count; size > 1; size = Math.ceil(size / 2)) yield size
+  if (count > 0) yield 1
+}
+
+/** The result if shrinking was aborted, or has used up its callbacks. */
+function partlyShrunk(original: Run, smallest: Run): Failure {
+  const caveat = smallest.randomFaults.length > 0 ? ' Shrinking stopped early, so fewer may be enough.' : ''
+  return { run: smallest, remark: shrunkText(original, smallest) + caveat }
 }
 
 function shrunkText({ randomFaults: before }: Run, { randomFaults: after }: Run): string {
@@ -91,6 +112,7 @@ function shrunkText({ randomFaults: before }: Run, { randomFaults: after }: Run)
   return after.length < before.length ? `Shrunk from ${faults} to ${after.length}.` : `It has ${faults}.`
 }
 
+/** The advice for a seed whose runs differ from each other. */
 export const differenceCauses: string =
   'The scenario depends on something outside the simulation, so its failures may not replay. Look for a variable ' +
   'that an earlier run has changed, or a library that was imported before synod/server/testing.'
@@ -99,18 +121,18 @@ export const differenceCauses: string =
 export function differenceBetween(first: Run, second: Run): string | undefined {
   const firstLines = timelineLines(first)
   const secondLines = timelineLines(second)
-  // The extra element finds a second run that is longer than the first.
-  const at = [...firstLines, undefined].findIndex((line, i) => line !== secondLines[i])
-  if (at < 0 && first.checksum === second.checksum) return undefined
+  // Look one line past the end of the first run, so that a longer second run counts as different too.
+  const differsAt = [...firstLines, undefined].findIndex((line, i) => line !== secondLines[i])
+  const areTimelinesEqual = differsAt < 0
+  if (areTimelinesEqual && first.checksum === second.checksum) return undefined
 
-  const evidence =
-    at < 0
-      ? ['The timelines are equal, but some timers or messages had other times.']
-      : [`  first run:  ${firstLines[at] ?? 'ended'}`, `  second run: ${secondLines[at] ?? 'ended'}`]
+  const evidence = areTimelinesEqual
+    ? ['The timelines are equal, but some timers or messages had other times.']
+    : [`  first run:  ${firstLines[differsAt] ?? 'ended'}`, `  second run: ${secondLines[differsAt] ?? 'ended'}`]
   return [`A second run of seed ${first.seed} was different.`, ...evidence, differenceCauses].join('\n')
 }
 
-/** The error, the timeline, and how to replay the run. */
+/** The report on a failure: the error, the timeline, and `replay`, which is the option or command that repeats it. */
 export function failureText({ run, remark }: Failure, replay: string): string {
   const headline = `Seed ${run.seed} failed: ${messageOf(run.failure?.error)}`
   return [headline, '', timelineText(run), '', remark, `Replay it with ${replay}`].join('\n')

@@ -11,24 +11,33 @@ import type { PlannedFault } from './random-faults.ts'
 import { shortened } from './timeline/lines.ts'
 import { textOf } from './timeline/timeline.ts'
 
-/** A fault that has begun, with its world times. `end` is `Infinity` while it lasts. */
+/** A fault that has begun. Its times are simulated milliseconds. */
 export interface FaultRecord extends Fault {
   readonly start: number
+  /** When its effects stopped. `Infinity` until then. */
   end: number
 }
 
 /**
- * Begins and ends the faults of one run, and records them in the timeline. Scripted faults come from `world.inject`.
- * Random ones come from `planFaults`, which draws their times, and from `AimedFaults`, which waits for calls.
+ * Begins and ends the faults of one run, and notes them in the timeline, the log that is printed if the run fails.
+ * Faults come from three sources:
+ *
+ * - The scenario injects scripted ones with `world.inject`.
+ * - `planFaults` draws random ones that begin at random times.
+ * - `AimedFaults` draws random ones that begin during a client's call.
+ *
+ * Each random fault has a number, so that a failed seed can be repeated with only some of its faults.
  */
 export class FaultInjector {
+  /** All faults that have begun. */
   readonly records: FaultRecord[] = []
   /** The numbers of the random faults that have begun. */
-  readonly numbers: number[] = []
+  readonly randomFaultNumbers: number[] = []
+  /** The simulated world: its machines, event loop, timeline and random generators. */
   private readonly site: Site
   private readonly operator: Operator
-  /** For each fault that has not been ended, the function that ends it. */
-  private readonly endings = new Set<() => void>()
+  /** For each fault that has not been ended yet, the function that ends it. */
+  private readonly pendingEnds = new Set<() => void>()
   private isHealed = false
 
   constructor(site: Site, operator: Operator) {
@@ -40,40 +49,44 @@ export class FaultInjector {
   start(types: readonly FaultType[], only: readonly number[] | undefined, leader: () => Machine | undefined): void {
     const { draws, loop } = this.site
     const startedAt = loop.now
-    // Random faults come in active periods, with quiet ones in between. This is what is left of the active period.
-    const timeLeft = (): number => timeUntilQuiet(loop.now - startedAt)
+    // Random faults come in active periods, with quiet ones in between. No fault may reach into a quiet period.
+    const activeTimeLeft = (): number => timeUntilQuiet(loop.now - startedAt)
+    const isSelected = (number: number): boolean => only === undefined || only.includes(number)
 
+    // Both sources of random faults hand them in here.
     const sink: FaultSink = {
       leader,
-      wants: (number) => !this.isHealed && timeLeft() > 0 && only?.includes(number) !== false,
+      mayBegin: (number) => !this.isHealed && activeTimeLeft() > 0 && isSelected(number),
       begin: (number, fault, duration) => {
         if (this.obstacleTo(fault.type, fault.target) !== undefined) return
 
-        this.numbers.push(number)
-        this.begin(fault, Math.min(duration, timeLeft()), `fault ${number}`, draws.for(`strength of fault ${number}`))
+        this.randomFaultNumbers.push(number)
+        const random = draws.for(`strength of fault ${number}`)
+        this.begin(fault, Math.min(duration, activeTimeLeft()), `fault ${number}`, random)
       },
     }
 
+    // The types that are off by default (`extra`) have a plan of their own, so adding them leaves the other plan as is.
     for (const sequence of ['timed', 'extra'] as const) {
       const typesInSequence = types.filter((type) => (faultKinds[type].sequence ?? 'timed') === sequence)
-      if (typesInSequence.length > 0) this.follow(planFaults(draws, sequence, typesInSequence), sink)
+      if (typesInSequence.length > 0) this.scheduleNext(planFaults(draws, sequence, typesInSequence), sink)
     }
     new AimedFaults(this.site, types, sink).start()
   }
 
-  /** Schedules the plan's next fault, which in turn schedules the one after it. */
-  private follow(plan: Generator<PlannedFault, never>, sink: FaultSink): void {
+  /** Schedules the plan's next fault. When its time comes, the one after it is scheduled, until the world is healed. */
+  private scheduleNext(plan: Generator<PlannedFault, never>, sink: FaultSink): void {
     const planned = plan.next().value
     this.site.loop.schedule.after(planned.after, () => {
       if (this.isHealed) return
-      this.follow(plan, sink)
 
-      if (!sink.wants(planned.number)) return
+      this.scheduleNext(plan, sink)
+      if (!sink.mayBegin(planned.number)) return
 
       const canBeHit = (machine: Machine): boolean =>
         machine.name !== scenarioHost && !machine.isFinished && this.obstacleTo(planned.type, machine) === undefined
-      const targets = [...this.site.machines.values()].filter(canBeHit)
-      const fault = planned.aim(targets, sink.leader())
+      const candidates = [...this.site.machines.values()].filter(canBeHit)
+      const fault = planned.chooseTarget(candidates, sink.leader())
       if (fault !== undefined) sink.begin(planned.number, fault, planned.duration)
     })
   }
@@ -83,56 +96,64 @@ export class FaultInjector {
     return faultKinds[type].obstacle?.(target, this.operator)
   }
 
-  /** Begins a fault, and returns the function that ends it. `source` labels its lines in the timeline. */
-  begin(given: Fault, duration: number, source: string, random: RandomState): () => void {
+  /**
+   * Begins a fault, and returns a function that ends it before its `duration` is up. `label` marks its lines in the
+   * timeline, and `random` draws its details, such as the size of a clock jump.
+   */
+  begin(requested: Fault, duration: number, label: string, random: RandomState): () => void {
     const { loop, timeline } = this.site
-    const kind = faultKinds[given.type]
-    const fault = kind.complete?.(given, random) ?? given
+    const kind = faultKinds[requested.type]
+    const fault = kind.drawDetails?.(requested, random) ?? requested
     const record: FaultRecord = { ...fault, start: loop.now, end: Infinity }
     this.records.push(record)
 
+    // The timeline builds its text only if it is printed. By then the call will have ended, so check its state now.
     const { call, target } = record
-    const when = call?.outcome === undefined ? 'during' : 'right after'
-    timeline.note(source, () => faultText(record) + aimText(record, when), 'fault', call?.source ?? target.name)
+    const timing = call?.outcome === undefined ? 'during' : 'right after'
+    const concernedHost = call?.source ?? target.name
+    timeline.note(label, () => faultText(record) + aimText(record, timing), 'fault', concernedHost)
 
-    // `end` removes the fault's cause, and `over` records that its effects have stopped. Usually both happen at once,
-    // but a fault that "lingers", such as the replacement of a member, calls `over` itself some time later.
-    const over = (): void => {
+    // Most effects stop as soon as their fault is ended. But some faults "linger": after the replacement of a member is
+    // ended, for example, the new member still has to join. Such a fault calls `markEffectsOver` itself, later.
+    const markEffectsOver = (): void => {
       record.end = loop.now
-      if (kind.isBrief !== true) timeline.note(source, () => `end of ${faultText(record)}`, 'fault', target.name)
+      if (kind.hidesEnd !== true) timeline.note(label, () => `end of ${faultText(record)}`, 'fault', target.name)
     }
     const end = (): void => {
-      if (!this.endings.delete(end)) return
-      if (kind.lingers !== true) over()
-      undo()
+      const wasPending = this.pendingEnds.delete(end)
+      if (!wasPending) return
+
+      if (kind.lingers !== true) markEffectsOver()
+      removeCause()
     }
 
-    const undo = kind.begin(record, { random, operator: this.operator, end, over })
-    this.endings.add(end)
+    const removeCause = kind.begin(record, { random, operator: this.operator, end, markEffectsOver })
+    this.pendingEnds.add(end)
 
-    // The connections that `half-open` has cut stay dead, so there is nothing to end later.
+    // `half-open` has no duration. It cuts the existing connections once, and they stay dead.
     if (record.type === 'half-open') end()
     else if (duration < Infinity) loop.schedule.after(duration, end)
     return end
   }
 
+  /** The faults whose effects have not stopped yet. */
   get active(): FaultRecord[] {
     return this.records.filter(({ end }) => end === Infinity)
   }
 
   /** Ends all faults, and stops the random ones. Faults that linger stay active for a while. */
   heal(): void {
-    if (this.endings.size > 0) this.site.timeline.note(scenarioHost, 'world.heal() ends all faults', 'fault')
+    if (this.pendingEnds.size > 0) this.site.timeline.note(scenarioHost, 'world.heal() ends all faults', 'fault')
 
     this.isHealed = true
-    for (const end of this.endings) end()
+    for (const end of this.pendingEnds) end()
   }
 }
 
-/** Names the call at which a fault is aimed, such as `, during worker's put("a", "1")`. */
-function aimText({ call, target }: Fault, when: string): string {
+/** Names the call at which a fault is aimed, such as `, during worker's put("a", "1")`. Empty for other faults. */
+function aimText({ call, target }: Fault, timing: 'during' | 'right after'): string {
   if (call === undefined) return ''
 
   const caller = call.source === target.name ? '' : `${call.source}'s `
-  return `, ${when} ${caller}${shortened(textOf(call.request.text), 80)}`
+  return `, ${timing} ${caller}${shortened(textOf(call.request.text), 80)}`
 }

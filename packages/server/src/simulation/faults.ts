@@ -72,53 +72,67 @@ export interface Fault {
 }
 
 /**
- * A seed has three independent sequences of random faults. `timed` faults begin at random times, `aimed` ones at some
- * moment of a call, and `extra` ones are timed faults of the types that are off by default.
+ * A seed draws its random faults in three independent sequences:
+ *
+ * - `timed` faults begin at random times.
+ * - `aimed` faults begin at some moment of a client's call.
+ * - `extra` faults also begin at random times, but have the types that are off by default.
  */
 export type Sequence = 'timed' | 'aimed' | 'extra'
 
+/** What a fault gets when it begins. */
 interface FaultContext {
   readonly random: RandomState
+  /** Knows the members, and compacts, replaces and restores as a human operator would. */
   readonly operator: Operator
-  /** Ends the fault before its time. */
+  /** Ends the fault before its duration is up. */
   readonly end: () => void
-  /** A fault that lingers calls this when its effects are over. */
-  readonly over: () => void
+  /** Only for a fault that `lingers`: reports that its effects have stopped. */
+  readonly markEffectsOver: () => void
 }
 
 /** How a type of fault works. `faultKinds` below has one for each type, and the `FaultInjector` calls it. */
 interface FaultKind {
   readonly affects: 'process' | 'links' | 'disk' | 'cluster'
   /**
-   * The sequence that draws it. Default: `timed`. `AimedFaults` also aims many types of the other sequences at calls.
+   * `timed` (the default) or `extra`: the sequence that draws this type at random times. Many such types are also aimed
+   * at calls. `aimed`: the type is only ever aimed at a call.
    */
   readonly sequence?: Sequence
-  /** The number of members that it needs. */
+  /** The number of members that the cluster must have for it. */
   readonly membersMin?: number
-  /** Its end is not worth a line in the timeline. */
-  readonly isBrief?: boolean
-  /** Its effects go on for a while after it is ended. It calls `FaultContext.over` when they have stopped. */
+  /** If true, the timeline gets no line for the end of the fault. */
+  readonly hidesEnd?: boolean
+  /** If true, its effects go on for a while after it is ended. It calls `markEffectsOver` when they have stopped. */
   readonly lingers?: boolean
   /** Returns why the target cannot have this fault now, or undefined if it can. */
   obstacle?(target: Machine, operator: Operator): string | undefined
   /** Returns the fault with its random details, such as a clock's rate, filled in, so that the timeline shows them. */
-  complete?(fault: Fault, random: RandomState): Fault
-  /** Returns the function that ends the fault. */
+  drawDetails?(fault: Fault, random: RandomState): Fault
+  /** Begins the fault, and returns the function that ends it. */
   begin(fault: Fault, context: FaultContext): () => void
 }
 
+/** The network treats an infinite delay as the loss of the packet. */
+const dropped = Infinity
+
 /**
- * A network fault on the routes on which the target has one of these roles: sender, receiver, or opener of the
- * connection. `delay` draws the extra delay of their packets. The default, `Infinity`, drops them.
+ * A fault that delays or drops packets. A route is one direction of a connection, with three roles: the sender
+ * (`from`), the receiver (`to`), and the machine that opened the connection (`opener`). The fault hits the routes on
+ * which its target has one of `roles`.
  */
-function onLinks(roles: readonly (keyof Route)[], delay: (random: RandomState) => number = () => Infinity): FaultKind {
+function networkFault(
+  roles: readonly (keyof Route)[],
+  drawDelay: (random: RandomState) => number = () => dropped,
+): FaultKind {
   return {
     affects: 'links',
     begin: ({ target, peer }, { random }) => {
-      const extra = delay(random)
+      const delay = drawDelay(random)
+      // The network asks this function for the extra delay of each packet.
       return target.site.network.disturb((route) => {
-        const isToPeer = peer === undefined || route.from === peer || route.to === peer
-        return isToPeer && roles.some((role) => route[role] === target) ? extra : 0
+        const isOnAffectedLink = peer === undefined || route.from === peer || route.to === peer
+        return isOnAffectedLink && roles.some((role) => route[role] === target) ? delay : 0
       })
     },
   }
@@ -133,23 +147,26 @@ function severConnections({ target, peer }: Fault): () => void {
   return () => undefined
 }
 
+/** The `slow-reader` fault. Such faults may overlap, so the machine counts them, and is slow while there are any. */
 function readSlowly({ target }: Fault): () => void {
   target.slowReads++
-  return () => void target.slowReads--
+  return () => {
+    target.slowReads--
+  }
 }
 
 const lostResponse: FaultKind = {
   affects: 'process',
   sequence: 'aimed',
-  isBrief: true,
+  hidesEnd: true,
   obstacle: (target, operator) => (operator.isMember(target) ? 'name the process that makes the write' : undefined),
   begin: ({ target, call }, { operator, end }) => loseResponse(target, operator, call, end),
 }
 
 const clockDrift: FaultKind = {
   affects: 'process',
-  // Two clocks then differ by less than the 10% that the client allows for in a lease's TTL.
-  complete: (fault, random) => ({ ...fault, rate: between(random, 0.96, 1.04) }),
+  // A client trusts its lease only if clocks differ by less than 10%. Even with one 4% slow and one 4% fast, they do.
+  drawDetails: (fault, random) => ({ ...fault, rate: between(random, 0.96, 1.04) }),
   begin: ({ target, rate = 1 }) => target.drift(rate),
 }
 
@@ -162,10 +179,12 @@ function drawClockOffset(random: RandomState): number {
 const clockJump: FaultKind = {
   affects: 'process',
   sequence: 'extra',
-  complete: (fault, random) => ({ ...fault, offset: fault.offset ?? drawClockOffset(random) }),
+  drawDetails: (fault, random) => ({ ...fault, offset: fault.offset ?? drawClockOffset(random) }),
   begin: ({ target, offset = 0 }) => {
     target.wallOffset += offset
-    return () => void (target.wallOffset -= offset)
+    return () => {
+      target.wallOffset -= offset
+    }
   },
 }
 
@@ -174,29 +193,31 @@ const compaction: FaultKind = {
   sequence: 'extra',
   lingers: true,
   membersMin: 1,
-  begin: ({ target }, { operator, over }) => {
-    // Drop what members send to clients, as far as the target is involved, so that their watches fall behind.
+  begin: ({ target }, { operator, markEffectsOver }) => {
+    // Make watches fall behind: drop the packets from members to clients that the target sends or should receive.
     const { network } = target.site
-    const blocked = new WeakSet<Route>()
-    const repair = network.disturb((route) => {
+    const blockedRoutes = new WeakSet<Route>()
+    const repairLinks = network.disturb((route) => {
       const { from, to } = route
       const involvesTarget = from === target || to === target
-      const isToClient = operator.isMember(from) && !operator.isMember(to)
-      if (!involvesTarget || !isToClient) return 0
+      const isFromMemberToClient = operator.isMember(from) && !operator.isMember(to)
+      if (!involvesTarget || !isFromMemberToClient) return 0
 
-      blocked.add(route)
-      return Infinity
+      blockedRoutes.add(route)
+      return dropped
     })
 
+    const afterCompaction = (): void => {
+      // Once the links work again, TCP would retransmit the changes that a watch has missed, and the compaction would
+      // go unnoticed. So reset the blocked connections when their retransmissions arrive.
+      const stopResets = network.resetOn((route) => blockedRoutes.has(route))
+      network.schedule.after(retransmissionMs, stopResets)
+      repairLinks()
+      markEffectsOver()
+    }
+
     // When the fault ends, compact first, and only then repair the links.
-    return () =>
-      operator.run(operator.compact(), () => {
-        // Reset the blocked connections. Otherwise TCP would now deliver the changes that a watch has missed.
-        const stopResets = network.resetOn((route) => blocked.has(route))
-        network.schedule.after(retransmissionMs, stopResets)
-        repair()
-        over()
-      })
+    return () => operator.run(operator.compact(), afterCompaction)
   },
 }
 
@@ -214,20 +235,24 @@ const replaceMember: FaultKind = {
   lingers: true,
   membersMin: 3,
   obstacle: obstacleToOperation,
-  begin: ({ target }, { operator, random, over }) => {
-    let mayReturn = false
-    const replacement = operator.replace(target, () => mayReturn, random)
-    operator.run(replacement, over)
-    return () => void (mayReturn = true)
+  begin: ({ target }, { operator, random, markEffectsOver }) => {
+    // The operator removes the member now, and waits with adding its replacement until the fault has been ended.
+    let hasEnded = false
+    const replacement = operator.replace(target, () => hasEnded, random)
+    operator.run(replacement, markEffectsOver)
+    return () => {
+      hasEnded = true
+    }
   },
 }
 
 const restore: FaultKind = {
   affects: 'cluster',
   sequence: 'extra',
-  isBrief: true,
+  hidesEnd: true,
   membersMin: 1,
   obstacle: obstacleToOperation,
+  // `backUp` returns the function that restores the backup, so the restore happens when the fault ends.
   begin: ({ target }, { operator }) => operator.backUp(target),
 }
 
@@ -237,12 +262,12 @@ export const faultKinds: Readonly<Record<FaultType, FaultKind>> = {
   shutdown: { affects: 'process', begin: ({ target }) => target.terminate() },
   pause: { affects: 'process', begin: ({ target }) => target.process.pause() },
   'clock-drift': clockDrift,
-  partition: onLinks(['from', 'to']),
-  'drop-incoming': onLinks(['to']),
-  'drop-outgoing': onLinks(['from']),
-  firewall: onLinks(['opener']),
-  'slow-network': onLinks(['from', 'to'], (random) => between(random, 20, 660)),
-  'half-open': { affects: 'links', isBrief: true, begin: severConnections },
+  partition: networkFault(['from', 'to']),
+  'drop-incoming': networkFault(['to']),
+  'drop-outgoing': networkFault(['from']),
+  firewall: networkFault(['opener']),
+  'slow-network': networkFault(['from', 'to'], (random) => between(random, 20, 660)),
+  'half-open': { affects: 'links', hidesEnd: true, begin: severConnections },
   'slow-reader': { affects: 'process', begin: readSlowly },
   'full-disk': { affects: 'disk', begin: ({ target }) => target.storage.fill() },
   'hanging-disk': { affects: 'disk', begin: ({ target }) => target.storage.hang() },
@@ -270,6 +295,7 @@ export function checkFaultType(type: FaultType, members: number): void {
     throw new TypeError(`the fault ${type} needs \`members\` to be at least ${membersMin}, not ${members}`)
 }
 
+/** For example, "crash at m1" or "clock-drift at m2, 3.10% fast". */
 export function faultText({ type, target, peer, offset, rate }: Fault): string {
   const name = `${type} at ${target.name}`
 

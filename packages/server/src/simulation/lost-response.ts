@@ -3,13 +3,15 @@ import type { Machine } from './os/machine.ts'
 import type { Route } from './os/network.ts'
 import type { Call, CallMoment } from './timeline/timeline.ts'
 
-/** For how long after the first reset further responses are lost too. A client that retries then gets through. */
-const resetsMs = 1000
+/** For how long after the first reset further responses are lost too. A client that retries after that gets through. */
+const resetPeriodMs = 1000
 
 /**
- * The `lost-response` fault. It resets the connection on which the response to the target's next write arrives. It
- * calls `onLost` when that write has ended, or after `resetsMs`. `aimedAt`, if given, is a write that has already
- * begun. Returns the function that ends the fault.
+ * The `lost-response` fault: a write takes effect, but its caller does not learn that. The fault waits until the
+ * response to a write of the `target` machine arrives there, and resets the connection instead of delivering it.
+ *
+ * `aimedAt`, if given, is a write that has already begun. `onLost` is called when the first write that lost its
+ * response has ended, and again `resetPeriodMs` after the first reset. Returns the function that ends the fault.
  */
 export function loseResponse(
   target: Machine,
@@ -19,49 +21,60 @@ export function loseResponse(
 ): () => void {
   const { timeline, network, loop } = target.site
 
-  /** The writes in flight, and whether a member has applied them. */
-  const writes = new Map<Call, boolean>()
-  if (aimedAt !== undefined) writes.set(aimedAt, false)
-  /** The first write whose response was lost. */
-  let victim: Call | undefined
+  // The target's writes in flight, and for each of them whether a member has applied it yet.
+  const isAppliedByWrite = new Map<Call, boolean>()
+  if (aimedAt !== undefined) isAppliedByWrite.set(aimedAt, false)
+  let firstVictim: Call | undefined
 
-  const listener = (call: Call, moment: CallMoment): void => {
+  // The timeline announces when each call has begun, was applied, and has ended.
+  const trackWrites = (call: Call, moment: CallMoment): void => {
     if (call.process.host !== target || !call.request.isWrite) return
 
-    if (moment !== 'ended') writes.set(call, moment === 'applied')
-    else if (writes.delete(call) && call === victim) onLost()
+    if (moment === 'ended') {
+      const wasTracked = isAppliedByWrite.delete(call)
+      if (wasTracked && call === firstVictim) onLost()
+    } else {
+      isAppliedByWrite.set(call, moment === 'applied')
+    }
   }
-  timeline.listeners.add(listener)
+  timeline.listeners.add(trackWrites)
 
-  /**
-   * The write whose response would be the data that now arrives on this route. Undefined if the data is no response.
-   */
-  const findWriteOn = (route: Route): Call | undefined => {
-    for (const [call, isApplied] of writes) {
+  // The network knows only bytes, so this has to infer which write, if any, the data on a route is the response to.
+  const findWriteAnsweredOn = (route: Route): Call | undefined => {
+    for (const [call, isApplied] of isAppliedByWrite) {
       if (!call.process.isAlive || call.request.isAnsweredOn?.(route) === false) continue
 
-      // A member also sends handshakes and health checks, so its data is the response only once the write is applied.
-      // Data from any other server is taken to be the response, unless the write went to the members' store.
-      const isStoreWrite = call.effect !== undefined
-      if (operator.isMember(route.from) ? isApplied : !isStoreWrite) return call
+      if (operator.isMember(route.from)) {
+        // A member also sends handshakes and health checks. Its data can be the response only once the write is
+        // applied.
+        if (isApplied) return call
+      } else {
+        // The sender is one of the scenario's own servers. Its data is taken to be the response, unless the write went
+        // to the members' store instead. Only such a write has an `effect`.
+        const wentToStore = call.effect !== undefined
+        if (!wentToStore) return call
+      }
     }
     return undefined
   }
 
-  // This is asked about all data that arrives anywhere. Returning true resets the connection.
-  const stop = network.resetOn((route) => {
-    if (route.to !== target || route.opener !== target) return false
+  // The network asks this function about all data that arrives anywhere. Returning true resets the connection.
+  const stopResets = network.resetOn((route) => {
+    const isToTargetAsClient = route.to === target && route.opener === target
+    if (!isToTargetAsClient) return false
 
-    const call = findWriteOn(route)
-    if (call === undefined) return false
+    const write = findWriteAnsweredOn(route)
+    if (write === undefined) return false
 
-    if (victim === undefined) loop.schedule.after(resetsMs, onLost)
-    victim ??= call
+    if (firstVictim === undefined) {
+      loop.schedule.after(resetPeriodMs, onLost)
+      firstVictim = write
+    }
     return true
   })
 
   return () => {
-    timeline.listeners.delete(listener)
-    stop()
+    timeline.listeners.delete(trackWrites)
+    stopResets()
   }
 }

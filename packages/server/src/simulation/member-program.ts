@@ -18,12 +18,13 @@ import { machineOf } from './os/machine.ts'
 import type { Program } from './os/machine.ts'
 import type { Process } from './os/process.ts'
 
-/** The engines that need no TLS, which is not simulated. */
+/** The engines that can be simulated. Byzantine fault tolerance needs TLS, which the simulation does not have. */
 export const simulatedEngines: readonly EngineName[] = engineNames.filter((name) => !faultModels[name].isByzantine)
 
-/** The beginning of a new leader's line in the timeline. */
-export const elected = 'became the leader'
+// Two texts in the run's timeline, the log that is printed if a seed fails. Other code searches the timeline for them.
 
+/** Begins the line of a member that has won an election. */
+export const elected = 'became the leader'
 /** The line of a member that has caught up from a peer's snapshot. */
 export const installed = 'installed a snapshot'
 
@@ -46,7 +47,7 @@ const testTuning: Partial<ServerConfig> = {
   journalSegmentBytes: 64 * 1024,
 }
 
-/** `tuning` overrides the server's defaults. */
+/** The configurations of a cluster of `count` members. `tuning` overrides the values in `memberConfig`. */
 export function memberConfigs(
   count: number,
   engine: EngineName,
@@ -59,7 +60,7 @@ export function memberConfigs(
 function memberConfig(name: string, names: readonly string[], engine: EngineName): ServerConfig {
   return resolveConfig({
     name,
-    // No real directory can have this path.
+    // The directory is on the simulated disk. No real one can be below /dev/null, so real files are never touched.
     dataDir: `${devNull}/${name}`,
     listenClientUrls: 'http://0.0.0.0:2379',
     advertiseClientUrls: clientUrlOf(name),
@@ -76,6 +77,7 @@ function memberConfig(name: string, names: readonly string[], engine: EngineName
     quotaBackendBytes: 2 ** 31,
     snapshotCount: 100_000,
     maxRequestBytes: 1536 * 1024,
+    // The lowest cost, so that hashing a password is fast.
     bcryptCost: 4,
     logLevel: 'info',
     logFormat: 'text',
@@ -83,26 +85,28 @@ function memberConfig(name: string, names: readonly string[], engine: EngineName
 }
 
 /**
- * The program of a member's simulated machine. It runs the real server, as `synod start` does, and outlives the
- * machine's processes. The world and the operator read the member's ID, leader and state from it.
+ * The program of a member's simulated machine. It runs the real server, as `synod start` does.
+ *
+ * After each crash or exit, the machine creates a new simulated process and calls `main` again, on this same object. So
+ * several fields record the process that they were set in, and their values do not count in a later one.
  */
 export class MemberProgram implements Program {
   /** The member's ID, once it has started. */
   id: string | undefined
-  /** The member in the latest process that has opened its data. That process may have ended. */
+  /** The member, as opened by the latest process that got that far. That process may have ended since. */
   member: LocalMember | undefined
   private config: ServerConfig
-  /** The backup that must be restored before the member starts. */
-  private backup: Backup | undefined
-  /** How many new data directories it has been given. Each one has its number in its name. */
-  private directories = 0
+  /** A backup that must be restored before the member starts. */
+  private pendingBackup: Backup | undefined
+  /** How many new data directories the member has been given. Each one has its number in its name. */
+  private reinstallCount = 0
   private readonly note: (text: string) => void
-  /** The latest process that has completed its startup. Until then, a signal ends a process at once. */
-  private started: Process | undefined
+  /** The latest process that has completed its startup. Unlike `serving`, this stays set while the server stops. */
+  private lastStartedProcess: Process | undefined
   /** The server, from the end of its startup until it begins to stop. */
   private serving: { readonly process: Process; readonly server: RunningServer } | undefined
-  /** The leader that a process has logged last. */
-  private followed: { readonly process: Process; readonly leader: unknown } | undefined
+  /** The ID of the leader, according to the member's latest log message on that subject. */
+  private loggedLeader: { readonly process: Process; readonly id: unknown } | undefined
 
   /** `note` adds a line to the timeline. */
   constructor(config: ServerConfig, note: (text: string) => void) {
@@ -110,12 +114,13 @@ export class MemberProgram implements Program {
     this.note = note
   }
 
-  /** The ID of the leader that the member last logged. Undefined if it knows of none, or is not serving. */
+  /** The ID of the leader that the member follows. Undefined if it knows of none, or is not serving. */
   get leader(): unknown {
-    const { serving, followed } = this
-    if (serving?.process.isAlive !== true || followed?.process !== serving.process) return undefined
+    const { serving, loggedLeader } = this
+    const isServing = serving !== undefined && serving.process.isAlive
+    if (!isServing || loggedLeader?.process !== serving.process) return undefined
 
-    return followed.leader
+    return loggedLeader.id
   }
 
   get peerUrl(): string {
@@ -127,80 +132,91 @@ export class MemberProgram implements Program {
    * cluster if there is no backup.
    */
   reinstall(backup: Backup | undefined): void {
-    this.directories++
-    const directory = `${devNull}/${this.config.name}-${this.directories}`
+    this.reinstallCount++
+    const directory = `${devNull}/${this.config.name}-${this.reinstallCount}`
+    // `state` is `--initial-cluster-state`: restored members form a new cluster, and an empty one joins an existing
+    // one.
     this.config = { ...this.config, directory, state: backup === undefined ? 'existing' : 'new' }
-    this.backup = backup
+    this.pendingBackup = backup
     this.id = undefined
     this.member = undefined
   }
 
-  /** The next process starts with `--accept-reverted-majority`. */
+  /**
+   * The next process starts with `--accept-reverted-majority`. That flag lets a cluster go on after the disks of most
+   * members were replaced with older copies.
+   */
   acceptRevertedMajority(): void {
     this.config = { ...this.config, acceptRevertedMajority: true }
   }
 
   async main(process: Process): Promise<void> {
     try {
-      const { backup } = this
+      const backup = this.pendingBackup
       if (backup !== undefined) {
         // Use a new directory for each attempt, because an interrupted restore may have left files behind.
         this.reinstall(backup)
         await restoreIn(process, this.config, backup)
-        this.backup = undefined
+        this.pendingBackup = undefined
       }
 
-      const server = await startServer(this.config, this.loggerOf(process), (member) => this.observe(process, member))
+      const server = await startServer(this.config, this.loggerOf(process), (member) =>
+        this.onMemberOpened(process, member),
+      )
       this.id = server.identity.self
-      this.started = process
+      this.lastStartedProcess = process
       this.serving = { process, server }
 
+      // A member may halt by itself. A failed assertion or diverged data is a bug. Other reasons come from faults.
       const halt = await server.halted
       if (halt.code === 'assertion' || halt.code === 'diverged') throw new Error(halt.message, { cause: halt.cause })
-      await this.stop(process, 0)
+
+      const noGraceMs = 0
+      await this.stop(process, noGraceMs)
     } catch (error) {
-      // A failed disk or join makes a real member exit and restart. Any other error is a bug, and fails the seed.
-      const isDiskFailure =
-        error instanceof MemberHalted ? error.code !== 'assertion' : /no space left/.test(String(error))
-      // A joining member gives up if it reaches no peer that knows of it.
-      const isUnjoined =
-        error instanceof CommandError && /cannot get the membership|has no member at/.test(error.message)
-      if (!isDiskFailure && !isUnjoined) throw error
+      // After a failed disk or join, a real member exits and is restarted. Any other error is a bug, and fails the
+      // seed.
+      if (!isDiskFailure(error) && !isFailedJoin(error)) throw error
       machineOf(process).exit()
     }
   }
 
-  /** Records the member's changes in the run's history, and lets each take as long as this member needs to apply it. */
-  private observe(process: Process, member: LocalMember): StoreObserver {
+  /** Keeps the member, and returns the observer that its store will tell of every change. */
+  private onMemberOpened(process: Process, member: LocalMember): StoreObserver {
     const { name, site } = machineOf(process)
-    const history = site.history.observe(member)
+    const historyRecorder = site.history.observe(member)
     this.member = member
 
     return {
-      ...history,
+      ...historyRecorder,
       changed: (revision, changes) => {
-        history.changed(revision, changes)
+        historyRecorder.changed(revision, changes)
+        // A seed may give a member a slow state machine. Applying the change then takes simulated time.
         process.spend(site.bottlenecks.drawApplyTime(name))
       },
     }
   }
 
+  /** Handles SIGTERM as `synod start` does: it exits at once during startup, and stops gracefully afterwards. */
   terminate(process: Process): void {
+    // This method is called from outside the process. `post` runs the callback inside it, as soon as it is not paused.
     process.post(() => {
-      if (this.started !== process) machineOf(process).exit()
+      if (this.lastStartedProcess !== process) machineOf(process).exit()
       else this.stop(process, graceMs).catch((error: unknown) => process.fail(error))
     })
   }
 
-  /** Stops the server with a grace period in milliseconds, checks that it has left nothing open, and exits. */
-  private async stop(process: Process, grace: number): Promise<void> {
+  /** Stops the server, checks that it has left nothing open, and exits. Does nothing if it is already stopping. */
+  private async stop(process: Process, gracePeriodMs: number): Promise<void> {
     const { serving } = this
     if (serving?.process !== process) return
 
     this.serving = undefined
-    await serving.server.stop(grace)
+    await serving.server.stop(gracePeriodMs)
+    // Give the sockets time to finish closing.
     await sleep(500)
 
+    // Look for handles that would keep a real process alive. The thread that hashes passwords must be gone in any case.
     const open = [...process.handles].filter((handle) => handle.hasRef() || handle instanceof PasswordThread)
     if (open.length > 0)
       throw new Error(`the member has stopped, but left open: ${open.map((handle) => handle.description).join(', ')}`)
@@ -208,23 +224,27 @@ export class MemberProgram implements Program {
     machineOf(process).exit()
   }
 
-  /** Follows the member's log, which tells who leads, and copies the important lines to the timeline. */
+  /** The member's logger. It prints nothing, but learns who leads, and copies the important lines to the timeline. */
   private loggerOf(process: Process): Logger {
     return {
       debug: () => undefined,
+      // Depending on the engine, the log speaks of a leader and its term, or of a primary and its view.
       info: (message, fields: Partial<Record<'leader' | 'term' | 'primary' | 'view', unknown>> = {}) => {
-        if (message === installed) this.note(message)
-        if (/^lost (leader|primary) /.test(message)) this.followed = { process, leader: undefined }
-        if (!/^(elected leader|(new )?primary) /.test(message)) return
-
-        this.followed = { process, leader: fields.leader ?? fields.primary }
-        if (this.leader === this.id) this.note(`${elected} in term ${String(fields.term ?? fields.view)}`)
+        if (message === installed) {
+          this.note(message)
+        } else if (/^lost (leader|primary) /.test(message)) {
+          this.loggedLeader = { process, id: undefined }
+        } else if (/^(elected leader|(new )?primary) /.test(message)) {
+          this.loggedLeader = { process, id: fields.leader ?? fields.primary }
+          if (this.leader === this.id) this.note(`${elected} in term ${String(fields.term ?? fields.view)}`)
+        }
       },
       warn: () => undefined,
       error: (message, fields: { error?: unknown } = {}) => {
         this.note(message)
 
-        // A real member survives these exceptions, but they are bugs that a simulation must report.
+        // A real member catches and logs these exceptions, and goes on. But they are bugs, which must fail the seed. So
+        // throw the exception again, from a microtask, where the member cannot catch it.
         if (/^(a handler failed|internal error in)/.test(message))
           queueMicrotask(() => {
             throw fields.error
@@ -232,4 +252,14 @@ export class MemberProgram implements Program {
       },
     }
   }
+}
+
+/** A halt during startup is put down to the disk, unless an assertion has failed. A full disk may also just throw. */
+function isDiskFailure(error: unknown): boolean {
+  return error instanceof MemberHalted ? error.code !== 'assertion' : /no space left/.test(String(error))
+}
+
+/** A joining member gives up if it reaches no peer that knows of it. */
+function isFailedJoin(error: unknown): boolean {
+  return error instanceof CommandError && /cannot get the membership|has no member at/.test(error.message)
 }

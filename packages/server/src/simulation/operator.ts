@@ -8,7 +8,10 @@ import type { MemberProgram } from './member-program.ts'
 import type { Machine, Site } from './os/machine.ts'
 import { clusterSource } from './timeline/store-history.ts'
 
-/** A procedure that yields whenever it has to wait. It is resumed after `pollMs`. */
+/**
+ * A task of the operator that takes time. It may run outside any simulated process, and then has no simulated timers
+ * to await. So it is a generator: each `yield` means "wait for `pollMs`, and then go on".
+ */
 export type Procedure = Generator<undefined, void>
 
 export const pollMs = 50
@@ -18,8 +21,9 @@ const retryMs = 500
 const revisionBump = 1_000_000_000
 
 /**
- * Does what a cluster's operator does: compactions, replacements and restores. It asks the leader directly, so it needs
- * no login, and it repeats each request until it sees the effect.
+ * Does what a cluster's human operator does: compactions, replacements and restores. It calls the leader's object
+ * directly, without a network or a login. A fault may still make a request fail, so the operator ignores the responses,
+ * and repeats each request until it sees the effect in the leader's state.
  */
 export class Operator {
   /** Whether a replacement or a restore is in progress. They must not overlap. */
@@ -39,12 +43,12 @@ export class Operator {
     return this.programs.has(name)
   }
 
-  /** False from a restore until the member has started. */
+  /** False from the moment when the member gets a new data directory, as in a restore, until it has opened that. */
   hasData(machine: Machine): boolean {
     return this.programOf(machine).member !== undefined
   }
 
-  /** Runs the procedure in the background. */
+  /** Runs the procedure in the background, and calls `done` at its end. */
   run(procedure: Procedure, done: () => void): void {
     if (procedure.next().done === true) done()
     else this.site.loop.schedule.after(pollMs, () => this.run(procedure, done))
@@ -53,11 +57,12 @@ export class Operator {
   /** Discards the history before the newest revision. */
   *compact(): Procedure {
     const programs = [...this.programs.values()]
+    // An empty store is at revision 1.
     const revision = Math.max(...programs.map(({ member }) => member?.store.revision ?? 1))
-    const isDone = ({ store }: LocalMember): boolean => store.compacted >= revision
+    const hasCompacted = ({ store }: LocalMember): boolean => store.compacted >= revision
     const ignore = (): void => undefined
 
-    yield* this.untilLeader(isDone, (leader) =>
+    yield* this.waitForLeaderState(hasCompacted, (leader) =>
       leader.submit(
         { type: 'compact', revision, physical: false },
         { applied: ignore, readable: ignore, failed: ignore },
@@ -65,39 +70,46 @@ export class Operator {
     )
     this.site.timeline.note(clusterSource, `compacted the history before revision ${revision}`)
 
-    // Healthy followers learn of the compaction with the next heartbeat. Wait for them, but only briefly.
+    // Healthy followers learn of the compaction with the next heartbeat. Wait for them, but not for faulty ones.
     const deadline = this.site.loop.now + retryMs
-    const isBehind = ({ member }: MemberProgram): boolean => member !== undefined && !isDone(member)
+    const isBehind = ({ member }: MemberProgram): boolean => member !== undefined && !hasCompacted(member)
     while (this.site.loop.now < deadline && programs.some(isBehind)) yield
   }
 
-  /** Removes the member. Once `mayReturn`, adds a new one at the same address, with an empty disk. */
-  *replace(machine: Machine, mayReturn: () => boolean, draws: RandomState): Procedure {
+  /**
+   * Removes the member. Once `mayAddNewMember` returns true, adds a new one at the same address, with an empty disk.
+   */
+  *replace(machine: Machine, mayAddNewMember: () => boolean, draws: RandomState): Procedure {
     this.isBusy = true
     const program = this.programOf(machine)
-    const requestChange = (change: MembershipChange) => (leader: LocalMember) =>
-      leader.replica.change([change], () => undefined)
 
-    // A member has no ID until it has started.
+    // Remove the old member. It has no ID until it has started.
     while (program.id === undefined) yield
     const oldId = program.id
-    const isRemoved = (leader: LocalMember): boolean => membershipsOf(leader).every((ids) => !ids.includes(oldId))
-    yield* this.untilLeader(isRemoved, requestChange({ type: 'remove', id: oldId }))
+    yield* this.waitForLeaderState(
+      (leader) => latestAndCommittedMembers(leader).every((ids) => !ids.includes(oldId)),
+      (leader) => requestChange(leader, { type: 'remove', id: oldId }),
+    )
     this.site.timeline.note(clusterSource, `removed ${machine.name}`)
 
-    while (!mayReturn()) yield
+    // Stop its process, and give the machine an empty data directory.
+    while (!mayAddNewMember()) yield
     const restart = machine.crash()
-    program.reinstall(undefined)
+    const noBackup = undefined
+    program.reinstall(noBackup)
 
-    // The new member's ID is random, but never 0.
-    const id = hexadecimal(BigInt(1 + Math.floor(random(draws) * 2 ** 52)))
+    // Add the new member. Its ID is random, but never 0.
+    const newId = hexadecimal(BigInt(1 + Math.floor(random(draws) * 2 ** 52)))
     const contact = writeContact({ peerUrls: [program.peerUrl] })
-    const isAdded = (leader: LocalMember): boolean => membershipsOf(leader).every((ids) => ids.includes(id))
-    yield* this.untilLeader(isAdded, requestChange({ type: 'addVoter', id, contact }))
+    yield* this.waitForLeaderState(
+      (leader) => latestAndCommittedMembers(leader).every((ids) => ids.includes(newId)),
+      (leader) => requestChange(leader, { type: 'addVoter', id: newId, contact }),
+    )
     this.site.timeline.note(clusterSource, `added ${machine.name} as a new member, with an empty disk`)
 
+    // Start it, and wait until it votes.
     restart()
-    yield* this.untilLeader(({ replica }) => replica.status.committedMembership.voters.includes(id))
+    yield* this.waitForLeaderState(({ replica }) => replica.status.committedMembership.voters.includes(newId))
     this.isBusy = false
   }
 
@@ -114,6 +126,7 @@ export class Operator {
     return () => {
       const text = `restored the backup: the writes after revision ${revision} are lost`
       timeline.note(clusterSource, `${text}, and the revision is now ${backup.state.store.revision}`, 'fault')
+      // The simulation's own record of the store must know that the keys go back in time.
       history.restored(backup.kvs)
 
       for (const member of machines.values()) {
@@ -131,31 +144,44 @@ export class Operator {
   }
 
   /**
-   * Waits until a leader's state satisfies `isDone`. Meanwhile, `request` is called repeatedly in the leader's process.
+   * Waits until there is a leader whose state satisfies `isDone`. Meanwhile, it calls `request` every `retryMs`, inside
+   * the current leader's process.
    */
-  private *untilLeader(isDone: (leader: LocalMember) => boolean, request?: (leader: LocalMember) => void): Procedure {
+  private *waitForLeaderState(
+    isDone: (leader: LocalMember) => boolean,
+    request?: (leader: LocalMember) => void,
+  ): Procedure {
     const { loop, machines } = this.site
-    let askedAt = -Infinity
+    let lastRequestAt = -Infinity
 
-    // Every iteration ends with a wait, also after `continue`.
-    for (; ; yield) {
+    for (;;) {
       const name = this.leader()
-      if (name === undefined) continue
-      const member = this.programs.get(name)?.member
-      if (member === undefined) continue
-      if (isDone(member)) return
+      const leader = name === undefined ? undefined : this.programs.get(name)?.member
 
-      const process = machines.get(name)?.process
-      if (loop.now < askedAt + retryMs || process?.canRun !== true) continue
-      askedAt = loop.now
-      process.post(() => {
-        if (this.leader() === name) request?.(member)
-      })
+      if (name !== undefined && leader !== undefined) {
+        if (isDone(leader)) return
+
+        // A process that is paused or has crashed cannot take the request.
+        const process = machines.get(name)?.process
+        if (loop.now >= lastRequestAt + retryMs && process?.canRun === true) {
+          lastRequestAt = loop.now
+          process.post(() => {
+            // The callback runs a little later, when the member may no longer lead.
+            if (this.leader() === name) request?.(leader)
+          })
+        }
+      }
+      yield
     }
   }
 }
 
-/** The member IDs in the latest membership, and those in the committed one. */
-function membershipsOf({ replica: { status } }: LocalMember): (readonly string[])[] {
+function requestChange(leader: LocalMember, change: MembershipChange): void {
+  const ignoreResult = (): void => undefined
+  leader.replica.change([change], ignoreResult)
+}
+
+/** Two lists of member IDs. A change of the membership is complete when it shows in both. */
+function latestAndCommittedMembers({ replica: { status } }: LocalMember): (readonly string[])[] {
   return [membersOf(status.membership), membersOf(status.committedMembership)]
 }

@@ -45,6 +45,7 @@ export interface SimulateClusterOptions extends SpeedOptions {
 
 const defaultMembers = 3
 
+/** For each option, which values are valid. JavaScript callers have no compiler to check that. */
 const rules: Rules<SimulateClusterOptions> = {
   members: anIntegerFrom(0),
   engine: oneOf(...simulatedEngines),
@@ -72,6 +73,7 @@ export function checkSimulateOptions(options: SimulateClusterOptions): void {
   for (const type of randomFaultTypes(options)) checkFaultType(type, options.members ?? defaultMembers)
 }
 
+/** The types of random faults that the options ask for. */
 export function randomFaultTypes({
   faults = defaultFaultTypes,
   extraFaults = [],
@@ -79,7 +81,7 @@ export function randomFaultTypes({
   return [...faults, ...extraFaults]
 }
 
-/** Applies the defaults to the options of `simulateCluster`. */
+/** Turns the options of `simulateCluster` into what all of its seeds have in common, with the defaults filled in. */
 export function setupOf(options: SimulateClusterOptions, scenario: Setup['scenario']): Setup {
   const { members = defaultMembers, engine = defaultEngine, timeLimit = 600_000, signal } = options
   const hasFullTimeline = options.timeline === 'full'
@@ -87,6 +89,7 @@ export function setupOf(options: SimulateClusterOptions, scenario: Setup['scenar
   return {
     configs: memberConfigs(members, engine),
     faults: randomFaultTypes(options),
+    // The options include the `SpeedOptions`.
     speeds: options,
     timeLimit,
     hasFullTimeline,

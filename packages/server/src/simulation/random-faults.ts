@@ -7,32 +7,38 @@ import type { Machine } from './os/machine.ts'
 
 /** A random fault whose target is chosen only when it begins, because a scenario may start processes at any time. */
 export interface PlannedFault {
-  /** Identifies the fault. It also seeds the fault's random draws, so the others stay the same if it is left out. */
+  /**
+   * Identifies the fault within its seed. Each fault has a random generator of its own, derived from this number. So
+   * leaving one fault out of a replay does not change the others.
+   */
   readonly number: number
   readonly type: FaultType
   /** Milliseconds since the previous fault began. */
   readonly after: number
   readonly duration: number
   /** Chooses the target among the machines. Returns undefined if none of them can have this fault. */
-  aim(machines: readonly Machine[], leader: Machine | undefined): Fault | undefined
+  chooseTarget(machines: readonly Machine[], leader: Machine | undefined): Fault | undefined
 }
 
-/** Ranges in milliseconds: shorter than an election, longer than one, and longer than a call's timeout or a lease. */
-const durations = [
+/** A fault draws its duration from one of these ranges, in milliseconds. */
+const durationRanges = [
+  // Shorter than an election.
   [20, 1000],
+  // Longer than an election. This range appears twice, so that it is drawn twice as often.
   [1000, 5000],
   [1000, 5000],
+  // Long enough to outlast a call's timeout or a lease.
   [5000, 15_000],
   [10_000, 40_000],
 ] as const
 
 /**
- * Random faults may overlap, and could keep a correct program from ever finishing. So each active period of this length
- * is followed by an equally long one without any.
+ * Random faults may overlap, and could keep even a correct program from ever finishing. So time alternates between
+ * active periods and quiet ones, which have no random faults. Each period has this length.
  */
 const periodMs = 60_000
 
-/** Returns how much is left of the active period, `elapsed` ms after the first began. It is 0 in a quiet period. */
+/** Returns how much is left of the active period, `elapsed` ms after the faults started. It is 0 in a quiet period. */
 export function timeUntilQuiet(elapsed: number): number {
   return Math.max(0, periodMs - (elapsed % (2 * periodMs)))
 }
@@ -41,8 +47,12 @@ const numbersPerBlock = 1000
 const sequences: readonly Sequence[] = ['timed', 'aimed', 'extra']
 
 /**
- * The number of a sequence's fault at this index. Timed faults count from 1, aimed ones from 1001, and extra ones from
- * 2001. In a very long run, the three take further blocks of 1,000 numbers in turn.
+ * Returns the number of the fault at this index of a sequence. A seed has three endless sequences of faults: `timed`
+ * ones, those `aimed` at calls, and the `extra` types that are off by default. They take blocks of numbers in turn:
+ *
+ *     timed   1 to 1000,    then 3001 to 4000, ...
+ *     aimed   1001 to 2000, then 4001 to 5000, ...
+ *     extra   2001 to 3000, then 5001 to 6000, ...
  */
 export function faultNumber(sequence: Sequence, index: number): number {
   const round = Math.floor(index / numbersPerBlock)
@@ -50,50 +60,53 @@ export function faultNumber(sequence: Sequence, index: number): number {
   return block * numbersPerBlock + (index % numbersPerBlock) + 1
 }
 
-/**
- * An endless sequence of a seed's faults, which the `FaultInjector` begins at their times. Each seed has its own rate,
- * and uses only some of the types, so that a few types often occur together.
- */
+/** Yields the faults of a seed's `timed` or `extra` sequence, without end. The `FaultInjector` begins them. */
 export function* planFaults(
   draws: Draws,
   sequence: Sequence,
   allowed: readonly FaultType[],
 ): Generator<PlannedFault, never> {
+  // Each seed uses only some of the types, so that those few often occur together. It also has its own rate of faults.
   const seedRandom = draws.for(sequence === 'timed' ? 'faults' : `${sequence} faults`)
   const subset = allowed.filter(() => chance(seedRandom, 0.4))
   const types = subset.length > 0 ? subset : allowed
-  const longestGap = pick(seedRandom, sequence === 'timed' ? [4000, 10_000, 25_000] : [15_000, 40_000])
+  const longestGapMs = pick(seedRandom, sequence === 'timed' ? [4000, 10_000, 25_000] : [15_000, 40_000])
 
   for (let index = 0; ; index++) {
     const number = faultNumber(sequence, index)
     const random = draws.for(`fault ${number}`)
     const type = pick(random, types)
-    const [shortest, longest] = pick(random, durations)
+    const [shortest, longest] = pick(random, durationRanges)
+    // The first fault comes early, so that it overlaps even a short scenario.
+    const gapLimitMs = index === 0 ? pick(random, [50, 500, 3000]) : longestGapMs
+
     yield {
       number,
       type,
-      // The first fault comes early, so that it overlaps even a short scenario.
-      after: between(random, 0, index === 0 ? pick(random, [50, 500, 3000]) : longestGap),
+      after: between(random, 0, gapLimitMs),
       duration: between(random, shortest, longest),
-      aim: (machines, leader) => aim(type, machines, leader, random),
+      chooseTarget: (machines, leader) => drawTarget(type, machines, leader, random),
     }
   }
 }
 
-function aim(
+function drawTarget(
   type: FaultType,
   machines: readonly Machine[],
   leader: Machine | undefined,
   random: RandomState,
 ): Fault | undefined {
+  // A disk fault would be wasted on a machine that does not use its disk.
   const { affects } = faultKinds[type]
   const candidates = affects === 'disk' ? machines.filter(({ storage }) => storage.isUsed) : machines
   if (candidates.length === 0) return undefined
 
+  // The leader gets more than its share of the faults.
   const randomMachine = pick(random, candidates)
   const target = chance(random, 0.2) ? (leader ?? randomMachine) : randomMachine
 
+  // Some network faults hit only the link to one peer, instead of all of the target's links.
   const others = machines.filter((machine) => machine !== target)
-  const hasPeer = affects === 'links' && others.length > 0 && chance(random, 0.3)
-  return { type, target, peer: hasPeer ? pick(random, others) : undefined }
+  const isOnOneLink = affects === 'links' && others.length > 0 && chance(random, 0.3)
+  return { type, target, peer: isOnOneLink ? pick(random, others) : undefined }
 }

@@ -13,12 +13,15 @@ export interface Setup {
   readonly configs: readonly ServerConfig[]
   /** The types of random faults. */
   readonly faults: readonly FaultType[]
+  /** Links, disks and state machines that are slow for the whole run. */
   readonly bottlenecks?: readonly Bottleneck[]
+  /** The user's settings for the speed of the simulated hardware. */
   readonly speeds?: SpeedOptions
   /** How long the scenario may take, in milliseconds of simulated time. */
   readonly timeLimit: number
+  /** Whether a failure's timeline shows every call, instead of folding the uneventful ones. */
   readonly hasFullTimeline?: boolean
-  /** Fails the run with its reason. */
+  /** When it is aborted, the run fails with the signal's reason. */
   readonly signal?: AbortSignal | undefined
   /** Runs before the first fault. */
   readonly prepare?: (world: SimulatedWorld) => Promise<void>
@@ -30,31 +33,32 @@ export interface Run {
   readonly seed: number
   /** The first error, and the process in which it occurred. Undefined if the seed has passed. */
   readonly failure: { readonly error: unknown; readonly process: string | undefined } | undefined
+  /** The calls, faults and other events of the run, which are printed if it fails. */
   readonly timeline: readonly TimelineEntry[]
-  /** Whether the timeline is printed without folding. Undefined if the user has no such option. */
+  /** Copied from the `Setup`. Undefined if the user has no way to ask for a full timeline. */
   readonly hasFullTimeline: boolean | undefined
   /** Who waited for what, if the run has reached its time limit. */
   readonly waits: readonly string[]
-  /** The numbers of the random faults that have begun. */
+  /** The identifying numbers of the random faults that have begun. A replay selects faults by these. */
   readonly randomFaults: readonly number[]
-  /** The number of faults, random and scripted. */
+  /** How many faults have begun, random and scripted. */
   readonly faults: number
-  /** The world time at which the run ended, in milliseconds. */
+  /** The simulated time at which the run ended, in milliseconds. */
   readonly duration: number
-  /** Each host's first call that changed a real file or ran a real program. */
+  /** By the name of a simulated host: its first call that changed a real file or ran a real program. */
   readonly sideEffects: ReadonlyMap<string, string>
   /** The number of callbacks that ran, as a measure of the run's cost. */
   readonly callbacks: number
-  /** Differs between two runs if a callback has moved in time. */
+  /** A hash of the times of all callbacks. Two runs of a deterministic scenario have the same one. */
   readonly checksum: number
 }
 
 /** How long the members may take to elect their first leader. */
-const startupMs = 120_000
+const firstElectionLimitMs = 120_000
 
 /**
- * Runs one seed in a new world, with only the given random faults if there is a list. `simulateCluster`, the server's
- * campaign and shrinking all run their seeds through here. Node.js must already be intercepted.
+ * Runs one seed in a new world. If `only` is given, random faults with other numbers are left out. The caller must
+ * already have called `intercept`, which puts the timers and sockets of Node.js under the simulation.
  */
 export async function runSeed(setup: Setup, seed: number, only?: readonly number[]): Promise<Run> {
   const { configs, faults, timeLimit, scenario, hasFullTimeline } = setup
@@ -62,6 +66,7 @@ export async function runSeed(setup: Setup, seed: number, only?: readonly number
   const world = new SimulatedWorld(seed, configs, setup.bottlenecks, setup.speeds)
   const { loop, machines, sideEffects } = world.site
 
+  // The scenario is itself a simulated process. It only begins to run in `loop.run` below.
   void world.process(scenarioHost, async () => {
     await waitForStartup(world)
 
@@ -75,14 +80,14 @@ export async function runSeed(setup: Setup, seed: number, only?: readonly number
     if (faults.length > 0) world.startFaults(faults, only)
     await scenario(world)
 
-    // One more event, so that Node.js first reports the rejections that the scenario left unhandled.
+    // Stop in the next event and not right now, so that Node.js can still report the scenario's unhandled rejections.
     loop.schedule.after(0, () => loop.stop())
   })
 
   await loop.run(setup.signal)
   for (const { process } of machines.values()) process.kill()
 
-  const { numbers: randomFaults, records } = world.faults
+  const { randomFaultNumbers: randomFaults, records } = world.faults
   const timeline = world.site.timeline.entries
   const { failure, now: duration, callbacks, checksum } = loop
   return {
@@ -100,11 +105,12 @@ export async function runSeed(setup: Setup, seed: number, only?: readonly number
   }
 }
 
+/** Waits until all members follow one leader, and the cluster is idle. */
 async function waitForStartup(world: SimulatedWorld): Promise<void> {
   const { loop } = world.site
-  const tooSlow = `the members elected no leader within ${startupMs} ms of simulated time: their links or disks are too slow`
+  const tooSlow = `the members elected no leader within ${firstElectionLimitMs} ms of simulated time: their links or disks are too slow`
 
-  const deadline = setTimeout(() => loop.fail(new Error(tooSlow)), startupMs)
+  const deadline = setTimeout(() => loop.fail(new Error(tooSlow)), firstElectionLimitMs)
   await world.followedBy(world.members.length)
   clearTimeout(deadline)
 

@@ -6,28 +6,39 @@ import { abortedIn } from './play-seed.ts'
 import type { Pass, SeedTask } from './play-seed.ts'
 import { TaskThread } from './task-thread.ts'
 
+/** What each thread gets when it starts. */
 export interface SeedWorkerData {
   readonly options: SimulateClusterOptions
   /** The URL of the scenario's module. */
   readonly module: string
 }
 
+/** A thread's reply for one seed: its statistics if it has passed, and otherwise the error with the report. */
 export type SeedReply = Pass | Error
 
 /** A thread that shows no sign of life for this long is terminated. */
 const hangsAfterMs = 60_000
-/** How many seeds each thread may be ahead of the earliest one that is still running. */
-const seedsAhead = 8
+/** How many seeds per core may be handed out while the result of an earlier seed is still missing. */
+const pendingSeedsPerCore = 8
 
-/** A thread with its queue of seeds. The queue is a chain of promises, and `last` is the reply to its last seed. */
+/** A thread with its queue of seeds. A thread runs one seed at a time, so each seed waits for the one before it. */
 interface Lane {
   readonly thread: TaskThread<SeedTask, SeedReply>
-  last: Promise<unknown>
+  /** Resolves when the last seed in the queue is done. */
+  lastReply: Promise<unknown>
+}
+
+/** A seed that was handed to a lane, and whose result has not been yielded yet. */
+interface PendingSeed {
+  readonly seed: number
+  /** Resolves with undefined if the thread was stopped first. */
+  readonly reply: Promise<SeedReply | undefined>
 }
 
 /**
- * Runs the seeds of a scenario's module on all cores, in threads that run `seed-worker`. Yields their results in order,
- * so the lowest failing seed is the one reported.
+ * Runs the seeds of a scenario's module on all cores, in threads that run `seed-worker`. The results are yielded in the
+ * order of the seeds, whichever finishes first. So the failure that is thrown is always that of the lowest failing
+ * seed.
  */
 export async function* playInThreads(
   { signal, ...options }: SimulateClusterOptions,
@@ -36,55 +47,61 @@ export async function* playInThreads(
 ): AsyncGenerator<Pass> {
   checkTransferable(options)
 
+  // The worker's file has the same extension as this one: .ts in the sources, and .js once built.
   const program = new URL(`./seed-worker${extname(import.meta.filename)}`, import.meta.url)
   const data: SeedWorkerData = { options, module: module.href }
   const cores = availableParallelism()
   const lanes: Lane[] = []
-  const replies: { readonly seed: number; readonly reply: Promise<SeedReply | undefined> }[] = []
+  const pending: PendingSeed[] = []
 
-  const stop = async (): Promise<unknown> => Promise.all(lanes.map(async ({ thread }) => thread.stop()))
-  const abort = (): void => void stop()
+  const stopThreads = async (): Promise<unknown> => Promise.all(lanes.map(async ({ thread }) => thread.stop()))
+  const onAbort = (): void => void stopThreads()
 
-  /**
-   * Yields the oldest replies, until only `length` are outstanding. A reply is undefined if its thread was stopped,
-   * which the signal does when it is aborted.
-   */
-  async function* drainTo(length: number): AsyncGenerator<Pass> {
-    for (const { seed, reply } of replies.splice(0, replies.length - length)) {
+  /** Waits for the oldest pending seeds and yields their results, until at most `limit` are pending. */
+  async function* yieldOldest(limit: number): AsyncGenerator<Pass> {
+    const surplus = Math.max(0, pending.length - limit)
+    for (const { seed, reply } of pending.splice(0, surplus)) {
       const result = await reply
       if (isError(result)) throw result
+
+      // A result is missing only if the threads were stopped, which means that the signal was aborted.
       if (result !== undefined) yield result
       else if (signal !== undefined) throw abortedIn(seed, signal)
     }
   }
 
-  signal?.addEventListener('abort', abort)
+  signal?.addEventListener('abort', onAbort)
   try {
-    let count = 0
+    let nextLane = 0
     for (const task of tasks) {
-      const { seed } = task
-      // The seeds go to the lanes in turn. A lane's thread starts with its first seed.
-      const lane = lanes[count % cores] ?? {
+      // The seeds go to the lanes in turn. A lane's thread starts when the lane gets its first seed.
+      const lane = lanes[nextLane] ?? {
         thread: new TaskThread(program, data, hangsAfterMs),
-        last: Promise.resolve(),
+        lastReply: Promise.resolve(),
       }
-      lanes[count % cores] = lane
-      count++
+      lanes[nextLane] = lane
+      nextLane = (nextLane + 1) % cores
 
-      const reply = lane.last
-        .then(async () => lane.thread.ask(task))
-        .catch((cause: Error) => new Error(`The thread that ran seed ${seed} failed: ${cause.message}`))
-
-      lane.last = reply
-      replies.push({ seed, reply })
-      yield* drainTo(seedsAhead * cores)
+      pending.push(enqueue(lane, task))
+      yield* yieldOldest(pendingSeedsPerCore * cores)
     }
 
-    yield* drainTo(0)
+    yield* yieldOldest(0)
   } finally {
-    signal?.removeEventListener('abort', abort)
-    await stop()
+    signal?.removeEventListener('abort', onAbort)
+    await stopThreads()
   }
+}
+
+/** Adds a seed to a lane's queue. If the thread dies, the reply resolves with an error, like that of a failed seed. */
+function enqueue(lane: Lane, task: SeedTask): PendingSeed {
+  const { seed } = task
+  const reply = lane.lastReply
+    .then(async () => lane.thread.ask(task))
+    .catch((cause: Error) => new Error(`The thread that ran seed ${seed} failed: ${cause.message}`))
+
+  lane.lastReply = reply
+  return { seed, reply }
 }
 
 function checkTransferable(options: SimulateClusterOptions): void {

@@ -10,14 +10,18 @@ import type { SeedTask } from './play-seed.ts'
 import type { Setup } from './run.ts'
 import type { SeedReply, SeedWorkerData } from './seed-threads.ts'
 
-// The program of a thread of `playInThreads`. It imports the scenario's module, and then runs one seed for each
-// message. It increments `beats`, a counter that the parent watches, every second. If a callback of the scenario never
-// returns, the counter stops, and the parent terminates the thread.
+// The program of a worker thread that runs seeds for `simulateCluster`. Each message from the parent is one seed, and
+// gets one reply.
 
 const { options, module, beats } = workerData as SeedWorkerData & { readonly beats: Int32Array }
+
+// `beats` is a counter in shared memory, which the parent watches. If a callback of the scenario never returns, this
+// timer no longer runs, the counter stops, and the parent terminates the thread.
 setInterval(() => Atomics.add(beats, 0, 1), 1000)
 
-async function load(): Promise<Setup> {
+/** Imports the scenario, and puts this thread's timers, clocks and sockets under the control of the simulation. */
+async function loadScenario(): Promise<Setup> {
+  // Libraries save functions such as `setTimeout` when they are imported, so replace those before the import.
   interceptSavedFunctions()
 
   const { default: scenario } = (await import(module).catch((cause: unknown) => {
@@ -27,6 +31,7 @@ async function load(): Promise<Setup> {
   if (typeof scenario !== 'function')
     throw new TypeError(`simulateCluster: ${module} must export the scenario's function as its default`)
 
+  // These load code on first use, which takes real time. That must not happen in the middle of a simulated run.
   await loadReplicate()
   await prepareFetch()
   intercept()
@@ -34,22 +39,24 @@ async function load(): Promise<Setup> {
 }
 
 /** Replaces the error's cause with a copy or a text, because a scenario may throw what cannot be sent to the parent. */
-function transferable(error: Error): Error {
+function makeTransferable(error: Error): Error {
   const { cause } = error
   if (isError(cause)) error.cause = Object.assign(new Error(cause.message), { stack: cause.stack })
   else if (cause !== undefined) error.cause = inspect(cause)
   return error
 }
 
-let setup: Promise<Setup> | undefined
+/** The scenario is loaded with the first seed, so that a failure to load it becomes that seed's reply. */
+let loading: Promise<Setup> | undefined
 
-async function serve(task: SeedTask): Promise<void> {
-  setup ??= load()
-  const reply: SeedReply = await setup.then(async (loaded) => playSeed(loaded, task)).catch(transferable)
+async function runAndReply(task: SeedTask): Promise<void> {
+  loading ??= loadScenario()
+  const reply: SeedReply = await loading.then(async (setup) => playSeed(setup, task)).catch(makeTransferable)
 
-  // A thread's output is lost if it is terminated before its parent has received it.
+  // After the reply, the parent may terminate this thread, and output that it has not received yet would be lost. The
+  // callback of an empty write shows that all earlier output has arrived.
   for (const stream of [process.stdout, process.stderr]) await new Promise((resolve) => stream.write('', resolve))
   parentPort?.postMessage(reply, [])
 }
 
-parentPort?.on('message', (task: SeedTask) => void serve(task))
+parentPort?.on('message', (task: SeedTask) => void runAndReply(task))

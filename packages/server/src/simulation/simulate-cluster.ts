@@ -13,7 +13,8 @@ import type { Setup } from './run.ts'
 import { playInThreads } from './seed-threads.ts'
 import type { World } from './world.ts'
 
-// This runs on import, before the test loads libraries that save functions such as `setTimeout`.
+// Libraries save functions such as `setTimeout` when they are imported. So those functions are replaced right now, as
+// this module is imported, before the test imports any such library.
 interceptSavedFunctions()
 
 /** The totals of all seeds of a `simulateCluster` call. */
@@ -44,17 +45,22 @@ export async function simulateCluster(
 ): Promise<SimulationSummary> {
   if (typeof scenario !== 'function' && !(scenario instanceof URL))
     throw new TypeError("simulateCluster(options, scenario) needs a function, or a module's URL object")
-  if (running.getStore() !== undefined) throw new TypeError('simulateCluster cannot be called inside a scenario')
+
+  const isInsideSimulatedProcess = running.getStore() !== undefined
+  if (isInsideSimulatedProcess) throw new TypeError('simulateCluster cannot be called inside a scenario')
   checkSimulateOptions(options)
 
-  const { signal, seed = 1 } = options
+  const { signal, seed: firstSeed = 1 } = options
   const tasks = tasksOf(options)
 
   try {
-    if (signal?.aborted === true) throw abortedIn(seed, signal)
+    if (signal?.aborted === true) throw abortedIn(firstSeed, signal)
 
+    // Both ways yield a result for each seed that passes, and throw at the first that fails.
     const passes =
-      scenario instanceof URL ? playInThreads(options, scenario, tasks) : playHere(setupOf(options, scenario), tasks)
+      scenario instanceof URL
+        ? playInThreads(options, scenario, tasks)
+        : playInThisThread(setupOf(options, scenario), tasks)
     return await summarize(passes, options)
   } catch (error) {
     // A test runner aborts the signal when the test times out, and then ignores its result. So print the error too.
@@ -67,34 +73,38 @@ const defaultSeeds = 20
 /** One in this many seeds is run twice, to check that the scenario is deterministic. */
 const seedsPerRepeat = 50
 
+/** The seeds to run. A replay, which has `onlyFaults`, is always a single seed. */
 function* tasksOf({ seed, seeds, onlyFaults, determinism }: SimulateClusterOptions): Generator<SeedTask> {
-  const requested = seeds ?? (seed === undefined ? defaultSeeds : 1)
-  const count = onlyFaults === undefined ? requested : 1
-  const repeats = count > 1 && determinism !== 'off'
+  const firstSeed = seed ?? 1
+  const requestedCount = seeds ?? (seed === undefined ? defaultSeeds : 1)
+  const count = onlyFaults === undefined ? requestedCount : 1
+  const checksDeterminism = count > 1 && determinism !== 'off'
 
   for (let i = 0; i < count; i++)
-    yield { seed: (seed ?? 1) + i, onlyFaults, isRepeated: repeats && i % seedsPerRepeat === 0 }
+    yield { seed: firstSeed + i, onlyFaults, isRepeated: checksDeterminism && i % seedsPerRepeat === 0 }
 }
 
-/** Runs the seeds one after another in this thread. */
-async function* playHere(setup: Setup, tasks: Iterable<SeedTask>): AsyncGenerator<Pass> {
+async function* playInThisThread(setup: Setup, tasks: Iterable<SeedTask>): AsyncGenerator<Pass> {
+  // These load code on first use, which takes real time. That must not happen in the middle of a simulated run.
   await loadReplicate()
   await prepareFetch()
 
-  const restore = intercept()
+  // Put the timers, clocks and sockets of Node.js under the control of the simulation.
+  const undoInterception = intercept()
   try {
-    checkNamedImports()
+    checkTimersAreReplaced()
     for (const task of tasks) yield await playSeed(setup, task)
   } finally {
-    restore()
+    undoInterception()
   }
 }
 
 /**
- * Throws unless the named import `sleep` has followed the replacement of the timers. Jest gives each test file copies
- * of the named exports of Node.js, which would remain the real timers.
+ * `intercept` replaces functions on the modules of Node.js, and named imports such as this file's `sleep` normally
+ * follow that change. But Jest gives each test file copies of the named exports, so they would remain the real timers.
+ * Comparing the named import with the module's current function detects that.
  */
-function checkNamedImports(): void {
+function checkTimersAreReplaced(): void {
   if (sleep === timerPromises.setTimeout) return
 
   throw new Error(
@@ -104,9 +114,10 @@ function checkNamedImports(): void {
   )
 }
 
+/** Adds up the seeds' results, and warns once of each problem that makes the test weaker than it looks. */
 async function summarize(passes: AsyncIterable<Pass>, options: SimulateClusterOptions): Promise<SimulationSummary> {
   const summary = { seeds: 0, simulatedTime: 0, faults: 0 }
-  let hasWarned = false
+  let hasWarnedOfDifference = false
   let sideEffectWarning: string | undefined
 
   for await (const { duration, faults, sideEffects, difference } of passes) {
@@ -115,14 +126,18 @@ async function summarize(passes: AsyncIterable<Pass>, options: SimulateClusterOp
     summary.simulatedTime += duration
     summary.faults += faults
 
-    if (difference === undefined || hasWarned) continue
-    if (options.determinism === 'fail') throw new Error(difference)
-    process.emitWarning(`simulateCluster: ${difference}`)
-    hasWarned = true
+    // A `difference` means that the seed ran twice, with different events: the scenario is not deterministic.
+    if (difference !== undefined && !hasWarnedOfDifference) {
+      if (options.determinism === 'fail') throw new Error(difference)
+      process.emitWarning(`simulateCluster: ${difference}`)
+      hasWarnedOfDifference = true
+    }
   }
 
   if (sideEffectWarning !== undefined) process.emitWarning(sideEffectWarning)
-  if (summary.faults === 0 && randomFaultTypes(options).length > 0 && summary.seeds > 1) {
+
+  const expectsFaults = randomFaultTypes(options).length > 0 && summary.seeds > 1
+  if (expectsFaults && summary.faults === 0) {
     process.emitWarning(
       'simulateCluster: every scenario finished or healed the world before its first fault. ' +
         'Let it run longer, or set `faults: []`.',

@@ -29,6 +29,7 @@ import { Timeline } from './timeline/timeline.ts'
 import { waitsOf } from './timeline/waiting.ts'
 import type { InjectOptions, World } from './world.ts'
 
+/** The valid values for each option of `inject`. */
 const injectRules: Rules<InjectOptions> = {
   duration: aNonNegativeNumber,
   peer: aString,
@@ -37,23 +38,27 @@ const injectRules: Rules<InjectOptions> = {
 
 /**
  * The `World` that the scenario of one seed receives. It builds the simulation's machines, network and timeline, and
- * starts a member for each configuration. The server's campaign also uses the methods that `World` does not have.
+ * starts a member for each configuration.
+ *
+ * The interface `World` documents the methods for users' scenarios. The other public members are for Synod's own tests.
  */
 export class SimulatedWorld implements World {
   readonly seed: number
   readonly members: readonly string[]
   readonly endpoints: readonly string[]
+  /** What all machines share: the event loop, the network, the timeline and the random generators. */
   readonly site: Site
   readonly faults: FaultInjector
+  /** The program of each member's machine, by the member's name. */
   private readonly programs = new Map<string, MemberProgram>()
   private readonly operator: Operator
 
-  /** `planned` are the run's slow links, disks and state machines. */
+  /** A bottleneck is a link, a disk or a state machine that is slow for the whole run. */
   constructor(
     seed: number,
     configs: readonly ServerConfig[],
-    planned: readonly Bottleneck[] = [],
-    options: SpeedOptions = {},
+    plannedBottlenecks: readonly Bottleneck[] = [],
+    speedOptions: SpeedOptions = {},
   ) {
     const loop = new EventLoop()
     const draws = new Draws(seed)
@@ -61,8 +66,8 @@ export class SimulatedWorld implements World {
     this.members = configs.map(({ name }) => name)
     this.endpoints = this.members.map(clientUrlOf)
 
-    const bottlenecks = new VirtualBottlenecks(planned, draws)
-    const speeds = new Speeds(options, planned)
+    const bottlenecks = new VirtualBottlenecks(plannedBottlenecks, draws)
+    const speeds = new Speeds(speedOptions, plannedBottlenecks)
     const network = new Network(loop.schedule, draws.for('network'), speeds)
     const timeline = new Timeline(loop)
     const history = new StoreHistory(loop, timeline)
@@ -78,10 +83,10 @@ export class SimulatedWorld implements World {
       sideEffects: new Map(),
     }
 
-    this.operator = new Operator(this.site, this.programs, () => this.leaderOf(this.majority))
+    this.operator = new Operator(this.site, this.programs, () => this.leaderFollowedBy(this.majority))
     this.faults = new FaultInjector(this.site, this.operator)
 
-    for (const bottleneck of planned) timeline.note('bottleneck', bottleneckText(bottleneck), 'fault')
+    for (const bottleneck of plannedBottlenecks) timeline.note('bottleneck', bottleneckText(bottleneck), 'fault')
     for (const config of configs) {
       const program = new MemberProgram(config, (text) => timeline.note(config.name, text))
       this.programs.set(config.name, program)
@@ -91,7 +96,8 @@ export class SimulatedWorld implements World {
 
   private addMachine(name: string, program: Program): void {
     const { machines, network } = this.site
-    // Create the links now, so that an invalid speed throws here. In `net.connect`, it would look like a network error.
+    // A link is normally created by its first connection. Create the links now, so that an invalid speed setting throws
+    // here. During a connection attempt, that error would look like a network failure.
     for (const other of machines.keys()) {
       network.link(other, name)
       network.link(name, other)
@@ -112,16 +118,19 @@ export class SimulatedWorld implements World {
     const { promise, resolve } = withResolvers<Result>()
     let starts = 0
 
-    const run = async (process: Process): Promise<void> => {
+    // The machine calls this in each new process: once now, and again after every crash.
+    const runInProcess = async (process: Process): Promise<void> => {
       process.runsUserCode = true
       process.onUncaught = (error) => raiseException(process, error)
-      if (starts++ > 0) this.site.timeline.note(name, 'restarted')
+      starts++
+      if (starts > 1) this.site.timeline.note(name, 'restarted')
+
       const result = await main()
-      // Fail the seed if `main` was resumed by something real, from outside the simulation.
+      // Fail the seed if `main` was resumed by something outside the simulation, such as the read of a real file.
       checkTurn(process)
       resolve(result)
     }
-    this.addMachine(name, { main: run, terminate })
+    this.addMachine(name, { main: runInProcess, terminate })
     return promise
   }
 
@@ -148,10 +157,14 @@ export class SimulatedWorld implements World {
     const obstacle = this.faults.obstacleTo(type, fault.target)
     if (obstacle !== undefined) throw new TypeError(`cannot inject ${type} at ${target}: ${obstacle}`)
 
-    return this.faults.begin(fault, duration, 'fault', this.site.draws.for(`scripted fault at ${this.site.loop.now}`))
+    const random = this.site.draws.for(`scripted fault at ${this.site.loop.now}`)
+    return this.faults.begin(fault, duration, 'fault', random)
   }
 
-  /** Gives every member `--accept-reverted-majority` from its next start on. */
+  /**
+   * Gives every member `--accept-reverted-majority` from its next start on. That flag lets a cluster go on after the
+   * disks of most members were replaced with older copies.
+   */
   acceptRevertedMajority(): void {
     for (const program of this.programs.values()) program.acceptRevertedMajority()
   }
@@ -167,7 +180,7 @@ export class SimulatedWorld implements World {
   /** Starts the seed's random faults. If `only` is given, faults with other numbers are left out. */
   startFaults(types: readonly FaultType[], only: readonly number[] | undefined): void {
     this.faults.start(types, only, () => {
-      const leader = this.leaderOf(this.majority)
+      const leader = this.leaderFollowedBy(this.majority)
       return leader === undefined ? undefined : this.site.machines.get(leader)
     })
   }
@@ -175,6 +188,7 @@ export class SimulatedWorld implements World {
   async compact(): Promise<void> {
     if (this.members.length === 0) throw new TypeError('there is nothing to compact, because members is 0')
 
+    // The procedure is a generator that yields whenever it has to wait.
     const procedure = this.operator.compact()
     while (procedure.next().done !== true) await sleep(pollMs)
   }
@@ -182,10 +196,11 @@ export class SimulatedWorld implements World {
   async heal(): Promise<void> {
     this.faults.heal()
 
-    // Wait until TCP has retransmitted, and until the faults that take time to end, such as a replacement, are over.
-    const lingering = this.faults.active
+    // Ending a fault does not undo its effects at once. TCP has to retransmit what was dropped, and some faults take
+    // time to finish, such as the replacement of a member. A fault's `end` is `Infinity` until it has finished.
+    const unfinished = this.faults.active
     await sleep(retransmissionMs)
-    while (lingering.some(({ end }) => end === Infinity)) await sleep(pollMs)
+    while (unfinished.some(({ end }) => end === Infinity)) await sleep(pollMs)
     await this.followedBy(this.members.length)
   }
 
@@ -194,49 +209,59 @@ export class SimulatedWorld implements World {
     return this.followedBy(this.majority)
   }
 
-  /** Waits until this many members follow one leader, and returns its name. With a count of 0, the name is empty. */
+  /** Waits until `count` members follow one leader, and returns its name. */
   async followedBy(count: number): Promise<string> {
+    // A world without members has no leader to wait for.
+    if (count === 0) return ''
+
     for (;;) {
-      const leader = count === 0 ? '' : this.leaderOf(count)
+      const leader = this.leaderFollowedBy(count)
       if (leader !== undefined) return leader
       await sleep(pollMs)
     }
   }
 
-  /** Whether the member was the last to be elected before this world time, or has been elected since. */
+  /** Whether the member has been the leader at any time from `since` until now, judging by the elections. */
   hasLed(name: string, since: number): boolean {
     const elections = this.members
-      .flatMap((source) => this.site.timeline.timesOf(source, elected).map((at) => ({ source, at })))
+      .flatMap((winner) => this.site.timeline.timesOf(winner, elected).map((at) => ({ winner, at })))
       .toSorted((a, b) => a.at - b.at)
 
-    const earlier = elections.findLastIndex(({ at }) => at < since)
-    return elections.slice(Math.max(0, earlier)).some(({ source }) => source === name)
+    // The winner of the last election before `since` was still the leader then, so that election counts too.
+    const lastBefore = elections.findLastIndex(({ at }) => at < since)
+    return elections.slice(Math.max(0, lastBefore)).some(({ winner }) => winner === name)
   }
 
   private get majority(): number {
     return Math.floor(this.members.length / 2) + 1
   }
 
-  /** The member that leads, if at least this many members follow it, including itself. Otherwise undefined. */
-  private leaderOf(followers: number): string | undefined {
+  /**
+   * The name of the member that leads, if at least `count` members follow it, including itself. Otherwise undefined.
+   */
+  private leaderFollowedBy(count: number): string | undefined {
     const programs = [...this.programs.values()]
     for (const [name, { id, leader }] of this.programs) {
-      if (id === undefined || leader !== id) continue
+      const believesItLeads = id !== undefined && leader === id
+      if (!believesItLeads) continue
 
-      const following = programs.filter((program) => program.leader === id)
-      if (following.length >= followers) return name
+      const followers = programs.filter((program) => program.leader === id)
+      if (followers.length >= count) return name
     }
     return undefined
   }
 
   log(text: string): void {
-    this.site.timeline.note(running.getStore()?.host.name ?? scenarioHost, format('%s', text), 'log')
+    // `running` knows the simulated process whose code is executing now.
+    const author = running.getStore()?.host.name ?? scenarioHost
+    // A JavaScript caller may pass any value, which `format` turns into text.
+    this.site.timeline.note(author, format('%s', text), 'log')
   }
 
   /** For the report at the time limit: what each process waits for, and what may be in the way. */
   waits(): string[] {
     const processes = [...this.site.machines.values()].filter((machine) => !this.operator.isMember(machine))
-    const isLeaderless = this.members.length > 0 && this.leaderOf(this.majority) === undefined
+    const isLeaderless = this.members.length > 0 && this.leaderFollowedBy(this.majority) === undefined
 
     return [
       ...processes.flatMap(waitsOf),

@@ -7,42 +7,47 @@ export class ThreadDied extends Error {
   override readonly name = 'ThreadDied'
 }
 
-/** The caller of `ask` that waits for the thread's reply. */
-interface Waiting<Reply> {
+/** A call of `ask` that waits for the thread's reply. */
+interface PendingTask<Reply> {
   readonly resolve: (reply: Reply | undefined) => void
   readonly reject: (error: ThreadDied) => void
   readonly isProgress: ((reply: Reply) => boolean) | undefined
 }
 
-/** After this many consecutive checks in which `beats` has not changed, a thread counts as hung. */
+/** After this many consecutive checks without a sign of life, a thread counts as hung. */
 const idleChecksMax = 10
 
 /**
  * A worker thread that runs one task at a time, and is terminated if it hangs. `simulateCluster` and `synod simulate`
- * run their seeds in such threads. The thread shows that it is alive by incrementing `beats`, a shared counter.
+ * run their seeds in such threads.
+ *
+ * The thread's program gets `beats` in its `workerData`: a counter in shared memory. It must keep incrementing that
+ * counter to show that it is alive.
  */
 export class TaskThread<Task, Reply> {
   private readonly worker: Worker
-  private readonly hangsAfter: number
+  private readonly hangsAfterMs: number
   private readonly beats = new Int32Array(new SharedArrayBuffer(4))
-  private waiting: Waiting<Reply> | undefined
-  private stopped = false
+  private pendingTask: PendingTask<Reply> | undefined
+  /** True after `stop`. The thread's exit is then expected, and no error. */
+  private isStopped = false
+  /** Why the thread has ended. Undefined while it runs. */
   private death: ThreadDied | undefined
 
-  /** The program gets `data` and `beats`. It is terminated if a task does not change `beats` for `hangsAfter` ms. */
-  constructor(program: URL, data: object, hangsAfter: number) {
-    this.hangsAfter = hangsAfter
+  /** `data` is added to the `workerData`. The thread is terminated if a task leaves `beats` unchanged for too long. */
+  constructor(program: URL, data: object, hangsAfterMs: number) {
+    this.hangsAfterMs = hangsAfterMs
     this.worker = new Worker(program, { workerData: { ...data, beats: this.beats } })
 
     this.worker.on('message', (reply: Reply) => this.onReply(reply))
-    this.worker.on('messageerror', (error) => this.died(error.message))
-    this.worker.on('error', (error) => this.died(isError(error) ? (error.stack ?? error.message) : String(error)))
-    this.worker.on('exit', (code) => this.died(`it exited with code ${code}`))
+    this.worker.on('messageerror', (error) => this.onDeath(error.message))
+    this.worker.on('error', (error) => this.onDeath(isError(error) ? (error.stack ?? error.message) : String(error)))
+    this.worker.on('exit', (code) => this.onDeath(`it exited with code ${code}`))
   }
 
   /** Terminates the thread, even during a task. */
   async stop(): Promise<void> {
-    this.stopped = true
+    this.isStopped = true
     await this.worker.terminate()
   }
 
@@ -51,11 +56,11 @@ export class TaskThread<Task, Reply> {
    * and the wait goes on. Resolves with undefined after `stop`, and rejects with `ThreadDied` if the thread dies.
    */
   async ask(task: Task, isProgress?: (reply: Reply) => boolean): Promise<Reply | undefined> {
-    if (this.stopped) return undefined
+    if (this.isStopped) return undefined
     if (this.death !== undefined) throw this.death
 
     const { promise, resolve, reject } = withResolvers<Reply | undefined>()
-    this.waiting = { resolve, reject, isProgress }
+    this.pendingTask = { resolve, reject, isProgress }
     this.worker.postMessage(task, [])
 
     const watchdog = this.startWatchdog()
@@ -67,8 +72,8 @@ export class TaskThread<Task, Reply> {
   }
 
   /**
-   * Detects a handler that never returns, which only another thread can do. It counts checks rather than time, so that
-   * suspending the machine does not look like a hang.
+   * A thread in an endless loop cannot notice that itself, so this thread checks `beats` at intervals. It counts the
+   * checks instead of reading a clock. Otherwise a laptop that wakes up from sleep would see a long silence.
    */
   private startWatchdog(): NodeJS.Timeout {
     let lastBeats = Atomics.load(this.beats, 0)
@@ -79,28 +84,31 @@ export class TaskThread<Task, Reply> {
       idleChecks = beats === lastBeats ? idleChecks + 1 : 0
       lastBeats = beats
       if (idleChecks === idleChecksMax) this.terminateAsHung()
-    }, this.hangsAfter / idleChecksMax)
+    }, this.hangsAfterMs / idleChecksMax)
   }
 
   private terminateAsHung(): void {
-    this.died(`it hung, with no event for ${this.hangsAfter / 1000} s`)
+    this.onDeath(`it hung, with no event for ${this.hangsAfterMs / 1000} s`)
     void this.worker.terminate()
   }
 
   private onReply(reply: Reply): void {
-    if (this.waiting?.isProgress?.(reply) === true) return
-
-    const { waiting } = this
-    this.waiting = undefined
-    waiting?.resolve(reply)
+    const isOnlyProgress = this.pendingTask?.isProgress?.(reply) === true
+    if (!isOnlyProgress) this.takePendingTask()?.resolve(reply)
   }
 
-  private died(how: string): void {
+  private onDeath(how: string): void {
+    // An error is followed by an exit. Keep the first of these reports, which has the cause.
     this.death ??= new ThreadDied(how)
-    const { waiting } = this
-    this.waiting = undefined
 
-    if (this.stopped) waiting?.resolve(undefined)
-    else waiting?.reject(this.death)
+    const task = this.takePendingTask()
+    if (this.isStopped) task?.resolve(undefined)
+    else task?.reject(this.death)
+  }
+
+  private takePendingTask(): PendingTask<Reply> | undefined {
+    const task = this.pendingTask
+    this.pendingTask = undefined
+    return task
   }
 }

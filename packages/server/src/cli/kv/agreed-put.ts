@@ -13,13 +13,37 @@ import type { Client } from '../client.ts'
 // `synod put --agree`: a write to a PBFT cluster that trusts no single member.
 //
 // The member that receives the write may be Byzantine: it may report success and do nothing, or the reverse. So the
-// client reads the key back from all members. The write is a transaction that requires the key to be unchanged since
-// the client read it. That makes it safe to retry at the next member, even if the previous one applies it later.
+// client works in three steps:
+//
+// 1. It reads the key from all members, and accepts the result that enough of them agree on.
+// 2. It sends the write to one member, as a transaction that requires the key to be unchanged since step 1.
+// 3. It reads the key from all members again. If the key is still unchanged, it repeats step 2 at the next member.
+//
+// Several members may thus hold a copy of the transaction. That is safe: once one copy is applied, the key has changed,
+// so the condition of every other copy fails.
 
-/** The key after and before the write. `agreeing` of the `asked` endpoints have confirmed it. */
+/** A write that the members have confirmed, with the numbers of endpoints that agreed and that were asked. */
 export interface AgreedPut extends Pick<Agreement, 'agreeing' | 'asked'> {
+  /** The key after the write. */
   readonly written: KeyValue
+  /** The key before the write. Undefined if it did not exist. */
   readonly previous: KeyValue | undefined
+}
+
+/** The result of offering the write to the members. */
+type Outcome =
+  | { readonly type: 'confirmed'; readonly confirmation: AgreedPut }
+  // Another client changed the key first, so the write was not applied. `latestRead` has the key's new state.
+  | { readonly type: 'conflict'; readonly latestRead: Agreement }
+
+/** What one member says about the write. It may be a lie. */
+interface MemberResponse {
+  /** The revision at which the member claims to have applied the write, or 0 if it claims no success. */
+  readonly claimedRevision: number
+  /** Why the call failed. Undefined if the member sent a regular response. */
+  readonly failure?: string
+  /** True if the call failed in such a way that the member may apply the write all the same. */
+  readonly mayBeApplied?: boolean
 }
 
 /**
@@ -27,106 +51,112 @@ export interface AgreedPut extends Pick<Agreement, 'agreeing' | 'asked'> {
  * cluster tolerates. `timeout` is how long each member gets for the write, in milliseconds.
  */
 export async function agreedPut(client: Client, put: PutRequest, timeout: number): Promise<AgreedPut> {
-  let lastRead = await read(client, put)
+  let baseRead = await readKey(client, put)
   for (;;) {
-    const outcome = await tryEachMember(client, put, timeout, lastRead)
-    if ('written' in outcome) return outcome
-    // Another client changed the key first, and the write was not applied. Try again from the key's new state.
-    lastRead = outcome
+    const outcome = await tryEachMember(client, put, timeout, baseRead)
+    if (outcome.type === 'confirmed') return outcome.confirmation
+
+    // Start over from the state in which the other client has left the key.
+    baseRead = outcome.latestRead
   }
 }
 
-/** Reads the key from all members, and returns the result that enough of them agree on. Revision 0 is the latest. */
-async function read(client: Client, { key }: PutRequest, revision = 0): Promise<Agreement> {
-  return agreedRange(client, { ...range(key), revision })
-}
-
-/** Like `read`, after a write. If the read fails, the write's outcome is unknown, not rejected. */
-async function readBack(client: Client, put: PutRequest, revision = 0): Promise<Agreement> {
-  try {
-    return await read(client, put, revision)
-  } catch (error) {
-    throw error instanceof CommandError ? unknownOutcome([error.message]) : error
-  }
-}
-
-/**
- * Sends the write to each member in order, until the members agree that it was applied. If another client changed the
- * key first, returns the key's current state instead, as an `Agreement`.
- */
-async function tryEachMember(
-  client: Client,
-  put: PutRequest,
-  timeout: number,
-  lastRead: Agreement,
-): Promise<AgreedPut | Agreement> {
-  const [previous] = lastRead.answer.kvs
+/** Steps 2 and 3, at one member after another until the key changes. `baseRead` is the result of step 1. */
+async function tryEachMember(client: Client, put: PutRequest, timeout: number, baseRead: Agreement): Promise<Outcome> {
+  const [previous] = baseRead.answer.kvs
   const failures: string[] = []
-  // Set once an honest member may have applied the write, or may still apply it.
+  // Set once an honest member may have applied the write, or may still apply it. From then on, a write that cannot be
+  // confirmed must be reported as "unknown", and never as "rejected".
   let mayBeApplied = false
 
   for (const endpoint of client.endpoints) {
-    const response = await writeAt(client, endpoint, ifUnchanged(put, previous), timeout)
+    const response = await writeAt(client, endpoint, putIfUnchanged(put, previous), timeout)
     if (response.failure !== undefined) failures.push(`${endpoint.url}: ${response.failure}`)
     mayBeApplied ||= response.mayBeApplied === true
-    // The revision that this member claims for the write, or 0 if it claims no success.
-    const { revision = 0 } = response
 
-    // Whatever the member has responded, see what the members agree on. If the key is unchanged, try the next member.
-    const latestRead = await readBack(client, put)
-    const [found] = latestRead.answer.kvs
-    if (found?.modRevision === previous?.modRevision) {
-      if (response.failure === undefined)
-        failures.push(`${endpoint.url}: it reports that the key has changed, but the others do not`)
-      // The key is absent before and after, but the write may have created it, and another client deleted it since.
-      mayBeApplied ||= revision > 0 && previous === undefined
-      continue
+    // Whatever this member has responded, only what the members agree on counts.
+    const latestRead = await readKeyAfterWrite(client, put)
+    const [latest] = latestRead.answer.kvs
+    const hasKeyChanged = latest?.modRevision !== previous?.modRevision
+
+    if (hasKeyChanged) {
+      // Someone has changed the key. Find out whether that was this write.
+      const { answer, agreeing, asked } = mayBeOverwritten(put, response, latestRead)
+        ? await readKeyAfterWrite(client, put, response.claimedRevision)
+        : latestRead
+      const [written] = answer.kvs
+      const isNewerThanPrevious = (written?.modRevision ?? 0) > (previous?.modRevision ?? 0)
+      if (written !== undefined && isNewerThanPrevious && hasContentsOf(put, written))
+        return { type: 'confirmed', confirmation: { written, previous, agreeing, asked } }
+
+      if (mayBeApplied) throw unknownOutcome([...failures, 'Another client has changed the key.'])
+      return { type: 'conflict', latestRead }
     }
 
-    // The key has changed. Another client may have overwritten this write since, so then read at the write's revision.
-    const mayBeOverwritten = !isWrittenBy(put, found) && revision > 0 && revision <= latestRead.newest
-    const { answer, agreeing, asked } = mayBeOverwritten ? await readBack(client, put, revision) : latestRead
-    const [written] = answer.kvs
-    const isNew = (written?.modRevision ?? 0) > (previous?.modRevision ?? 0)
-    if (written !== undefined && isNew && isWrittenBy(put, written)) return { written, previous, agreeing, asked }
-    if (mayBeApplied) throw unknownOutcome([...failures, 'Another client has changed the key.'])
-    return latestRead
+    // A regular response says that the key has changed, either by this write or before it. The others contradict that.
+    if (response.failure === undefined)
+      failures.push(`${endpoint.url}: it reports that the key has changed, but the others do not`)
+
+    // A key that is absent in both reads only looks unchanged. The member's claim of success may be true: the write may
+    // have created the key, and another client may have deleted it before the second read.
+    mayBeApplied ||= response.claimedRevision > 0 && previous === undefined
   }
 
   if (mayBeApplied) throw unknownOutcome(failures)
   throw new CommandError(`${failures.join('\n')}\nThe write is rejected: no endpoint accepted it.`)
 }
 
-/** One member's response: the write's revision (0 if the key had changed), or the failure. */
-interface WriteOutcome {
-  readonly revision?: number
-  readonly failure?: string
-  /** The member may still apply the write despite the failure. */
-  readonly mayBeApplied?: boolean
+/**
+ * Whether the write may have been applied and then overwritten: the key has other contents now, but the member claims
+ * a revision that the cluster has really reached. A read at that revision shows whether the claim is true.
+ */
+function mayBeOverwritten(put: PutRequest, { claimedRevision }: MemberResponse, latestRead: Agreement): boolean {
+  const [latest] = latestRead.answer.kvs
+  return !hasContentsOf(put, latest) && claimedRevision > 0 && claimedRevision <= latestRead.newest
 }
 
-async function writeAt(client: Client, endpoint: Endpoint, txn: TxnRequest, timeout: number): Promise<WriteOutcome> {
+/** Reads the key from all members, and returns the result that enough of them agree on. Revision 0 is the latest. */
+async function readKey(client: Client, { key }: PutRequest, revision = 0): Promise<Agreement> {
+  return agreedRange(client, { ...range(key), revision })
+}
+
+/** Like `readKey`, but the write has been sent. If this read fails, the write's outcome is therefore unknown. */
+async function readKeyAfterWrite(client: Client, put: PutRequest, revision = 0): Promise<Agreement> {
   try {
-    const write = (out: ProtoWriter): void => writeTxn(out, txn)
-    const answer = await client.askOne(endpoint, '/etcdserverpb.KV/Txn', write, readTxnResponse, timeout)
-    return { revision: answer.succeeded ? answer.header.revision : 0 }
+    return await readKey(client, put, revision)
   } catch (error) {
-    if (!(error instanceof GrpcError)) throw error
-    const mayBeApplied = error.mayHaveBeenSent && error.trailers.get('synod-outcome') !== 'rejected'
-    return { failure: explained(error), mayBeApplied }
+    throw error instanceof CommandError ? unknownOutcome([error.message]) : error
   }
 }
 
-/** A transaction that makes the write only if the key is still as in `previous`. */
-function ifUnchanged(put: PutRequest, previous: KeyValue | undefined): TxnRequest {
-  const operand = { field: 'modRevision', number: previous?.modRevision ?? 0 } as const
-  const { equal: result } = compareResults
-  const compare = { result, target: compareTargets.modRevision, key: put.key, rangeEnd: noBytes, operand }
-  return { type: 'txn', compare: [compare], success: [put], failure: [] }
+async function writeAt(client: Client, endpoint: Endpoint, txn: TxnRequest, timeout: number): Promise<MemberResponse> {
+  try {
+    const encodeRequest = (out: ProtoWriter): void => writeTxn(out, txn)
+    const answer = await client.askOne(endpoint, '/etcdserverpb.KV/Txn', encodeRequest, readTxnResponse, timeout)
+    return { claimedRevision: answer.succeeded ? answer.header.revision : 0 }
+  } catch (error) {
+    if (!(error instanceof GrpcError)) throw error
+
+    // A Synod member adds this trailer to an error if it is certain that the write will never be applied.
+    const mayBeApplied = error.mayHaveBeenSent && error.trailers.get('synod-outcome') !== 'rejected'
+    return { claimedRevision: 0, failure: explained(error), mayBeApplied }
+  }
+}
+
+/** A transaction that makes the write only if the key is still as in `previous`. An absent key has `modRevision` 0. */
+function putIfUnchanged(put: PutRequest, previous: KeyValue | undefined): TxnRequest {
+  const isUnchanged = {
+    result: compareResults.equal,
+    target: compareTargets.modRevision,
+    key: put.key,
+    rangeEnd: noBytes,
+    operand: { field: 'modRevision', number: previous?.modRevision ?? 0 },
+  } as const
+  return { type: 'txn', compare: [isUnchanged], success: [put], failure: [] }
 }
 
 /** Whether the key has the value and the lease that `put` writes. */
-function isWrittenBy({ value, lease }: PutRequest, found: KeyValue | undefined): boolean {
+function hasContentsOf({ value, lease }: PutRequest, found: KeyValue | undefined): boolean {
   return found !== undefined && found.lease === lease && Buffer.from(found.value).equals(value)
 }
 

@@ -1,6 +1,6 @@
 import { GrpcError } from 'synod/internal/grpc'
 import { writeRange, readRangeResponse } from 'synod/internal/wire'
-import type { RangeResponse } from 'synod/internal/wire'
+import type { ProtoWriter, RangeResponse } from 'synod/internal/wire'
 import type { RangeRequest } from 'synod/internal/store'
 import { withResolvers } from 'synod/internal/runtime'
 import { CommandError, UsageError } from '../../base/exit.ts'
@@ -8,12 +8,14 @@ import type { Endpoint } from '@synod/client/internal/cluster'
 import type { Client } from '../client.ts'
 import { keyValueJson } from '../../terminal/output.ts'
 
-// `synod get --agree`. An ordinary client of a PBFT cluster trusts the member that it talks to. This one queries all
-// members, of which f may be Byzantine, and accepts only a result that f + 1 of them return identically.
+// `synod get --agree`. An ordinary client of a PBFT cluster trusts the member that it talks to. This one asks all
+// members. Up to f of them may be Byzantine, that is, they may lie. So a result is accepted only if f + 1 members
+// return it, because at least one of those is honest.
 
+/** The result of a read on which enough members agree. */
 export interface Agreement {
   readonly answer: RangeResponse
-  /** At least one honest endpoint has reached this revision. */
+  /** The newest revision that at least one honest member is known to have reached. */
   readonly newest: number
   /** The number of endpoints that returned this result. */
   readonly agreeing: number
@@ -21,127 +23,149 @@ export interface Agreement {
   readonly asked: number
 }
 
-interface Answered {
-  readonly address: Endpoint
-  readonly answer: RangeResponse
+/** A response, and the endpoint that sent it. */
+interface Reply {
+  readonly endpoint: Endpoint
+  readonly response: RangeResponse
 }
 
+/** The result of sending one request to all endpoints. */
 interface Round {
-  readonly answers: readonly Answered[]
+  readonly replies: readonly Reply[]
+  /** An error message for each endpoint whose call failed. */
   readonly failures: readonly string[]
 }
 
 /**
- * Reads in two rounds, because members may be at different revisions. The first finds a revision that an honest member
- * has reached, and the second reads at that revision from all members and compares the results.
+ * Reads in two rounds. Even honest members may be at different revisions, so their latest data cannot be compared.
+ * The first round therefore only chooses a revision, and the second compares the members' data at that revision.
  */
 export async function agreedRange(client: Client, request: RangeRequest): Promise<Agreement> {
   const asked = client.endpoints.length
-  // This is f: PBFT needs 3f + 1 members.
-  const faults = Math.floor((asked - 1) / 3)
-  if (faults === 0) {
+  // PBFT needs 3f + 1 members to tolerate f Byzantine ones.
+  const f = Math.floor((asked - 1) / 3)
+  if (f === 0) {
     throw new UsageError(
       `--agree: --endpoints names ${asked} of the members: name all of them, at least four, to tolerate one Byzantine fault`,
     )
   }
-  refuseRepeated(client.endpoints)
+  refuseRepeatedEndpoints(client.endpoints)
 
-  // A Byzantine member may claim any revision. Among 2f + 1 revisions, the one after the f highest lies between two
-  // honest ones.
-  const isEnough = (answers: readonly Answered[]): boolean => onePerMember(answers).length > 2 * faults
-  const firstRound = await askAll(client, request, isEnough)
-  if (!isEnough(firstRound.answers)) throw tooFew(firstRound, asked, 2 * faults + 1)
-  const revisions = onePerMember(firstRound.answers)
-    .map(({ answer }) => answer.header.revision)
-    .toSorted((a, b) => b - a)
-  const newest = revisions[faults] ?? 0
+  // Round 1: collect the revisions of at least 2f + 1 members.
+  const hasEnoughMembers = (replies: readonly Reply[]): boolean => onePerMember(replies).length > 2 * f
+  const firstRound = await askAll(client, request, hasEnoughMembers)
+  if (!hasEnoughMembers(firstRound.replies)) throw tooFewResponses(firstRound, asked, 2 * f + 1)
+  const newest = trustworthyRevision(firstRound.replies, f)
 
-  // A requested revision of 0 means the latest.
+  // Round 2: read at one revision, until f + 1 members return the same data. In a request, 0 means the latest revision.
   const revision = request.revision === 0 ? newest : request.revision
-  const hasAgreement = (answers: readonly Answered[]): boolean => (groupsOf(answers)[0] ?? []).length > faults
+  const hasAgreement = (replies: readonly Reply[]): boolean => largestGroup(replies).length > f
   const secondRound = await askAll(client, { ...request, revision }, hasAgreement)
-  if (secondRound.answers.length <= faults) throw tooFew(secondRound, asked, faults + 1)
+  if (secondRound.replies.length <= f) throw tooFewResponses(secondRound, asked, f + 1)
 
-  const groups = groupsOf(secondRound.answers)
-  const [largest = []] = groups
+  const largest = largestGroup(secondRound.replies)
   const [agreed] = largest
-  if (agreed === undefined || largest.length <= faults) {
-    const lines = groups.map((group) => group.map(({ address }) => address.url).join(', '))
-    throw new CommandError(
-      `no ${faults + 1} endpoints agree on the data at revision ${revision}. Each line lists endpoints with the same response:\n${[...lines, ...secondRound.failures].join('\n')}`,
-    )
-  }
+  if (agreed === undefined || largest.length <= f) throw disagreement(secondRound, revision, f + 1)
 
-  // The comparison did not cover the header, so take its revision from the first round.
-  const answer = { ...agreed.answer, header: { ...agreed.answer.header, revision: newest } }
+  // Headers were not compared, so this one may have a false revision. Replace that with the one from round 1.
+  const answer = { ...agreed.response, header: { ...agreed.response.header, revision: newest } }
   return { answer, newest, agreeing: largest.length, asked }
 }
 
-function refuseRepeated(endpoints: readonly Endpoint[]): void {
+/**
+ * Chooses a revision from the replies of at least 2f + 1 members, by skipping the f highest. At least f + 1 members
+ * then claim the chosen revision or a higher one, and at least f + 1 claim it or a lower one. Each of these two groups
+ * has an honest member, so liars cannot push the choice outside the range of the honest members' revisions.
+ */
+function trustworthyRevision(replies: readonly Reply[], f: number): number {
+  const highestFirst = onePerMember(replies)
+    .map(({ response }) => response.header.revision)
+    .toSorted((a, b) => b - a)
+  return highestFirst[f] ?? 0
+}
+
+function refuseRepeatedEndpoints(endpoints: readonly Endpoint[]): void {
   const addresses = endpoints.map(({ url }) => url.replace(/^https?:\/\//, ''))
   const repeated = addresses.find((address, i) => addresses.indexOf(address) !== i)
   if (repeated !== undefined)
     throw new UsageError(`--agree: --endpoints names ${repeated} more than once: name each member once`)
 }
 
-/** Keeps the first response of each member, since several addresses may lead to one member. */
-function onePerMember(answers: readonly Answered[]): readonly Answered[] {
-  return answers.filter((answered) => firstOfMember(answers, answered) === answered)
+/** Keeps the first reply of each member. Several addresses may lead to one member, which must not count twice. */
+function onePerMember(replies: readonly Reply[]): readonly Reply[] {
+  return replies.filter((reply) => firstFromSameMember(replies, reply) === reply)
 }
 
-function firstOfMember(answers: readonly Answered[], answered: Answered): Answered {
-  return answers.find(({ answer }) => answer.header.memberId === answered.answer.header.memberId) ?? answered
+/** The first of `replies` that has the same member ID as `reply`. That may be `reply` itself. */
+function firstFromSameMember(replies: readonly Reply[], reply: Reply): Reply {
+  return replies.find(({ response }) => response.header.memberId === reply.response.header.memberId) ?? reply
 }
 
-function tooFew({ answers, failures }: Round, asked: number, needed: number): CommandError {
-  const repeated = answers.flatMap((answered) => {
-    const first = firstOfMember(answers, answered)
-    return first === answered ? [] : `${answered.address.url}: it claims to be the same member as ${first.address.url}`
-  })
-  const count = `${onePerMember(answers).length} of ${asked} endpoints responded`
-  return new CommandError([`${count}, which is too few (${needed} are needed):`, ...failures, ...repeated].join('\n'))
+function largestGroup(replies: readonly Reply[]): readonly Reply[] {
+  return groupByData(replies)[0] ?? []
 }
 
 /**
- * Groups equal responses, largest group first. A member counts once per group, not once overall: a Byzantine member
- * that claims an honest member's ID must not displace that member's response.
+ * Groups the replies that have the same data, largest group first.
+ *
+ * Repeated member IDs are removed only after grouping. Otherwise a Byzantine member could reply early under an honest
+ * member's ID, and the honest reply would be discarded as a repetition.
  */
-function groupsOf(answers: readonly Answered[]): readonly (readonly Answered[])[] {
-  const groups = new Map<string, readonly Answered[]>()
-  for (const answered of answers) {
-    const { kvs, count, more } = answered.answer
-    const text = JSON.stringify({ kvs: kvs.map(keyValueJson), count, more })
-    groups.set(text, [...(groups.get(text) ?? []), answered])
+function groupByData(replies: readonly Reply[]): readonly (readonly Reply[])[] {
+  const groups = new Map<string, readonly Reply[]>()
+  for (const reply of replies) {
+    const { kvs, count, more } = reply.response
+    const data = JSON.stringify({ kvs: kvs.map(keyValueJson), count, more })
+    groups.set(data, [...(groups.get(data) ?? []), reply])
   }
   return [...groups.values()].map(onePerMember).toSorted((a, b) => b.length - a.length)
 }
 
-/** How long to wait for the remaining endpoints once there are enough responses. A Byzantine member may stay silent. */
+/** How long to wait for the remaining endpoints once there are enough replies. A Byzantine member may stay silent. */
 const graceMs = 200
 
-/** Asks all endpoints. Returns when all have responded, or `graceMs` after `isEnough` first holds. */
+/** Asks all endpoints. Returns when all calls have ended, or `graceMs` after `isEnough` first holds. */
 async function askAll(
   client: Client,
   request: RangeRequest,
-  isEnough: (answers: readonly Answered[]) => boolean,
+  isEnough: (replies: readonly Reply[]) => boolean,
 ): Promise<Round> {
-  const answers: Answered[] = []
+  const replies: Reply[] = []
   const failures: string[] = []
-  const { promise: enough, resolve } = withResolvers<void>()
-  let timer: NodeJS.Timeout | undefined
-  const requests = client.endpoints.map(async (address) => {
+  const { promise: graceEnded, resolve: endGrace } = withResolvers<void>()
+  let graceTimer: NodeJS.Timeout | undefined
+
+  const calls = client.endpoints.map(async (endpoint) => {
     try {
-      const write = (out: Parameters<typeof writeRange>[0]): void => writeRange(out, request)
-      const answer = await client.askOne(address, '/etcdserverpb.KV/Range', write, readRangeResponse)
-      answers.push({ address, answer })
-      if (isEnough(answers)) timer ??= setTimeout(resolve, graceMs)
+      const encodeRequest = (out: ProtoWriter): void => writeRange(out, request)
+      const response = await client.askOne(endpoint, '/etcdserverpb.KV/Range', encodeRequest, readRangeResponse)
+      replies.push({ endpoint, response })
+      if (isEnough(replies)) graceTimer ??= setTimeout(endGrace, graceMs)
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error
-      failures.push(`${address.url}: ${error.message}`)
+      failures.push(`${endpoint.url}: ${error.message}`)
     }
   })
 
-  await Promise.race([Promise.all(requests), enough])
-  clearTimeout(timer)
-  return { answers, failures }
+  await Promise.race([Promise.all(calls), graceEnded])
+  clearTimeout(graceTimer)
+  return { replies, failures }
+}
+
+/** The error for a round in which too few distinct members replied. It says why each other endpoint does not count. */
+function tooFewResponses({ replies, failures }: Round, asked: number, needed: number): CommandError {
+  const duplicates = replies.flatMap((reply) => {
+    const first = firstFromSameMember(replies, reply)
+    return first === reply ? [] : `${reply.endpoint.url}: it claims to be the same member as ${first.endpoint.url}`
+  })
+  const count = `${onePerMember(replies).length} of ${asked} endpoints responded`
+  return new CommandError([`${count}, which is too few (${needed} are needed):`, ...failures, ...duplicates].join('\n'))
+}
+
+/** The error for a round in which enough members replied, but with different data. */
+function disagreement({ replies, failures }: Round, revision: number, needed: number): CommandError {
+  const lines = groupByData(replies).map((group) => group.map(({ endpoint }) => endpoint.url).join(', '))
+  return new CommandError(
+    `no ${needed} endpoints agree on the data at revision ${revision}. Each line lists endpoints with the same response:\n${[...lines, ...failures].join('\n')}`,
+  )
 }

@@ -5,40 +5,48 @@ import { hexadecimal } from '../../base/identity.ts'
 import { withClient } from '../client.ts'
 import { printJson, printLine } from '../../terminal/output.ts'
 import { ClusterContents } from './cluster-contents.ts'
-import type { Described } from './cluster-contents.ts'
+import type { Descriptions } from './cluster-contents.ts'
 import { destinationOptions } from './destination.ts'
 import type { DestinationOptions } from './destination.ts'
 import { keyText } from '../../terminal/key-text.ts'
 
-const listedMax = 20
+/** The source's revision, and how many items of each kind it has. */
+type SourceTotals = Record<'revision' | 'keys' | 'leases' | 'users' | 'roles', number>
 
-/** Counts all differences, and keeps the first few of each kind. */
+const linesPerKindMax = 20
+
+/** Collects the differences between two clusters. A "kind" is what differs, such as `key`, `user` or `revision`. */
 class Differences {
-  count = 0
-  readonly listed: string[] = []
+  /** The number of all differences, including those that got no line. */
+  total = 0
+  /** A line of output for each of the first few differences of each kind. */
+  readonly lines: string[] = []
   private readonly countByKind = new Map<string, number>()
 
-  /** `name` is empty for something that a cluster has only once, such as its revision. */
-  add(kind: string, name: string, how: string): void {
-    this.count++
-    const count = (this.countByKind.get(kind) ?? 0) + 1
-    this.countByKind.set(kind, count)
-    if (count <= listedMax) this.listed.push(`${kind}${name === '' ? '' : ` ${printable(name)}`}: ${how}`)
+  /** Records one difference. `name` is empty for something that a cluster has only once, such as its revision. */
+  add(kind: string, name: string, explanation: string): void {
+    this.total++
+    const countOfKind = (this.countByKind.get(kind) ?? 0) + 1
+    this.countByKind.set(kind, countOfKind)
+    if (countOfKind > linesPerKindMax) return
+
+    const subject = name === '' ? kind : `${kind} ${printable(name)}`
+    this.lines.push(`${subject}: ${explanation}`)
   }
 
-  /** Compares the descriptions of one item. A cluster that lacks the item has no description. */
-  compare(kind: string, name: string, source: string | undefined, destination: string | undefined): void {
+  /** Takes each cluster's description of one item, which is undefined if that cluster lacks the item. */
+  addIfDifferent(kind: string, name: string, source: string | undefined, destination: string | undefined): void {
     if (source === destination) return
+
     if (destination === undefined) this.add(kind, name, 'only in the source')
     else if (source === undefined) this.add(kind, name, 'only in the destination')
     else this.add(kind, name, `${source} in the source, ${destination} in the destination`)
   }
 
-  /** Compares all items of one kind. Returns how many the source has. */
-  compareAll(kind: string, [source, destination]: readonly [Described, Described]): number {
+  /** Calls `addIfDifferent` for every item of one kind that either cluster has. */
+  addEachDifferent(kind: string, source: Descriptions, destination: Descriptions): void {
     for (const name of new Set([...source.keys(), ...destination.keys()]))
-      this.compare(kind, name, source.get(name), destination.get(name))
-    return source.size
+      this.addIfDifferent(kind, name, source.get(name), destination.get(name))
   }
 }
 
@@ -46,112 +54,143 @@ class Differences {
  * `synod compare`: compares the cluster at `--endpoints` (the source) with the destination, and prints the differences.
  */
 export async function compare(destination: string, options: DestinationOptions): Promise<number> {
-  const target = await destinationOptions(destination, options)
+  const optionsForDestination = await destinationOptions(destination, options)
   const differences = new Differences()
   const totals = await withClient(options, async (from) =>
-    withClient(target, async (to) =>
+    withClient(optionsForDestination, async (to) =>
       compareClusters(new ClusterContents(from, 'source'), new ClusterContents(to, 'destination'), differences),
     ),
   )
 
-  const { count, listed } = differences
-  const { revision, ...counts } = totals
-  // For example, "3 keys" or "1 lease".
-  const contents = Object.entries(counts).map(
-    ([plural, total]) => `${total} ${total === 1 ? plural.slice(0, -1) : plural}`,
-  )
-  if (options.json === true) printJson({ match: count === 0, ...totals, differenceCount: count, differences: listed })
-  else if (count === 0) printLine(`The clusters match at revision ${revision}: ${contents.join(', ')}`)
-  else {
-    const shown = count > listed.length ? ` (${listed.length} shown)` : ''
-    printLine(
-      [...listed, `The clusters have ${count} ${count === 1 ? 'difference' : 'differences'}${shown}`].join('\n'),
-    )
-  }
+  const { total, lines } = differences
+  const match = total === 0
+  if (options.json === true) printJson({ match, ...totals, differenceCount: total, differences: lines })
+  else printLine(match ? matchText(totals) : differencesText(differences))
 
-  return count === 0 ? exitCodes.ok : exitCodes.failed
+  return match ? exitCodes.ok : exitCodes.failed
 }
 
-/** Returns the source's totals. */
+/** For example, "The clusters match at revision 7: 3 keys, 1 lease, 0 users, 0 roles". */
+function matchText({ revision, ...counts }: SourceTotals): string {
+  const contents = Object.entries(counts).map(([plural, count]) => {
+    const singular = plural.slice(0, -1)
+    return `${count} ${count === 1 ? singular : plural}`
+  })
+  return `The clusters match at revision ${revision}: ${contents.join(', ')}`
+}
+
+function differencesText({ total, lines }: Differences): string {
+  const shown = total > lines.length ? ` (${lines.length} shown)` : ''
+  const summary = `The clusters have ${total} ${total === 1 ? 'difference' : 'differences'}${shown}`
+  return [...lines, summary].join('\n')
+}
+
+/** Reads both clusters completely, and adds what differs to `differences`. */
 async function compareClusters(
   source: ClusterContents,
   destination: ClusterContents,
   differences: Differences,
-): Promise<Record<'revision' | 'keys' | 'leases' | 'users' | 'roles', number>> {
+): Promise<SourceTotals> {
   const readBoth = async <Result>(read: (cluster: ClusterContents) => Promise<Result>): Promise<[Result, Result]> =>
     Promise.all([read(source), read(destination)])
-  const [sourceHeader, destinationHeader] = await readBoth(async (cluster) => cluster.header())
-  if (sourceHeader.clusterId === destinationHeader.clusterId) {
+
+  const [sourceBefore, destinationBefore] = await readBoth(async (cluster) => cluster.header())
+  if (sourceBefore.clusterId === destinationBefore.clusterId) {
     throw new UsageError(
-      `both sides have the cluster ID ${hexadecimal(sourceHeader.clusterId)}: name one cluster in --endpoints, and the other as the destination`,
+      `both sides have the cluster ID ${hexadecimal(sourceBefore.clusterId)}: name one cluster in --endpoints, and the other as the destination`,
+    )
+  }
+  differences.addIfDifferent('revision', '', String(sourceBefore.revision), String(destinationBefore.revision))
+
+  const authStates = await readBoth(async (cluster) => ((await cluster.isAuthEnabled()) ? 'enabled' : 'disabled'))
+  differences.addIfDifferent('authentication', '', ...authStates)
+
+  const [sourceUsers, destinationUsers] = await readBoth(async (cluster) => cluster.users())
+  differences.addEachDifferent('user', sourceUsers, destinationUsers)
+
+  const [sourceRoles, destinationRoles] = await readBoth(async (cluster) => cluster.roles())
+  differences.addEachDifferent('role', sourceRoles, destinationRoles)
+
+  const [sourceLeases, destinationLeases] = await readBoth(async (cluster) => cluster.leases())
+  differences.addEachDifferent('lease', sourceLeases, destinationLeases)
+
+  const sourceKeyCount = await compareKeys(source.keys(), destination.keys(), differences)
+
+  // The reads above took time. Their results mean nothing if either cluster has changed in between.
+  const [sourceAfter, destinationAfter] = await readBoth(async (cluster) => cluster.header())
+  const hasSourceChanged = sourceAfter.revision !== sourceBefore.revision
+  const hasDestinationChanged = destinationAfter.revision !== destinationBefore.revision
+  if (hasSourceChanged || hasDestinationChanged) {
+    throw new CommandError(
+      `the ${hasSourceChanged ? 'source' : 'destination'} changed during the comparison, by a write or an expired lease: stop its clients, and compare again`,
     )
   }
 
-  differences.compare('revision', '', String(sourceHeader.revision), String(destinationHeader.revision))
-  const auth = await readBoth(async (cluster) => ((await cluster.isAuthEnabled()) ? 'enabled' : 'disabled'))
-  differences.compare('authentication', '', ...auth)
-  const users = differences.compareAll('user', await readBoth(async (cluster) => cluster.users()))
-  const roles = differences.compareAll('role', await readBoth(async (cluster) => cluster.roles()))
-  const leases = differences.compareAll('lease', await readBoth(async (cluster) => cluster.leases()))
-  const keys = await compareKeys(source.keys(), destination.keys(), differences)
-
-  // The result means nothing if either cluster has changed meanwhile.
-  const [sourceAfter, destinationAfter] = await readBoth(async (cluster) => cluster.header())
-  const hasSourceChanged = sourceAfter.revision !== sourceHeader.revision
-  const hasDestinationChanged = destinationAfter.revision !== destinationHeader.revision
-  if (!hasSourceChanged && !hasDestinationChanged)
-    return { revision: sourceHeader.revision, keys, leases, users, roles }
-  throw new CommandError(
-    `the ${hasSourceChanged ? 'source' : 'destination'} changed during the comparison, by a write or an expired lease: stop its clients, and compare again`,
-  )
+  return {
+    revision: sourceBefore.revision,
+    keys: sourceKeyCount,
+    leases: sourceLeases.size,
+    users: sourceUsers.size,
+    roles: sourceRoles.size,
+  }
 }
 
-/** Merges the two sorted sequences. Returns how many keys the source has. */
+/**
+ * Walks through the keys of both clusters side by side, as in a merge, so that they need not all be in memory. Both
+ * sequences are sorted. Returns how many keys the source has.
+ */
 async function compareKeys(
   source: AsyncIterator<KeyValue, undefined>,
   destination: AsyncIterator<KeyValue, undefined>,
   differences: Differences,
 ): Promise<number> {
-  let count = 0
-  let inSource = (await source.next()).value
-  let inDestination = (await destination.next()).value
-  while (inSource !== undefined || inDestination !== undefined) {
-    // Take the lower key. If the keys are equal, take both.
-    const order = keyOrder(inSource, inDestination)
-    compareKey(order <= 0 ? inSource : undefined, order >= 0 ? inDestination : undefined, differences)
-    if (order <= 0) {
-      count++
-      inSource = (await source.next()).value
+  let sourceKeyCount = 0
+  let nextInSource = (await source.next()).value
+  let nextInDestination = (await destination.next()).value
+
+  while (nextInSource !== undefined || nextInDestination !== undefined) {
+    // Each step handles the lower of the two next keys. If they are equal, both clusters have that key.
+    const order = keyOrder(nextInSource, nextInDestination)
+    const isInSource = order <= 0
+    const isInDestination = order >= 0
+    compareOneKey(isInSource ? nextInSource : undefined, isInDestination ? nextInDestination : undefined, differences)
+
+    if (isInSource) {
+      sourceKeyCount++
+      nextInSource = (await source.next()).value
     }
-    if (order >= 0) inDestination = (await destination.next()).value
+    if (isInDestination) nextInDestination = (await destination.next()).value
   }
-  return count
+  return sourceKeyCount
 }
 
-/** Orders two keys. A sequence that has ended sorts last. */
+/** Orders two keys as `Buffer.compare` does. Undefined stands for a sequence that has ended, and sorts last. */
 function keyOrder(a: KeyValue | undefined, b: KeyValue | undefined): number {
   if (a === undefined) return 1
   if (b === undefined) return -1
   return Buffer.compare(a.key, b.key)
 }
 
-/** Values are not printed, because they may be secrets. */
-function compareKey(
+/** Compares a key that at least one of the clusters has. */
+function compareOneKey(
   inSource: KeyValue | undefined,
   inDestination: KeyValue | undefined,
   differences: Differences,
 ): void {
   const name = keyText((inSource ?? inDestination)?.key ?? new Uint8Array(0))
-  if (
-    inSource !== undefined &&
-    inDestination !== undefined &&
-    Buffer.compare(inSource.value, inDestination.value) !== 0
-  )
+  const isInBoth = inSource !== undefined && inDestination !== undefined
+
+  // The values themselves are not printed, because they may be secrets.
+  if (isInBoth && Buffer.compare(inSource.value, inDestination.value) !== 0)
     differences.add('key', name, 'the values differ')
-  else differences.compare('key', name, inSource && metadataOf(inSource), inDestination && metadataOf(inDestination))
+  else differences.addIfDifferent('key', name, metadataText(inSource), metadataText(inDestination))
 }
 
-function metadataOf({ createRevision, modRevision, version, lease }: KeyValue): string {
-  const leased = lease === 0n ? '' : `, lease ${hexadecimal(lease)}`
-  return `(created ${createRevision}, modified ${modRevision}, version ${version}${leased})`
+/** Describes everything about a key except its value. Undefined if the key is absent. */
+function metadataText(kv: KeyValue | undefined): string | undefined {
+  if (kv === undefined) return undefined
+
+  const { createRevision, modRevision, version, lease } = kv
+  const leaseText = lease === 0n ? '' : `, lease ${hexadecimal(lease)}`
+  return `(created ${createRevision}, modified ${modRevision}, version ${version}${leaseText})`
 }

@@ -15,10 +15,15 @@ export interface DestinationOptions extends ClientOptions {
   readonly destPassword?: string
 }
 
-/** The destination's client options. The source's credentials are never sent there. */
+/**
+ * Builds the options for a client of the destination from its address and the `--dest-*` flags. Of the source's options
+ * it takes only the timeout, so that the source's credentials are never sent to the destination.
+ */
 export async function destinationOptions(destination: string, options: DestinationOptions): Promise<ClientOptions> {
+  // What error messages call the address, in place of "--endpoints".
   const endpointsName = '<destination>'
-  // Reject an invalid address before prompting for a password.
+
+  // Parse the address only to reject an invalid one now, before the user is prompted for a password.
   parseAddresses(destination, endpointsName)
 
   const { destUser, destPassword } = options
@@ -26,7 +31,9 @@ export async function destinationOptions(destination: string, options: Destinati
     ...(destUser === undefined ? {} : { user: destUser }),
     ...(destPassword === undefined ? {} : { password: destPassword }),
   })
-  // Without a separate password, the user must be `name:password`. With one, any name will do unless it is empty.
+
+  // If the password was given separately, `--dest-user` is just a name, which must not be empty. Otherwise the flag
+  // must have the form `name:password`.
   const userPattern = login.password === undefined ? /^[^:]+:/ : /./
   if (destUser !== undefined && !userPattern.test(destUser)) {
     throw new UsageError(
@@ -43,11 +50,15 @@ export async function destinationOptions(destination: string, options: Destinati
     cert: options.destCert,
     key: options.destKey,
     insecureSkipTlsVerify: options.destInsecureSkipTlsVerify,
+    // Error messages then name `--dest-cert` instead of `--cert`, and so on.
     flagPrefix: '--dest-',
   }
 }
 
-/** Makes the error of a call to the destination say so, and name the destination's flags instead of the source's. */
+/**
+ * Rewrites the message of a failed call to the destination: it begins with "destination:", and its advice names the
+ * destination's flags instead of the source's. Returns the same error, for the caller to throw.
+ */
 export function atDestination(error: unknown): unknown {
   if (!(error instanceof Rejected || error instanceof Unknown)) return error
   error.message = `destination: ${error.message.replaceAll('--cacert', '--dest-cacert')}${hintFor(error)}`

@@ -1,5 +1,8 @@
 // `synod put`, `get`, `del`, `compaction` and `txn`, which kv-program.ts declares. Each sends one request, prints the
 // response as etcdctl does (or as JSON), and returns the exit code.
+//
+// `client.ask` makes a read, and `client.change` a write. Both take the gRPC method, a function that encodes the
+// request (`writeX`), and a function that decodes the response (`readX`).
 
 import {
   writeCompaction,
@@ -27,36 +30,42 @@ import { withLocalClient } from '../local-client.ts'
 import { keyValueJson, printBytes, printJson, printLine } from '../../terminal/output.ts'
 
 export interface PutOptions extends ClientOptions, PutFlags {
+  /** With PBFT: trust no single member, and verify the write with all of them. */
   readonly agree?: boolean
 }
 
 export interface RangeOptions extends ClientOptions, IntervalFlags {
+  /** Print each byte as an escape, such as `\x61`. */
   readonly hex?: boolean
 }
 
 export interface GetOptions extends RangeOptions, GetFlags {
   readonly valuesOnly?: boolean
+  /** With PBFT: ask all members, and accept only a result on which enough of them agree. */
   readonly agree?: boolean
+  /** etcdctl's name for `valuesOnly`. */
   readonly printValueOnly?: boolean
 }
 
 export interface CompactionOptions extends ClientOptions {
+  /** Wait until the memory of the discarded revisions is freed. */
   readonly physical?: boolean
 }
 
 export interface DelOptions extends RangeOptions, DelFlags {}
 
-async function valueFromInput(): Promise<Uint8Array> {
+async function readValueFromStdin(): Promise<Uint8Array> {
   if (process.stdin.isTTY)
     throw new UsageError('the value is missing: give it as the second argument or on standard input')
   return readStandardBytes()
 }
 
 export async function put(key: string, value: string | undefined, options: PutOptions): Promise<number> {
-  const given = putRequest(key, value, options)
-  const needsInput = value === undefined && !given.ignoreValue
-  const request = needsInput ? { ...given, value: await valueFromInput() } : given
-  if (options.agree === true) return putAgreed(request, options)
+  const fromArguments = putRequest(key, value, options)
+  // `--ignore-value` keeps the key's current value, so it needs no new one.
+  const needsStdin = value === undefined && !fromArguments.ignoreValue
+  const request = needsStdin ? { ...fromArguments, value: await readValueFromStdin() } : fromArguments
+  if (options.agree === true) return putWithAgreement(request, options)
 
   const answer = await withClient(options, async (client) =>
     client.change('/etcdserverpb.KV/Put', (out) => writePut(out, request), readPutResponse),
@@ -65,10 +74,10 @@ export async function put(key: string, value: string | undefined, options: PutOp
   return exitCodes.ok
 }
 
-/** `agreement` holds additional fields for JSON. */
-function printPut(revision: number, prevKv: KeyValue | undefined, options: PutOptions, agreement: object = {}): void {
+/** Prints the result of a put. `prevKv` is the key's previous state, if `--prev-kv` has asked for it. */
+function printPut(revision: number, prevKv: KeyValue | undefined, options: PutOptions, extraJson: object = {}): void {
   if (options.json === true) {
-    printJson({ revision, prevKv: prevKv && keyValueJson(prevKv), ...agreement })
+    printJson({ revision, prevKv: prevKv && keyValueJson(prevKv), ...extraJson })
     return
   }
 
@@ -77,15 +86,17 @@ function printPut(revision: number, prevKv: KeyValue | undefined, options: PutOp
 }
 
 /** `put --agree`, which verifies the write with all members of a PBFT cluster. */
-async function putAgreed(request: PutRequest, options: PutOptions): Promise<number> {
+async function putWithAgreement(request: PutRequest, options: PutOptions): Promise<number> {
   if (request.ignoreValue || request.ignoreLease)
     throw new UsageError(
       '--agree verifies the written value and lease, so it cannot be used with --ignore-value or --ignore-lease',
     )
 
   const { written, previous, agreeing, asked } = await withClient(options, async (client) => {
-    // Each member may be tried in turn. One more share of the timeout is left for the reads.
+    // The write may have to be tried at every member. So split the timeout into one share for each member, and one more
+    // for the reads that verify the write.
     const timeoutPerMember = parseTime(options.commandTimeout) / (client.endpoints.length + 1)
+    // One member's word on the previous value cannot be trusted. `agreedPut` reads that value from all members instead.
     return agreedPut(client, { ...request, prevKv: false }, timeoutPerMember)
   })
 
@@ -103,10 +114,15 @@ export async function get(key: string, end: string | undefined, options: GetOpti
   if (options.agree === true && request.serializable)
     throw new UsageError('--agree reads the latest data, so it cannot be used with --serializable')
 
-  // A normal login needs a quorum, which a serializable read must not. A local client logs in without one.
-  const withReader = request.serializable && options.user !== undefined ? withLocalClient : withClient
-  const { answer, agreeing, asked } = await withReader(options, async (client) => {
+  // A serializable read must work without a quorum, but a normal login needs one. `withLocalClient` is like
+  // `withClient`, except that it logs in without a quorum.
+  const needsLocalLogin = request.serializable && options.user !== undefined
+  const withSuitableClient = needsLocalLogin ? withLocalClient : withClient
+
+  // Only `--agree` yields the numbers of endpoints that agree and that were asked.
+  const { answer, agreeing, asked } = await withSuitableClient(options, async (client) => {
     if (options.agree === true) return agreedRange(client, request)
+
     const response = await client.ask('/etcdserverpb.KV/Range', (out) => writeRange(out, request), readRangeResponse)
     return { answer: response, agreeing: undefined, asked: undefined }
   })
@@ -115,27 +131,31 @@ export async function get(key: string, end: string | undefined, options: GetOpti
   if (options.json === true) {
     const { header, kvs, count, more } = answer
     printJson({ revision: header.revision, count, more, kvs: kvs.map(keyValueJson), agreeing, asked })
-  } else if (options.countOnly === true) printLine(String(answer.count))
-  else for (const kv of answer.kvs) printFound(kv, options)
+  } else if (options.countOnly === true) {
+    printLine(String(answer.count))
+  } else {
+    for (const kv of answer.kvs) printKeyValue(kv, options)
+  }
 
-  // Only a single key can be "not found". An empty range is a success.
-  const isKeyMissing = answer.count === 0 && request.rangeEnd.length === 0
+  // Only a single key can be "not found". A range without any keys is a success.
+  const isSingleKey = request.rangeEnd.length === 0
+  const isKeyMissing = answer.count === 0 && isSingleKey
   return isKeyMissing ? exitCodes.notFound : exitCodes.ok
 }
 
-function printFound(kv: KeyValue, options: GetOptions): void {
+function printKeyValue(kv: KeyValue, options: GetOptions): void {
   if (options.keysOnly === true) printParts(options, kv.key)
   else if (options.valuesOnly === true || options.printValueOnly === true) printParts(options, kv.value)
   else printParts(options, kv.key, kv.value)
 }
 
-/** Prints keys and values unchanged, or escaped with `--hex`. */
+/** Prints each key or value on a line of its own: unchanged, or escaped with `--hex`. */
 export function printParts({ hex }: RangeOptions, ...parts: readonly Uint8Array[]): void {
-  printBytes(...(hex === true ? parts.map(escaped) : parts))
+  printBytes(...(hex === true ? parts.map(hexEscaped) : parts))
 }
 
-/** Each byte as `\x61`. */
-function escaped(part: Uint8Array): Uint8Array {
+/** Replaces each byte with an escape, so that `ab` becomes `\x61\x62`. */
+function hexEscaped(part: Uint8Array): Uint8Array {
   return Buffer.from(Array.from(part, (byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join(''))
 }
 
@@ -160,9 +180,11 @@ function deletionJson({ deleted, prevKvs }: { deleted: number; prevKvs: readonly
 
 export async function compaction(revision: number, options: CompactionOptions): Promise<number> {
   const request = { revision, physical: options.physical === true }
-  // Only the header of the response is needed, and `readPutResponse` reads that.
+  // A compaction's response has only a header. A put's response begins with the same field, so its decoder will do.
+  const readHeader = readPutResponse
   const { header } = await withClient(options, async (client) =>
-    client.change('/etcdserverpb.KV/Compact', (out) => writeCompaction(out, request), readPutResponse, {
+    client.change('/etcdserverpb.KV/Compact', (out) => writeCompaction(out, request), readHeader, {
+      // What the user is told if the outcome is unknown, as after a timeout.
       unknown: 'the compaction may have been done, or may still be. It is safe to retry.',
     }),
   )
@@ -179,6 +201,7 @@ export async function txn(options: ClientOptions): Promise<number> {
     )
   }
 
+  // The parser is loaded only here, so that the other commands start faster.
   const { parseTxn } = await import('./txn-text.ts')
   const request = parseTxn(await readStandardInput())
   const answer = await withClient(options, async (client) =>
@@ -194,14 +217,18 @@ function txnJson(answer: TxnResponse): object {
   return { succeeded: answer.succeeded, responses: answer.responses.map(operationJson) }
 }
 
-function operationJson(answer: ResponseOp): object {
-  if (answer?.type === 'put') return { put: answer.prevKv === undefined ? {} : { prevKv: keyValueJson(answer.prevKv) } }
-  if (answer?.type === 'range')
-    return { get: { count: answer.count, more: answer.more, kvs: answer.kvs.map(keyValueJson) } }
-  if (answer?.type === 'deleteRange') return { del: deletionJson(answer) }
-  return answer === undefined ? {} : { txn: txnJson(answer) }
+/** The JSON for the result of one operation in a transaction. */
+function operationJson(result: ResponseOp): object {
+  if (result === undefined) return {}
+
+  if (result.type === 'put') return { put: result.prevKv === undefined ? {} : { prevKv: keyValueJson(result.prevKv) } }
+  if (result.type === 'range')
+    return { get: { count: result.count, more: result.more, kvs: result.kvs.map(keyValueJson) } }
+  if (result.type === 'deleteRange') return { del: deletionJson(result) }
+  return { txn: txnJson(result) }
 }
 
+/** Prints which branch has run, and then the result of each of its operations after an empty line. */
 function printTxn(answer: TxnResponse): void {
   printLine(answer.succeeded ? 'SUCCESS' : 'FAILURE')
   for (const response of answer.responses) {

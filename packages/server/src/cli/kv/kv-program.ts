@@ -9,14 +9,15 @@ import type { CompactionOptions, DelOptions, GetOptions, PutOptions } from './kv
 import { rangeSettings, requestSettings } from './request-settings.ts'
 import type { WatchOptions } from './watch-command.ts'
 
-/**
- * Adds the commands that read and write keys. Their code is loaded only when they run. `argumentsAfterDashes` holds the
- * arguments after the first `--`.
- */
+// Declares the commands that read and write keys. Each action imports the command's code only when it runs, which keeps
+// the program's startup fast, and passes the exit code to `done`. A flag can also be set by a SYNOD_* variable, unless
+// its setting says `environment: false`.
+
+/** `argumentsAfterDashes` holds the command line after the first `--`, where `synod watch` finds a command to run. */
 export function addKvCommands(program: Command, done: Done, argumentsAfterDashes: readonly string[]): void {
-  addRangeCommands(program, done)
-  addWatchCommand(program, done, argumentsAfterDashes)
-  addWriteCommands(program, done)
+  addGetAndDel(program, done)
+  addWatch(program, done, argumentsAfterDashes)
+  addPutAndTxn(program, done)
   addCompaction(program, done)
 }
 
@@ -41,7 +42,7 @@ const etcdctlAliases: readonly Setting[] = [
   },
 ]
 
-function addRangeCommands(program: Command, done: Done): void {
+function addGetAndDel(program: Command, done: Done): void {
   addCommand(program, 'get', 'Read a key or a range of keys. Reads are linearizable unless you pass --serializable.', [
     ...clientSettings,
     ...requestSettings.get,
@@ -83,7 +84,7 @@ Examples:
     )
 }
 
-function addWatchCommand(program: Command, done: Done, argumentsAfterDashes: readonly string[]): void {
+function addWatch(program: Command, done: Done, argumentsAfterDashes: readonly string[]): void {
   addCommand(program, 'watch', 'Print changes to a key or a range as they happen.', [
     ...clientSettings,
     ...rangeSettings,
@@ -121,14 +122,15 @@ Examples:
   synod watch config/ --prefix --rev 5 --json
   synod watch config/ --prefix -- systemctl reload nginx`,
     )
-    .action(async (key: string, end: string | undefined, more: readonly string[], options: WatchOptions) => {
-      // commander assigns the arguments regardless of `--`, so put them together again for `watch` to split.
-      const words = [key, ...(end === undefined ? [] : [end]), ...more]
+    .action(async (key: string, end: string | undefined, rest: readonly string[], options: WatchOptions) => {
+      // commander ignores `--` when it assigns the arguments: in `watch key -- ls`, it takes `ls` for the end of the
+      // range. So join the arguments into one list again, and let `watch` split that list at the right place.
+      const words = [key, ...(end === undefined ? [] : [end]), ...rest]
       done(await (await import('./watch-command.ts')).watch(words, argumentsAfterDashes, options))
     })
 }
 
-function addWriteCommands(program: Command, done: Done): void {
+function addPutAndTxn(program: Command, done: Done): void {
   addCommand(program, 'put', 'Write a key.', [...clientSettings, ...requestSettings.put, agree])
     .argument('<key>')
     .argument('[value]', 'Read from standard input if omitted')

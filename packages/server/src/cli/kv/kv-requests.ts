@@ -34,10 +34,10 @@ export interface DelFlags extends IntervalFlags {
   readonly prevKv?: boolean
 }
 
-/** Text, or bytes after escapes were decoded. */
+/** A key or a value. The command line gives text. A transaction gives bytes, because it has decoded escapes. */
 type Word = string | Uint8Array
 
-/** The API's enum values. */
+// The enum values of etcd's API for `--sort-by` and `--order`.
 const sortTargets = { KEY: 0, VERSION: 1, CREATE: 2, MODIFY: 3, VALUE: 4 } as const
 const sortOrders = { ASCEND: 1, DESCEND: 2 } as const
 
@@ -51,13 +51,18 @@ export function intervalOf(
   end: Word | undefined,
   { prefix = false, fromKey = false }: IntervalFlags,
 ): Pick<RangeRequest, 'key' | 'rangeEnd'> {
-  if ([end !== undefined, prefix, fromKey].filter(Boolean).length > 1)
-    throw new UsageError('give only one of --prefix, --from-key and a range end')
+  const waysToEndRange = [end !== undefined, prefix, fromKey].filter(Boolean).length
+  if (waysToEndRange > 1) throw new UsageError('give only one of --prefix, --from-key and a range end')
+
+  // In the API, an empty range end selects just the one key.
   if (!prefix && !fromKey) return { key: bytes(key), rangeEnd: end === undefined ? noBytes : bytes(end) }
 
-  // The API has no empty key, so `\0` is the first one. As the end of a range, `\0` means "to the last key".
-  const first = key.length === 0 ? Uint8Array.of(0) : bytes(key)
-  return { key: first, rangeEnd: prefix ? prefixEnd(bytes(key)) : Uint8Array.of(0) }
+  // The API has no empty key, so a range from the very beginning starts at the lowest possible key: one zero byte.
+  const firstKey = key.length === 0 ? Uint8Array.of(0) : bytes(key)
+  if (prefix) return { key: firstKey, rangeEnd: prefixEnd(bytes(key)) }
+
+  // `--from-key`. As a range end, one zero byte has the special meaning "no upper limit".
+  return { key: firstKey, rangeEnd: Uint8Array.of(0) }
 }
 
 export function putRequest(key: Word, value: Word | undefined, flags: PutFlags): PutRequest {
@@ -78,9 +83,11 @@ export function putRequest(key: Word, value: Word | undefined, flags: PutFlags):
 
 export function getRequest(key: Word, end: Word | undefined, flags: GetFlags): RangeRequest {
   const interval = intervalOf(key, end, flags)
-  // In the API, 0 means the latest revision, no limit, and the default order.
+  const defaults = range(interval.key)
+
+  // In the API, 0 selects the default of each numeric field: the latest revision, no limit, and the order of the keys.
   return {
-    ...range(interval.key),
+    ...defaults,
     rangeEnd: interval.rangeEnd,
     revision: flags.rev ?? 0,
     limit: flags.limit ?? 0,

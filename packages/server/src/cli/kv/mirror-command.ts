@@ -15,55 +15,56 @@ import type { DestinationOptions } from './destination.ts'
 import { keyPages } from './key-pages.ts'
 
 export interface MirrorOptions extends DestinationOptions {
+  /** Only the keys with this prefix are mirrored. */
   readonly prefix?: string
+  /** Skips the initial copy, and mirrors the changes from this revision on. It resumes an interrupted mirror. */
   readonly rev?: number
-  /** The prefix in the destination. `--no-dest-prefix` makes it false, which removes the prefix. */
+  /** Replaces `prefix` in the destination's keys. `--no-dest-prefix` makes it false, which just removes `prefix`. */
   readonly destPrefix?: string | false
 }
 
-/** etcd's default limits for a transaction and a request, with a margin for the rest of the request. */
-const operationsMax = 128
-const bytesMax = 1024 * 1024
-/** How often progress is printed. */
-const reportMs = 30_000
+/** etcd's default limit on the operations in one transaction. */
+const operationsPerTxnMax = 128
+/** The keys and values in one transaction. This leaves a margin below etcd's default limit on a request's size. */
+const bytesPerTxnMax = 1024 * 1024
+const progressIntervalMs = 30_000
 
 /** `synod make-mirror`: copies the keys of a cluster to another one, and then each change, until it is stopped. */
 export async function makeMirror(destination: string, options: MirrorOptions): Promise<number> {
-  const target = await destinationOptions(destination, options)
+  const optionsForDestination = await destinationOptions(destination, options)
+
+  // The first Ctrl-C lets the mirror finish its current writes. A second one exits at once.
   const stopping = new AbortController()
   const stop = (): void => stopping.abort()
   const removeSignalHandlers = onStopSignals(stop, () => process.exit(exitCodes.interrupted))
   try {
     return await withClient(options, async (from) =>
-      withClient(target, async (to) => new Mirror(from, to, options, stopping.signal).run()),
+      withClient(optionsForDestination, async (to) => new Mirror(from, to, options, stopping.signal).run()),
     )
   } finally {
     removeSignalHandlers()
   }
 }
 
-/** The header of a linearizable read, which has the cluster's ID and revision. Any key will do for that. */
-async function headerOf(client: Client): Promise<ResponseHeader> {
+/** Returns a cluster's ID and current revision, from the header of a linearizable read. Any key will do for that. */
+async function readHeader(client: Client): Promise<ResponseHeader> {
   const request = rangeOf(Uint8Array.of(0))
   const { header } = await client.ask('/etcdserverpb.KV/Range', (out) => writeRange(out, request), readRangeResponse)
   return header
 }
 
-/**
- * Copies the keys under `prefix` from one cluster to another, where they get `newPrefix` instead. It first copies all
- * keys at one revision, and then follows the source's changes from there with a watch.
- */
+/** Copies the source's keys at one revision, and then follows the source's changes from there with a watch. */
 class Mirror {
   private readonly source: Client
   private readonly destination: Client
   private readonly options: MirrorOptions
   private readonly stop: AbortSignal
-  private readonly prefix: Uint8Array
-  private readonly newPrefix: Uint8Array
-  /** How many keys were written or deleted. */
-  private changes = 0
-  /** The destination is complete up to this revision. 0 until the initial copy is done. */
-  private revision = 0
+  private readonly sourcePrefix: Uint8Array
+  private readonly destinationPrefix: Uint8Array
+  /** How many keys were written or deleted in the destination. */
+  private changesWritten = 0
+  /** The destination has everything up to this revision of the source. 0 until the initial copy is done. */
+  private mirroredRevision = 0
 
   constructor(source: Client, destination: Client, options: MirrorOptions, stop: AbortSignal) {
     const { prefix = '', destPrefix = prefix } = options
@@ -71,147 +72,175 @@ class Mirror {
     this.destination = destination
     this.options = options
     this.stop = stop
-    this.prefix = Buffer.from(prefix)
-    this.newPrefix = Buffer.from(destPrefix === false ? '' : destPrefix)
+    this.sourcePrefix = Buffer.from(prefix)
+    this.destinationPrefix = Buffer.from(destPrefix === false ? '' : destPrefix)
   }
 
   async run(): Promise<number> {
-    await this.checkDestination()
-    if (this.options.rev === undefined) await this.copyKeys()
-    else this.revision = this.options.rev - 1
+    await this.refuseMirrorIntoItself()
+
+    if (this.options.rev === undefined) await this.copyCurrentKeys()
+    else this.mirroredRevision = this.options.rev - 1
     if (this.stop.aborted) return exitCodes.interrupted
 
-    const timer = setInterval(() => void this.reportAndCheck(), reportMs)
+    const progressTimer = setInterval(() => void this.printProgressAndCheckQuorum(), progressIntervalMs)
     try {
-      await this.followChanges()
+      await this.copyChangesUntilStopped()
     } catch (error) {
-      if (error instanceof ClusterReplaced)
-        throw new CommandError(`at the source, ${error.message}. Start again without --rev, with an empty destination`)
-      if (error instanceof Compacted)
-        throw new CommandError(
-          `revision ${this.revision + 1} was compacted, so changes are lost: start again without --rev, with an empty destination`,
-        )
-      if (!(error instanceof Rejected || error instanceof Unknown)) throw error
-      error.message += `\nTo continue: --rev ${this.revision + 1}`
-      throw error
+      throw withAdviceOnRestart(error, this.mirroredRevision + 1)
     } finally {
-      clearInterval(timer)
+      clearInterval(progressTimer)
     }
 
-    await this.reportAndCheck()
+    await this.printProgressAndCheckQuorum()
     return exitCodes.ok
   }
 
-  /** Mirroring into the source's own prefix would copy the copies forever. */
-  private async checkDestination(): Promise<void> {
-    const isInsideSource = Buffer.compare(this.newPrefix.subarray(0, this.prefix.length), this.prefix) === 0
-    if (!isInsideSource) return
+  /**
+   * Throws if the copies would land in the source cluster under the mirrored prefix. The mirror would then see its own
+   * writes as changes, and copy them again forever.
+   */
+  private async refuseMirrorIntoItself(): Promise<void> {
+    const startOfCopiedKeys = this.destinationPrefix.subarray(0, this.sourcePrefix.length)
+    const areCopiesUnderSourcePrefix = Buffer.compare(startOfCopiedKeys, this.sourcePrefix) === 0
+    if (!areCopiesUnderSourcePrefix) return
 
-    // Clusters with the same initial settings have the same ID. If it is one cluster, the destination's revision must
-    // also lie between two readings of the source's.
-    const before = await headerOf(this.source)
-    const atTarget = await headerOf(this.destination).catch((error: unknown) => {
+    // Equal cluster IDs are no proof, because two clusters with the same initial settings get the same ID. So also read
+    // the destination's revision between two readings of the source's. In a single cluster, it lies between those two.
+    const before = await readHeader(this.source)
+    const between = await readHeader(this.destination).catch((error: unknown) => {
       throw atDestination(error)
     })
-    const after = await headerOf(this.source)
-    const isWithin = before.revision <= atTarget.revision && atTarget.revision <= after.revision
-    if (atTarget.clusterId === before.clusterId && isWithin)
+    const after = await readHeader(this.source)
+
+    const areRevisionsInOrder = before.revision <= between.revision && between.revision <= after.revision
+    if (between.clusterId === before.clusterId && areRevisionsInOrder)
       throw new UsageError('the destination is the same cluster: give a --prefix, and a --dest-prefix outside of it')
   }
 
-  /** Copies the current keys in pages, all at one revision. */
-  private async copyKeys(): Promise<void> {
+  /** The initial copy. It reads the keys in pages, which are all at one revision. */
+  private async copyCurrentKeys(): Promise<void> {
     let revision = 0
-    for await (const page of keyPages(this.source, this.prefix)) {
+    for await (const page of keyPages(this.source, this.sourcePrefix)) {
       revision = page.revision
-      await this.write(page.kvs.map((kv) => this.putOf(kv)))
+      await this.writeInBatches(page.kvs.map((kv) => this.putForDestination(kv)))
       if (this.stop.aborted) return
     }
-    this.revision = revision
-    this.report()
+    this.mirroredRevision = revision
+    this.printProgress()
   }
 
-  /** Copies later changes one revision at a time, so that a transaction stays atomic. */
-  private async followChanges(): Promise<void> {
-    const key = this.prefix.length === 0 ? Uint8Array.of(0) : this.prefix
-    const followed = { key, rangeEnd: prefixEnd(this.prefix), startRevision: this.revision + 1, prevKv: false }
-    for await (const changes of follow(this.source, followed, parseTime(this.options.commandTimeout), this.stop)) {
-      let batch: RequestOp[] = []
+  /** Watches the source. The events of one revision are written together, so that a transaction stays atomic. */
+  private async copyChangesUntilStopped(): Promise<void> {
+    const watched = {
+      // The API has no empty key, so the lowest possible key is a single zero byte.
+      key: this.sourcePrefix.length === 0 ? Uint8Array.of(0) : this.sourcePrefix,
+      rangeEnd: prefixEnd(this.sourcePrefix),
+      startRevision: this.mirroredRevision + 1,
+      prevKv: false,
+    }
+
+    for await (const changes of follow(this.source, watched, parseTime(this.options.commandTimeout), this.stop)) {
+      let operationsOfRevision: RequestOp[] = []
       for (const [i, event] of changes.events.entries()) {
-        batch.push(this.operationOf(event))
+        operationsOfRevision.push(this.operationForDestination(event))
+
         const { modRevision } = event.kv
         const isLastOfRevision = changes.events[i + 1]?.kv.modRevision !== modRevision
-        if (!isLastOfRevision) continue
-        await this.write(batch)
-        batch = []
-        this.revision = modRevision
+        if (isLastOfRevision) {
+          await this.writeInBatches(operationsOfRevision)
+          operationsOfRevision = []
+          this.mirroredRevision = modRevision
+        }
       }
-      this.revision = changes.revision
+
+      // The watch may have advanced past its last event, over revisions that changed only keys outside the prefix.
+      this.mirroredRevision = changes.revision
     }
   }
 
-  /** Splits the operations into transactions that etcd accepts. */
-  private async write(operations: readonly RequestOp[]): Promise<void> {
+  /** Writes the operations in one transaction, or in several if they exceed etcd's limits. */
+  private async writeInBatches(operations: readonly RequestOp[]): Promise<void> {
     let batch: RequestOp[] = []
-    let bytes = 0
+    let batchBytes = 0
     for (const operation of operations) {
-      const size = operation?.type === 'put' ? operation.key.length + operation.value.length : 0
-      const isFull = batch.length === operationsMax || bytes + size > bytesMax
-      if (batch.length > 0 && isFull) {
-        await this.transact(batch)
+      const operationBytes = operation?.type === 'put' ? operation.key.length + operation.value.length : 0
+      const wouldOverflow = batch.length === operationsPerTxnMax || batchBytes + operationBytes > bytesPerTxnMax
+      if (batch.length > 0 && wouldOverflow) {
+        await this.writeTransaction(batch)
         batch = []
-        bytes = 0
+        batchBytes = 0
       }
       batch.push(operation)
-      bytes += size
+      batchBytes += operationBytes
     }
-    if (batch.length > 0) await this.transact(batch)
+    if (batch.length > 0) await this.writeTransaction(batch)
   }
 
-  private async transact(success: readonly RequestOp[]): Promise<void> {
-    const request = { type: 'txn', compare: [], success, failure: [] } as const
+  private async writeTransaction(operations: readonly RequestOp[]): Promise<void> {
+    // A transaction without comparisons always runs its `success` branch.
+    const request = { type: 'txn', compare: [], success: operations, failure: [] } as const
+    // Restart the command's timeout, so that each transaction gets all of it.
     this.destination.startClock()
     try {
       await this.destination.change('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), readTxnResponse)
     } catch (error) {
       throw atDestination(error)
     }
-    this.changes += success.length
+    this.changesWritten += operations.length
   }
 
-  private operationOf({ isDeletion, kv }: WatchedEvent): RequestOp {
-    if (!isDeletion) return this.putOf(kv)
-    return { type: 'deleteRange', key: this.renamed(kv.key), rangeEnd: noBytes, prevKv: false }
+  private operationForDestination({ isDeletion, kv }: WatchedEvent): RequestOp {
+    if (!isDeletion) return this.putForDestination(kv)
+    return { type: 'deleteRange', key: this.destinationKey(kv.key), rangeEnd: noBytes, prevKv: false }
   }
 
-  private putOf({ key, value }: KeyValue): RequestOp {
-    return putOf(this.renamed(key), value)
+  private putForDestination({ key, value }: KeyValue): RequestOp {
+    return putOf(this.destinationKey(key), value)
   }
 
-  private renamed(key: Uint8Array): Uint8Array {
-    return Buffer.concat([this.newPrefix, key.subarray(this.prefix.length)])
+  private destinationKey(sourceKey: Uint8Array): Uint8Array {
+    return Buffer.concat([this.destinationPrefix, sourceKey.subarray(this.sourcePrefix.length)])
   }
 
   /**
-   * Reports progress, and warns if the source has no quorum. Such a source sends no changes, just like an idle one, but
-   * the destination may then be behind, and the operator must not switch clients over to it.
+   * A source member without a quorum sends no changes, so to the watch it looks just like an idle cluster. But the
+   * destination may then be behind, and the operator must not switch clients over to it. A linearizable read tells the
+   * two cases apart, because it fails without a quorum.
    */
-  private async reportAndCheck(): Promise<void> {
-    this.report()
+  private async printProgressAndCheckQuorum(): Promise<void> {
+    this.printProgress()
     this.source.startClock()
     try {
-      await headerOf(this.source)
+      await readHeader(this.source)
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
-      // Any other refusal concerns the key that was read, or a client that is closing.
+
+      // Only `unavailable` indicates a missing quorum. Other refusals are harmless here: they concern the key that was
+      // read, or a client that is closing.
       if (error.code === Code.unavailable)
         printWarning(`the destination may be stale, because no source endpoint can reach a quorum:\n${error.message}`)
     }
   }
 
-  private report(): void {
-    const { changes, revision } = this
+  private printProgress(): void {
+    const { changesWritten: changes, mirroredRevision: revision } = this
     if (this.options.json === true) printJson({ changes, revision })
     else printLine(`${changes} changes written; the destination has everything up to revision ${revision}`)
   }
+}
+
+/** Adds to the error that has ended the mirror how to go on. `nextRevision` is the first one that was not mirrored. */
+function withAdviceOnRestart(error: unknown, nextRevision: number): unknown {
+  if (error instanceof ClusterReplaced)
+    return new CommandError(`at the source, ${error.message}. Start again without --rev, with an empty destination`)
+
+  if (error instanceof Compacted) {
+    return new CommandError(
+      `revision ${nextRevision} was compacted, so changes are lost: start again without --rev, with an empty destination`,
+    )
+  }
+
+  if (error instanceof Rejected || error instanceof Unknown) error.message += `\nTo continue: --rev ${nextRevision}`
+  return error
 }

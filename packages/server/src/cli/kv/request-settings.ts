@@ -2,7 +2,10 @@ import { InvalidArgumentError } from 'commander'
 import { integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 
-/** Accepts one of these words in any letter case, as etcdctl does. */
+// The flags that determine the request of `get`, `del` or `put`. `environment: false` means that a flag cannot be set
+// by a SYNOD_* variable.
+
+/** Returns a parser that accepts one of these uppercase words in any letter case, as etcdctl does. */
 function oneOf(words: readonly string[]): (text: string) => string {
   return (text) => {
     const word = text.toUpperCase()
@@ -11,23 +14,23 @@ function oneOf(words: readonly string[]): (text: string) => string {
   }
 }
 
-const targets = ['KEY', 'VERSION', 'CREATE', 'MODIFY', 'VALUE']
-const orders = ['ASCEND', 'DESCEND']
+const sortFields = ['KEY', 'VERSION', 'CREATE', 'MODIFY', 'VALUE']
+const sortOrders = ['ASCEND', 'DESCEND']
 
-const sorting: readonly Setting[] = [
+const sortSettings: readonly Setting[] = [
   {
     flag: '--sort-by',
     argument: 'field',
-    choices: targets,
-    parse: oneOf(targets),
+    choices: sortFields,
+    parse: oneOf(sortFields),
     description: 'Field to sort by',
     environment: false,
   },
   {
     flag: '--order',
     argument: 'order',
-    choices: orders,
-    parse: oneOf(orders),
+    choices: sortOrders,
+    parse: oneOf(sortOrders),
     description: 'Sort order',
     environment: false,
   },
@@ -57,7 +60,7 @@ export const requestSettings: Readonly<Record<'get' | 'del' | 'put', readonly Se
       environment: false,
     },
     { flag: '--keys-only', description: 'Print only keys' },
-    ...sorting,
+    ...sortSettings,
   ],
   del: [...rangeSettings, { flag: '--prev-kv', description: 'Print the deleted keys and values', environment: false }],
   put: [

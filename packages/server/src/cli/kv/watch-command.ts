@@ -18,7 +18,10 @@ export interface WatchOptions extends RangeOptions {
 
 /**
  * `synod watch`: prints every change to the keys, and optionally runs a command for each, until stopped. Resumes at
- * another member if the current one fails. `words` are all positional arguments, and `afterDashes` those after `--`.
+ * another member if the current one fails.
+ *
+ * `words` are all positional arguments, and `afterDashes` is the part of them that came after `--`. For example,
+ * `watch key -- ls -l` gives the words `key ls -l`, of which `ls -l` are after the dashes.
  */
 export async function watch(
   words: readonly string[],
@@ -26,7 +29,7 @@ export async function watch(
   options: WatchOptions,
 ): Promise<never> {
   const { key, end, command } = splitArguments(words, afterDashes)
-  const followed = {
+  const watched = {
     ...intervalOf(key, end, options),
     // 0 starts with the next change.
     startRevision: options.rev ?? 0,
@@ -34,15 +37,19 @@ export async function watch(
   }
 
   return withClient(options, async (client) => {
-    for await (const { events, revision } of follow(client, followed, parseTime(options.commandTimeout))) {
+    for await (const { events, revision } of follow(client, watched, parseTime(options.commandTimeout))) {
+      // A response without events only reports the revision that the watch has reached.
       if (events.length === 0 && options.progressNotify === true) printProgress(revision, options)
+
       for (const event of events) {
-        print(event, options)
+        printEvent(event, options)
         if (command.length === 0) continue
+
         const exitCode = await runForEvent(command, event)
         if (exitCode !== exitCodes.ok) throw new CommandError(`${command.join(' ')}: exit code ${exitCode}`, exitCode)
       }
-      // Fetch no more changes than the reader of standard output can take.
+
+      // Wait until standard output has taken these lines. Otherwise a slow reader would make them pile up in memory.
       await printed()
     }
     throw new CommandError('the watch has ended')
@@ -55,26 +62,28 @@ interface WatchArguments {
   readonly command: readonly string[]
 }
 
-/**
- * The arguments after `--` are the command: `watch key -- ls`. But a key that begins with `-` must come after `--` too,
- * and then the command follows a second one: `watch -- -key -- ls`.
- */
+/** Splits the arguments into the range (a key, and perhaps an end) and the command to run. */
 function splitArguments(words: readonly string[], afterDashes: readonly string[]): WatchArguments {
+  // The usual forms: `watch key`, or `watch key -- ls`.
   const beforeDashes = words.slice(0, words.length - afterDashes.length)
   if (beforeDashes.length > 0) return watchArguments(beforeDashes, afterDashes)
 
-  const secondDashes = words.indexOf('--')
-  if (secondDashes > 0) return watchArguments(words.slice(0, secondDashes), words.slice(secondDashes + 1))
+  // A key that begins with `-` must itself come after `--`. A command then follows a second one: `watch -- -key -- ls`.
+  const secondDashesAt = words.indexOf('--')
+  if (secondDashesAt > 0) return watchArguments(words.slice(0, secondDashesAt), words.slice(secondDashesAt + 1))
+
+  // Such a key without a command: `watch -- -key`.
   return watchArguments(words, [])
 }
 
 function watchArguments(range: readonly string[], command: readonly string[]): WatchArguments {
-  const [key = '', end, ...more] = range
-  if (more.length > 0) throw new UsageError(`${more.join(' ')}: a command that runs for each change comes after --`)
+  const [key = '', end, ...surplus] = range
+  if (surplus.length > 0)
+    throw new UsageError(`${surplus.join(' ')}: a command that runs for each change comes after --`)
   return { key, end, command }
 }
 
-/** Passes the event in the same environment variables as etcdctl. */
+/** Runs the command, and returns its exit code. It gets the event in the same environment variables as with etcdctl. */
 async function runForEvent(command: readonly string[], { isDeletion, kv }: WatchedEvent): Promise<number> {
   return runChild(command, {
     ETCD_WATCH_REVISION: String(kv.modRevision),
@@ -89,7 +98,7 @@ function printProgress(revision: number, { json }: WatchOptions): void {
   else printLine(`progress notify: ${revision}`)
 }
 
-function print({ isDeletion, kv, prevKv }: WatchedEvent, options: WatchOptions): void {
+function printEvent({ isDeletion, kv, prevKv }: WatchedEvent, options: WatchOptions): void {
   if (options.json === true) {
     const previous = prevKv === undefined ? {} : { prevKv: keyValueJson(prevKv) }
     printJson({ type: isDeletion ? 'delete' : 'put', ...keyValueJson(kv), ...previous })

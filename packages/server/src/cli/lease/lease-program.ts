@@ -13,14 +13,15 @@ const ttlMax = 9_000_000_000
 const defaultTtlSeconds = 10
 
 /**
- * Adds the commands for leases, and for the locks and elections built on them. Their code is loaded only when they run.
+ * Adds the commands for leases, and for the locks and elections built on them. Each action imports the command's code
+ * only when it runs, and passes the exit code to `done`.
  */
 export function addLeaseCommands(program: Command, done: Done): void {
   const lease = program
     .command('lease')
     .description('Manage leases, which delete their keys when they expire.')
     .exitOverride()
-  const commandWithId = (name: string, description: string, settings: readonly Setting[]): Command =>
+  const addCommandWithId = (name: string, description: string, settings: readonly Setting[]): Command =>
     addCommand(lease, name, description, [...settings, ...clientSettings]).argument('<id>', 'Lease ID, in hexadecimal')
 
   addCommand(lease, 'grant', 'Create a lease that expires unless it is renewed.', clientSettings)
@@ -30,13 +31,13 @@ export function addLeaseCommands(program: Command, done: Done): void {
       done(await (await import('./lease-commands.ts')).leaseGrant(ttl, options)),
     )
 
-  commandWithId('revoke', 'Revoke a lease and delete its keys.', [])
+  addCommandWithId('revoke', 'Revoke a lease and delete its keys.', [])
     .addHelpText('after', '\nExample:\n  synod lease revoke 32695410dcc0ca06')
     .action(async (id: string, options: ClientOptions) =>
       done(await (await import('./lease-commands.ts')).leaseRevoke(id, options)),
     )
 
-  commandWithId('timetolive', 'Show the remaining time of a lease.', [
+  addCommandWithId('timetolive', 'Show the remaining time of a lease.', [
     { flag: '--keys', description: 'Also list the attached keys', environment: false },
   ])
     .addHelpText('after', '\nExample:\n  synod lease timetolive 32695410dcc0ca06 --keys')
@@ -48,7 +49,7 @@ export function addLeaseCommands(program: Command, done: Done): void {
     .addHelpText('after', '\nExample:\n  synod lease list')
     .action(async (options: ClientOptions) => done(await (await import('./lease-commands.ts')).leaseList(options)))
 
-  commandWithId('keep-alive', 'Keep renewing a lease until Ctrl-C. Uses any member that responds.', [
+  addCommandWithId('keep-alive', 'Keep renewing a lease until Ctrl-C. Uses any member that responds.', [
     { flag: '--once', description: 'Renew once and exit', environment: false },
   ])
     .addHelpText('after', '\nExample:\n  synod lease keep-alive 32695410dcc0ca06')
@@ -59,7 +60,8 @@ export function addLeaseCommands(program: Command, done: Done): void {
   addLockAndElect(program, done)
 }
 
-const ttl: Setting = {
+/** `environment: false` means that no SYNOD_* variable sets the flag. */
+const ttlSetting: Setting = {
   flag: '--ttl',
   argument: 'seconds',
   fallback: defaultTtlSeconds,
@@ -69,7 +71,7 @@ const ttl: Setting = {
 }
 
 function addLockAndElect(program: Command, done: Done): void {
-  addCommand(program, 'lock', 'Hold a lock while a command runs, or until Ctrl-C.', [ttl, ...clientSettings])
+  addCommand(program, 'lock', 'Hold a lock while a command runs, or until Ctrl-C.', [ttlSetting, ...clientSettings])
     .argument('<name>')
     .argument('[command...]', 'Command to run. Put it after -- if it has flags')
     .addHelpText(
@@ -96,7 +98,7 @@ Examples:
       description: 'Do not campaign. Print the current leader and each later one',
       environment: false,
     },
-    ttl,
+    ttlSetting,
     ...clientSettings,
   ])
     .argument('<election>')

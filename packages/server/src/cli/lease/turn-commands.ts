@@ -13,7 +13,8 @@ import type { ClientOptions } from '../client.ts'
 import { named, printBytes, printError, printJson, reader } from '../../terminal/output.ts'
 import { onStopSignals, stopSignals } from '../../terminal/stop-signals.ts'
 
-// The client renews leases in a thread, whose program it looks for on the disk. A single executable must supply it.
+// The client renews leases in a worker thread, and normally finds that thread's program as a file on the disk. Synod's
+// single executable has no such file, so it tells the client how to get the copy that is embedded in it.
 if (isExecutable()) renewalProgram.find = () => threadProgram(new URL('renewal-worker.cjs', import.meta.url)).href
 
 export interface TurnCommandOptions extends ClientOptions {
@@ -22,6 +23,7 @@ export interface TurnCommandOptions extends ClientOptions {
 }
 
 export interface ElectOptions extends TurnCommandOptions {
+  /** Only observe the election, without being a candidate. */
   readonly listen?: boolean
 }
 
@@ -32,8 +34,10 @@ export async function lock(name: string, command: readonly string[], options: Tu
 
 /** Waits until this process is elected, and remains the leader until it is stopped. */
 export async function elect(name: string, proposal: string | undefined, options: ElectOptions): Promise<number> {
-  if (options.listen === true) return listen(name, options)
-  return holdTurn(name, new TextEncoder().encode(proposal ?? ''), [], options)
+  if (options.listen === true) return printLeaders(name, options)
+
+  const noCommand: string[] = []
+  return holdTurn(name, new TextEncoder().encode(proposal ?? ''), noCommand, options)
 }
 
 const exitNow = (): never => process.exit(exitCodes.interrupted)
@@ -41,6 +45,14 @@ const exitNow = (): never => process.exit(exitCodes.interrupted)
 /**
  * Waits for the turn, and keeps it until `command` exits. Without a command, keeps it until a stop signal. `value` is
  * stored in the key: a candidate's proposal, or nothing for a lock.
+ *
+ * What a stop signal, such as Ctrl-C, does depends on the phase:
+ *
+ * - While waiting, or holding the turn without a command: it releases the lease, and ends this process.
+ * - While the command runs: it is forwarded to the command.
+ * - After the command has exited: it is ignored, so that it cannot interrupt the release of the lease.
+ *
+ * In the first and the last phase, a second signal exits at once.
  */
 async function holdTurn(
   name: string,
@@ -51,43 +63,49 @@ async function holdTurn(
   const stopping = new AbortController()
   const stop = (): void => stopping.abort()
 
-  // If the reader of standard output exits, release the lock instead of exiting with it held.
+  // Normally, the program exits as soon as its standard output is closed, as in `synod lock a | head -1`. That would
+  // leave the lock held. So turn that off, and treat a closed output like a stop signal.
   reader.needed = false
   process.stdout.once('error', stop)
   let removeSignalHandlers = onStopSignals(stop, exitNow)
 
-  const timeout = parseTime(options.commandTimeout)
+  const timeoutMs = parseTime(options.commandTimeout)
   return withClient(options, async (client) => {
     const leases = new Leases(client)
     const lease = await leases.grant(options.ttl, stopping.signal).catch((error: unknown) => {
-      if (!stopping.signal.aborted) throw error
+      if (stopping.signal.aborted) return undefined
+      throw error
     })
-    // A stop signal arrived before the lease was granted.
     if (lease === undefined) {
+      // A stop signal arrived before the lease was granted.
       leases.close()
       return exitCodes.interrupted
     }
 
-    // The wait for the turn may take any time, so the command timeout now limits only a failover (`patience`).
+    // The wait for the turn may take any time, so the command as a whole no longer has a deadline. The timeout now only
+    // limits how long it may take to find another member if the current one fails.
     client.stopClock()
     try {
-      const turn = await takeTurn(client, lease, { name, value, patience: timeout, stop: stopping.signal })
-      // A stop signal arrived during the wait.
-      if (turn === undefined) return exitCodes.interrupted
+      const turn = await takeTurn(client, lease, { name, value, patience: timeoutMs, stop: stopping.signal })
+      const wasStoppedWhileWaiting = turn === undefined
+      if (wasStoppedWhileWaiting) return exitCodes.interrupted
 
+      // The lease's signal aborts if the lease may have expired. Another process may then have the turn.
+      const turnLost = lease.signal
       if (command.length === 0) {
-        print({ ...turn, value }, options)
-        // `lease.signal` aborts if the lease may have expired, and the turn with it.
-        await untilAnyAborts(stopping.signal, lease.signal)
-        lease.signal.throwIfAborted()
+        printHolder({ ...turn, value }, options)
+        await untilAnyAborts(stopping.signal, turnLost)
+        turnLost.throwIfAborted()
         return exitCodes.ok
       }
 
-      lease.signal.throwIfAborted()
-      // While the command runs, signals are forwarded to it. Afterwards, one signal must not interrupt the release.
+      turnLost.throwIfAborted()
+      // `runUnderLock` installs its own handlers, which forward signals to the command.
       removeSignalHandlers()
-      const exitCode = await runUnderLock(command, turn, lease.signal)
-      removeSignalHandlers = onStopSignals(() => undefined, exitNow)
+      const exitCode = await runUnderLock(command, turn, turnLost)
+
+      const ignoreSignal = (): void => undefined
+      removeSignalHandlers = onStopSignals(ignoreSignal, exitNow)
       return exitCode
     } finally {
       await release(lease)
@@ -110,7 +128,7 @@ async function release(lease: Lease): Promise<void> {
   }
 }
 
-/** Runs the command with the variables that etcdctl sets, and terminates it if the lock may have been lost. */
+/** Runs the command with the variables that etcdctl sets, and terminates it if `lost` aborts. Returns its exit code. */
 async function runUnderLock(command: readonly string[], { key, revision }: Turn, lost: AbortSignal): Promise<number> {
   const variables = { ETCD_LOCK_KEY: new TextDecoder().decode(key), ETCD_LOCK_REV: String(revision) }
   const child = runChild(command, variables)
@@ -119,10 +137,12 @@ async function runUnderLock(command: readonly string[], { key, revision }: Turn,
     child.kill('SIGTERM')
   }
 
-  // A terminal sends Ctrl-C to the command itself.
   const isTerminal = process.stdin.isTTY || process.stderr.isTTY
   const forward = (signal: NodeJS.Signals): void => {
-    if (signal !== 'SIGINT' || !isTerminal) child.kill(signal)
+    // A terminal sends Ctrl-C (SIGINT) to the command as well. If it were forwarded too, the command would get it
+    // twice.
+    const hasChildReceivedIt = signal === 'SIGINT' && isTerminal
+    if (!hasChildReceivedIt) child.kill(signal)
   }
   for (const signal of stopSignals) process.on(signal, forward)
   lost.addEventListener('abort', terminate)
@@ -141,16 +161,17 @@ async function untilAnyAborts(...signals: readonly AbortSignal[]): Promise<void>
   await new Promise((resolve) => any.addEventListener('abort', resolve))
 }
 
-function print({ key, value, revision }: Holder, { json }: ClientOptions): void {
+function printHolder({ key, value, revision }: Holder, { json }: ClientOptions): void {
   if (json === true) printJson({ ...named('key', key), ...named('value', value), revision })
   else printBytes(key, value)
 }
 
-/** Prints the current leader and each later one. */
-async function listen(name: string, options: ElectOptions): Promise<never> {
+/** `synod elect --listen`: prints the current leader and each later one. */
+async function printLeaders(name: string, options: ElectOptions): Promise<never> {
   return withClient(options, async (client) => {
+    // This goes on until the process is stopped, so the command as a whole has no deadline.
     client.stopClock()
-    for await (const holder of holders(client, name, parseTime(options.commandTimeout))) print(holder, options)
+    for await (const holder of holders(client, name, parseTime(options.commandTimeout))) printHolder(holder, options)
     throw new CommandError('the watch has ended')
   })
 }

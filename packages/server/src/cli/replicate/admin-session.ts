@@ -14,11 +14,11 @@ export interface AdminOptions extends ClientTlsOptions {
   readonly json?: boolean
 }
 
-const advice =
+const adviceIfNoneResponds =
   '--endpoints must name the `clients` address of a running member of replicate(). ' +
   "If it uses TLS, pass a member's ca.crt, peer.crt and peer.key as --cacert, --cert and --key."
 
-/** The endpoints that responded. Those that are ready come first. */
+/** The connections to the members that responded: at least one. Members that are ready come first. */
 export type Connections = readonly [AdminConnection, ...AdminConnection[]]
 
 /** Runs one command with connections to the members in `--endpoints`, and always closes them. */
@@ -30,15 +30,19 @@ export async function withMembers<Result>(
   const timeout = parseTime(options.dialTimeout)
   if (timeout === 0) throw new UsageError('--dial-timeout must be greater than 0')
 
+  // Connect to all endpoints at once. It is enough if some of them respond.
   const attempts = await Promise.allSettled(
     addressesOf(options, tls !== undefined).map(async (address) => connectAdmin(address, { tls, timeout })),
   )
-  const members = attempts.flatMap((attempt) => (attempt.status === 'fulfilled' ? attempt.value : []))
-  const failures = attempts.flatMap((attempt) => (attempt.status === 'rejected' ? messageOf(attempt.reason) : []))
+  const members = attempts.filter((attempt) => attempt.status === 'fulfilled').map(({ value }) => value)
+  const failures = attempts
+    .filter((attempt) => attempt.status === 'rejected')
+    .map((attempt) => messageOf(attempt.reason))
 
   try {
-    const [first, ...others] = members.toSorted((a, b) => Number(isReady(b)) - Number(isReady(a)))
-    if (first === undefined) throw new CommandError([...failures, advice].join('\n'))
+    const readyFirst = [...members.filter(isReady), ...members.filter((member) => !isReady(member))]
+    const [first, ...others] = readyFirst
+    if (first === undefined) throw new CommandError([...failures, adviceIfNoneResponds].join('\n'))
     if (others.some(({ cluster }) => cluster !== first.cluster)) {
       const found = members.map(({ status, cluster }) => `${status.member} in ${cluster}`)
       throw new CommandError(`--endpoints names members of different clusters: ${found.join(', ')}`)
@@ -47,6 +51,7 @@ export async function withMembers<Result>(
     for (const failure of failures) printWarning(failure)
     return await use([first, ...others])
   } catch (error) {
+    // These are the library's errors for a failed call. As a `CommandError`, they are printed as a plain message.
     if (!(error instanceof Rejected || error instanceof Unknown)) throw error
     throw new CommandError(error.message, exitCodes.failed, { cause: error })
   } finally {
@@ -54,6 +59,7 @@ export async function withMembers<Result>(
   }
 }
 
+/** Whether the member reported no problem when the connection was opened. */
 export function isReady({ status }: AdminConnection): boolean {
   return status.problem === undefined
 }
@@ -68,12 +74,14 @@ function tlsOf(options: AdminOptions): Record<'ca' | 'cert' | 'key', string> | u
   return { ca, cert, key }
 }
 
-/** The endpoints as host:port. Throws if a URL's scheme contradicts the presence of certificates. */
+/** The endpoints as host:port. Throws for an https URL without certificates, and for an http URL with them. */
 function addressesOf({ endpoints }: AdminOptions, hasTls: boolean): string[] {
-  return parseAddresses(endpoints, '--endpoints', hasTls ? 'https' : 'http').map(({ url, secure }) => {
-    if (secure === hasTls) return url.replace(/^https?:\/\//, '')
-    throw new UsageError(
-      `--endpoints: ${url} ${secure ? 'needs --cacert, --cert and --key' : 'is plaintext, but certificates are given'}`,
-    )
+  const defaultScheme = hasTls ? 'https' : 'http'
+  return parseAddresses(endpoints, '--endpoints', defaultScheme).map(({ url, secure }) => {
+    if (secure !== hasTls) {
+      const mismatch = secure ? 'needs --cacert, --cert and --key' : 'is plaintext, but certificates are given'
+      throw new UsageError(`--endpoints: ${url} ${mismatch}`)
+    }
+    return url.replace(/^https?:\/\//, '')
   })
 }

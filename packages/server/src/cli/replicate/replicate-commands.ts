@@ -15,105 +15,122 @@ import { statusText } from './status-text.ts'
 
 export interface AddOptions extends AdminOptions {
   readonly nonVoting?: boolean
+  /** With PBFT: the path of a file with the new member's public key. */
   readonly publicKey?: string
 }
 
 export async function status(options: AdminOptions): Promise<number> {
-  const reported = await withMembers(options, statusOf)
-  print(options, reported, statusText(reported))
-  return reported.problem === null ? exitCodes.ok : exitCodes.failed
+  const clusterStatus = await withMembers(options, fetchStatus)
+  printResult(options, clusterStatus, statusText(clusterStatus))
+  return clusterStatus.problem === null ? exitCodes.ok : exitCodes.failed
 }
 
 export async function add(name: string, address: string, options: AddOptions): Promise<number> {
   const votes = options.nonVoting !== true
-  const key = options.publicKey === undefined ? {} : { publicKey: readPublicKey(options.publicKey) }
-  const before = await change('add', { name, address, votes, ...key }, options)
+  const keyField = options.publicKey === undefined ? {} : { publicKey: readPublicKey(options.publicKey) }
+  const statusBefore = await changeCluster('add', { name, address, votes, ...keyField }, options)
 
-  // The options that the new member must pass to `replicate()`.
-  const all = [...before.members, { name, address }]
-  const members = Object.fromEntries(all.map((member) => [member.name, member.address]))
-  const startOptions = { node: name, join: true, members }
+  // Tell the operator which options the new member must pass to `replicate()`.
+  const allMembers = [...statusBefore.members, { name, address }]
+  const addressByName = Object.fromEntries(allMembers.map((member) => [member.name, member.address]))
+  const startOptions = { node: name, join: true, members: addressByName }
   const advice = `Start it with an empty data directory, and these options:\n${JSON.stringify(startOptions)}`
-  return print(options, startOptions, `Member ${name} added. ${advice}`)
+  printResult(options, startOptions, `Member ${name} added. ${advice}`)
+  return exitCodes.ok
 }
 
 export async function promote(name: string, options: AdminOptions): Promise<number> {
-  await change('promote', { name }, options)
-  return print(options, { promoted: name }, `Member ${name} promoted`)
+  await changeCluster('promote', { name }, options)
+  printResult(options, { promoted: name }, `Member ${name} promoted`)
+  return exitCodes.ok
 }
 
 export async function remove(name: string, options: AdminOptions): Promise<number> {
-  await change('remove', { name }, options)
-  return print(options, { removed: name }, `Member ${name} removed`)
+  await changeCluster('remove', { name }, options)
+  printResult(options, { removed: name }, `Member ${name} removed`)
+  return exitCodes.ok
 }
 
+/** Makes an upgrade of Synod final, so that the members can no longer return to the earlier release. */
 export async function finalize(options: AdminOptions): Promise<number> {
-  await change('finalize', {}, options)
-  return print(options, { finalized: true }, 'The upgrade is finalized')
+  await changeCluster('finalize', {}, options)
+  printResult(options, { finalized: true }, 'The upgrade is finalized')
+  return exitCodes.ok
 }
 
 export async function backup(file: string, options: AdminOptions): Promise<number> {
   if (file === '') throw new UsageError('the name of the backup file is empty')
+
   return withMembers(options, async (members) => {
+    // Members that are ready come first in the list.
     const [source] = members
-    const bytes = await interruptible(members, 'nothing was saved', async (signal) =>
+    const download = async (signal: AbortSignal): Promise<number> =>
       saveBackup(file, source.stream('backup') as AsyncIterable<Uint8Array>, signal).catch((cause: unknown) => {
         throw new CommandError(`nothing was saved: ${messageOf(cause)}`, exitCodes.failed, { cause })
-      }),
-    )
-    return print(options, { file, bytes, member: source.status.member }, `Backup saved at ${file} (${size(bytes)})`)
+      })
+    const bytes = await runUntilCtrlC(members, 'nothing was saved', download)
+
+    printResult(options, { file, bytes, member: source.status.member }, `Backup saved at ${file} (${size(bytes)})`)
+    return exitCodes.ok
   })
 }
 
-/** Prints the result as JSON or as text, and returns the exit code for success. */
-function print({ json }: AdminOptions, value: object, text: string): number {
-  if (json === true) printJson(value)
-  else printLine(text)
-  return exitCodes.ok
+function printResult({ json }: AdminOptions, asJson: object, asText: string): void {
+  if (json === true) printJson(asJson)
+  else printLine(asText)
 }
 
-async function statusOf([member]: Connections): Promise<ClusterStatus> {
+/** Asks the first member, which reports on the whole cluster. */
+async function fetchStatus([member]: Connections): Promise<ClusterStatus> {
   return (await member.call('status')) as ClusterStatus
 }
 
-/** Requests a change, from one member or with PBFT from all. Returns the status before the change. */
-async function change(
+const unknownOutcomeAdvice = 'the change may still be made: check with `synod replicate status`'
+
+/** Requests a change to the cluster, and waits until it is made. Returns the cluster's status before the change. */
+async function changeCluster(
   operation: string,
   input: Readonly<Record<string, unknown>>,
   options: AdminOptions,
 ): Promise<ClusterStatus> {
-  const unknownOutcomeAdvice = 'the change may still be made: check with `synod replicate status`'
   return withMembers(options, async (members) => {
-    const before = await statusOf(members)
+    const statusBefore = await fetchStatus(members)
 
-    // Prefer a member other than the one that is changed, because a member that is removed may stop before it responds.
-    const preferred = members.find((member) => isReady(member) && member.status.member !== input['name']) ?? members[0]
-    const asked = reportedFaultModel(before.engine).isByzantine ? members : [preferred]
-
-    // If all fail, an unknown outcome takes precedence over rejections.
-    const throwWorst = ({ errors }: AggregateError): never => {
-      const unknown = errors.find((error) => error instanceof Unknown)
-      if (unknown === undefined) throw errors[0]
-      throw new CommandError(`${unknown.message}\n${unknownOutcomeAdvice}`, exitCodes.unknown)
-    }
-    await interruptible(members, unknownOutcomeAdvice, async () =>
-      Promise.any(asked.map(async (member) => member.call(operation, input))).catch(throwWorst),
+    // With PBFT, no single member is trusted, so a quorum must receive the request. Other engines need just one member.
+    const { isByzantine } = reportedFaultModel(statusBefore.engine)
+    const recipients = isByzantine ? members : [chooseRecipient(members, input['name'])]
+    await runUntilCtrlC(members, unknownOutcomeAdvice, async () =>
+      Promise.any(recipients.map(async (member) => member.call(operation, input))).catch(throwMostSerious),
     )
 
-    // The change is made, so a failure to print the result must not be reported as "not applied".
+    // The change is made. This flag keeps a later failure to print the result from exiting with "not applied".
     reader.waitsForWrite = true
-    return before
+    return statusBefore
   })
 }
 
+/** Prefers a ready member other than the one that is changed, because a removed member may stop before it responds. */
+function chooseRecipient(members: Connections, changedName: unknown): Connections[number] {
+  return members.find((member) => isReady(member) && member.status.member !== changedName) ?? members[0]
+}
+
+/** All recipients have failed. If one outcome is unknown, the change may still be made, so that error comes first. */
+function throwMostSerious({ errors }: AggregateError): never {
+  const unknown = errors.find((error) => error instanceof Unknown)
+  if (unknown === undefined) throw errors[0]
+  throw new CommandError(`${unknown.message}\n${unknownOutcomeAdvice}`, exitCodes.unknown)
+}
+
 /**
- * Runs `work`. Ctrl-C closes the connections, so that it fails and cleans up. `consequence` ends that error message.
+ * Runs `work`. Ctrl-C aborts its signal and closes the connections, so that `work` fails and can clean up. The user
+ * then sees "interrupted:", followed by `consequence`.
  */
-async function interruptible<Result>(
+async function runUntilCtrlC<Result>(
   members: Connections,
   consequence: string,
   work: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
+  // An `Interruption` listens for Ctrl-C until it is released, and then calls the function given to `endBy`.
   const interruption = new Interruption()
   const controller = new AbortController()
   interruption.endBy(() => {

@@ -5,10 +5,11 @@ import type { AdminOptions } from './admin-session.ts'
 import type * as Commands from './replicate-commands.ts'
 import type * as TimerCommands from './timer-commands.ts'
 
+// The commands' code is loaded only when one of them runs.
 const loadTimerCommands = async (): Promise<typeof TimerCommands> => import('./timer-commands.ts')
 const loadCommands = async (): Promise<typeof Commands> => import('./replicate-commands.ts')
 
-const settings: readonly Setting[] = [
+const commonSettings: readonly Setting[] = [
   {
     flag: '--endpoints',
     argument: 'addresses',
@@ -37,70 +38,118 @@ const memberAddSettings: readonly Setting[] = [
   },
 ]
 
-const consentHelp = 'With PBFT, the request goes to every endpoint, and a quorum of the members\nmust receive it.'
+const pbftHelp = 'With PBFT, the request goes to every endpoint, and a quorum of the members\nmust receive it.'
 const unknownTimerHelp = 'The exit code is 1 if a name is not found. The other timers are still changed.'
 
-/** Adds the commands for the cluster of a program that calls `replicate()`. */
+/** Adds the commands for the cluster of a program that calls `replicate()`. Each passes its exit code to `done`. */
 export function addReplicateCommands(program: Command, done: Done): void {
   const group = program
     .command('replicate')
     .description('Operate the cluster of a program that uses replicate().')
     .exitOverride()
-  // The first word of `example` is the subcommand's name.
-  const subcommand = (example: string, description: string, help: string, more: readonly Setting[] = []): Command =>
-    addCommand(group, example.replace(/ .*/, ''), description, [...more, ...settings]).addHelpText(
-      'after',
-      `\n${help}\n\nExample:\n  synod replicate ${example} --endpoints 127.0.0.1:7101`,
-    )
+  addClusterCommands(group, done)
+  addTimerCommands(group, done)
+}
 
-  subcommand(
-    'status',
-    'Show the members, their health and the state of an upgrade.',
-    'The first endpoint that is ready reports on all members. The exit code is 1 if\nnone is ready.',
-  ).action(async (options: AdminOptions) => done(await (await loadCommands()).status(options)))
+interface Subcommand {
+  readonly name: string
+  readonly description: string
+  /** The text after the list of flags in `--help`. */
+  readonly help: string
+  /** The arguments for the example in `--help`. */
+  readonly exampleArguments?: readonly string[]
+  /** The flags that it has besides `commonSettings`. */
+  readonly ownSettings?: readonly Setting[]
+}
 
-  subcommand('add d 127.0.0.1:7004', 'Add a member. Then start it with `join: true`.', consentHelp, memberAddSettings)
+function addSubcommand(group: Command, subcommand: Subcommand): Command {
+  const { name, description, help, exampleArguments = [], ownSettings = [] } = subcommand
+  const example = [name, ...exampleArguments].join(' ')
+  return addCommand(group, name, description, [...ownSettings, ...commonSettings]).addHelpText(
+    'after',
+    `\n${help}\n\nExample:\n  synod replicate ${example} --endpoints 127.0.0.1:7101`,
+  )
+}
+
+function addClusterCommands(group: Command, done: Done): void {
+  addSubcommand(group, {
+    name: 'status',
+    description: 'Show the members, their health and the state of an upgrade.',
+    help: 'The first endpoint that is ready reports on all members. The exit code is 1 if\nnone is ready.',
+  }).action(async (options: AdminOptions) => done(await (await loadCommands()).status(options)))
+
+  addSubcommand(group, {
+    name: 'add',
+    description: 'Add a member. Then start it with `join: true`.',
+    help: pbftHelp,
+    exampleArguments: ['d', '127.0.0.1:7004'],
+    ownSettings: memberAddSettings,
+  })
     .argument('<name>')
     .argument('<address>', 'Its address in the option `members`, as host:port')
     .action(async (name: string, address: string, options: Commands.AddOptions) =>
       done(await (await loadCommands()).add(name, address, options)),
     )
 
-  subcommand('promote d', 'Make a non-voting member a voter.', consentHelp)
+  addSubcommand(group, {
+    name: 'promote',
+    description: 'Make a non-voting member a voter.',
+    help: pbftHelp,
+    exampleArguments: ['d'],
+  })
     .argument('<name>')
     .action(async (name: string, options: AdminOptions) => done(await (await loadCommands()).promote(name, options)))
 
-  subcommand('remove d', 'Remove a member. It stops, and cannot rejoin with its data.', consentHelp)
+  addSubcommand(group, {
+    name: 'remove',
+    description: 'Remove a member. It stops, and cannot rejoin with its data.',
+    help: pbftHelp,
+    exampleArguments: ['d'],
+  })
     .argument('<name>')
     .action(async (name: string, options: AdminOptions) => done(await (await loadCommands()).remove(name, options)))
 
-  subcommand(
-    'backup bank.backup',
-    'Save a backup on this machine.',
-    'The backup has every command that was acknowledged before it began. The file is\nreplaced only once the backup is verified. Restore it with restoreFromBackup().',
-  )
+  addSubcommand(group, {
+    name: 'backup',
+    description: 'Save a backup on this machine.',
+    help: 'The backup has every command that was acknowledged before it began. The file is\nreplaced only once the backup is verified. Restore it with restoreFromBackup().',
+    exampleArguments: ['bank.backup'],
+  })
     .argument('<file>')
     .action(async (file: string, options: AdminOptions) => done(await (await loadCommands()).backup(file, options)))
 
-  subcommand(
-    'finalize',
-    'Finalize a Synod upgrade that `holdUpgrade` has kept reversible. This cannot be undone.',
-    consentHelp,
-  ).action(async (options: AdminOptions) => done(await (await loadCommands()).finalize(options)))
+  addSubcommand(group, {
+    name: 'finalize',
+    description: 'Finalize a Synod upgrade that `holdUpgrade` has kept reversible. This cannot be undone.',
+    help: pbftHelp,
+  }).action(async (options: AdminOptions) => done(await (await loadCommands()).finalize(options)))
+}
 
-  subcommand(
-    'timers',
-    'List the timers that have failed, or wait for a missing command.',
-    'It shows the oldest 1,000 of each kind.',
-  ).action(async (options: AdminOptions) => done(await (await loadTimerCommands()).list(options)))
+/** A timer runs one of the application's commands at a given time. These subcommands handle those that could not. */
+function addTimerCommands(group: Command, done: Done): void {
+  addSubcommand(group, {
+    name: 'timers',
+    description: 'List the timers that have failed, or wait for a missing command.',
+    help: 'It shows the oldest 1,000 of each kind.',
+  }).action(async (options: AdminOptions) => done(await (await loadTimerCommands()).list(options)))
 
-  subcommand('retry-timers hold:7A', 'Make failed timers due again.', unknownTimerHelp)
+  addSubcommand(group, {
+    name: 'retry-timers',
+    description: 'Make failed timers due again.',
+    help: unknownTimerHelp,
+    exampleArguments: ['hold:7A'],
+  })
     .argument('<names...>')
     .action(async (names: string[], options: AdminOptions) =>
       done(await (await loadTimerCommands()).change('retryTimers', names, options)),
     )
 
-  subcommand('drop-timers hold:7A', 'Delete failed or waiting timers.', unknownTimerHelp)
+  addSubcommand(group, {
+    name: 'drop-timers',
+    description: 'Delete failed or waiting timers.',
+    help: unknownTimerHelp,
+    exampleArguments: ['hold:7A'],
+  })
     .argument('<names...>')
     .action(async (names: string[], options: AdminOptions) =>
       done(await (await loadTimerCommands()).change('dropTimers', names, options)),

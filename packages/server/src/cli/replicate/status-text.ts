@@ -1,7 +1,10 @@
 import type { ClusterStatus } from 'synod/internal/replicate/admin'
 import { table } from '../../terminal/output.ts'
 
-/** The output of `synod replicate status`. */
+/**
+ * The output of `synod replicate status`: a table of the members, and then a few lines about the whole cluster. The
+ * "machine version" is the version of the application's state machine, as opposed to the release of Synod.
+ */
 export function statusText(status: ClusterStatus): string {
   const { cluster, engine, machineVersion, reportedBy, problem, leader } = status
   const roleOf = (name: string, votes: boolean): string => {
@@ -22,7 +25,7 @@ export function statusText(status: ClusterStatus): string {
     '',
     `cluster ${cluster} with ${engine}, machine version ${machineVersion}, as ${reportedBy} sees it`,
     ...(problem === null ? [] : [`${reportedBy} is not ready: ${problem}`]),
-    ...switchLines(status),
+    ...blockedSwitchLines(status),
     ...timerLines(status),
     toleranceText(status),
     upgradeText(status),
@@ -35,12 +38,13 @@ function upgradeText({ upgrade }: ClusterStatus): string {
 }
 
 /** A line if the members cannot yet switch to a new version of the application's state machine. */
-function switchLines({ blockedSwitch }: ClusterStatus): string[] {
+function blockedSwitchLines({ blockedSwitch }: ClusterStatus): string[] {
   if (blockedSwitch === null) return []
   const { version, failed, reason } = blockedSwitch
   return [`the switch to machine version ${version} ${failed ? 'has failed' : 'is waiting'}: ${reason}`]
 }
 
+/** A line if some of the application's timers could not run their command. */
 function timerLines({ timers }: ClusterStatus): string[] {
   if (timers === undefined || timers.failed + timers.waiting === 0) return []
   return [`timers: ${timers.failed} failed, ${timers.waiting} waiting for a command; see \`synod replicate timers\``]
@@ -49,5 +53,6 @@ function timerLines({ timers }: ClusterStatus): string[] {
 /** `tolerance` is the number of voters that may still fail. If it is negative, that many are missing for a quorum. */
 function toleranceText({ tolerance }: ClusterStatus): string {
   if (tolerance < 0) return `a quorum needs ${-tolerance} more ${tolerance === -1 ? 'voter' : 'voters'}`
-  return `the cluster tolerates ${tolerance === 0 ? 'no' : tolerance} ${tolerance === 1 ? 'failure' : 'failures'}`
+  if (tolerance === 0) return 'the cluster tolerates no failures'
+  return `the cluster tolerates ${tolerance} ${tolerance === 1 ? 'failure' : 'failures'}`
 }

@@ -4,13 +4,18 @@ import { CommandError, exitCodes } from '../../base/exit.ts'
 import { printJson, printLine, printWarning, reader, table } from '../../terminal/output.ts'
 import { withMembers, type AdminOptions } from './admin-session.ts'
 
-/** `synod replicate timers`: lists the timers that have failed, or that wait for a missing command. */
+// In `replicate()`, a timer runs one of the application's commands at a given time. A timer has "failed" if that
+// command has thrown, and it is "waiting" if the state machine lacks the command. An operator can list, retry or drop
+// such timers.
+
+/** `synod replicate timers`: lists the failed and the waiting timers. */
 export async function list(options: AdminOptions): Promise<number> {
   const { timers, status } = await withMembers(options, async ([member]) => ({
     timers: (await member.call('timers')) as ListedTimer[],
     status: (await member.call('status')) as ClusterStatus,
   }))
 
+  // Earlier releases do not keep failed timers. Until an upgrade from one is finalized, the list therefore lacks them.
   if (status.timers?.keepsFailed === false)
     printWarning(
       'the cluster drops timers that fail until its upgrade is finalized: look for them in the members’ logs',
@@ -32,14 +37,14 @@ function timersText(timers: readonly ListedTimer[]): string {
   return table([['NAME', 'STATE', 'TIME', 'COMMAND', 'ERROR'], ...rows])
 }
 
-/** The words with which each operation is reported. */
+/** The words with which the result of each operation is reported. */
 const wording = {
   retryTimers: {
-    done: 'retried',
-    candidates: 'failed',
-    advice: '. A waiting timer needs no retry, but its command on all members',
+    pastTense: 'retried',
+    eligibleStates: 'failed',
+    hintIfNotFound: '. A waiting timer needs no retry, but its command on all members',
   },
-  dropTimers: { done: 'dropped', candidates: 'failed or waiting', advice: '' },
+  dropTimers: { pastTense: 'dropped', eligibleStates: 'failed or waiting', hintIfNotFound: '' },
 } as const
 
 /** `synod replicate retry-timers` and `drop-timers`. Exits with 1 if one of the names is not found. */
@@ -48,22 +53,24 @@ export async function change(
   names: readonly string[],
   options: AdminOptions,
 ): Promise<number> {
-  const { done, candidates, advice } = wording[operation]
+  const { pastTense, eligibleStates, hintIfNotFound } = wording[operation]
   const changedNames = (await withMembers(options, async ([member]) =>
-    member.call(operation, { names }).catch(explainUnknown),
+    member.call(operation, { names }).catch(rethrowWithAdvice),
   )) as string[]
-  // The change is made, so a failure to print the result must not be reported as "not applied".
+  // The change is made. This flag keeps a later failure to print the result from exiting with "not applied".
   reader.waitsForWrite = true
 
-  const missing = names.filter((name) => !changedNames.includes(name))
-  for (const name of missing) printWarning(`no ${candidates} timer is named ${JSON.stringify(name)}${advice}`)
+  const notFound = names.filter((name) => !changedNames.includes(name))
+  for (const name of notFound)
+    printWarning(`no ${eligibleStates} timer is named ${JSON.stringify(name)}${hintIfNotFound}`)
 
-  if (options.json === true) printJson({ [done]: changedNames })
-  else printLine(`${changedNames.length} ${changedNames.length === 1 ? 'timer' : 'timers'} ${done}`)
-  return missing.length === 0 ? exitCodes.ok : exitCodes.failed
+  if (options.json === true) printJson({ [pastTense]: changedNames })
+  else printLine(`${changedNames.length} ${changedNames.length === 1 ? 'timer' : 'timers'} ${pastTense}`)
+  return notFound.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 
-function explainUnknown(error: unknown): never {
+/** If the outcome of the change is unknown, as after a timeout, tells the user how to find it out. */
+function rethrowWithAdvice(error: unknown): never {
   if (!(error instanceof Unknown)) throw error
   const advice = 'the change may still be made: check with `synod replicate timers`'
   throw new CommandError(`${error.message}\n${advice}`, exitCodes.unknown)

@@ -7,8 +7,9 @@ import { startSettings } from '../../config/start-settings.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 
 /**
- * Applies a member's `--config-file` to a command that has only some of its settings. The whole file is checked, and
- * flags and environment variables take precedence, as in `synod start`.
+ * Lets a command such as `synod snapshot restore` take its options from a member's `--config-file`. The command has
+ * only some of a member's settings, but the whole file is checked. As in `synod start`, flags and environment variables
+ * take precedence over the file.
  */
 export function applyMemberConfigFile(command: Command): void {
   const { configFile } = command.opts<StartOptions>()
@@ -16,13 +17,15 @@ export function applyMemberConfigFile(command: Command): void {
 
   // Read the file into a stand-in for `synod start`, which knows all of a member's settings.
   const startCommand = addEtcdFlags(addSettings(new Command(), startSettings))
-  const { faults } = applyConfigFile(startCommand, configFile)
-  if (faults.length > 0) throw errorInFile(configFile, faults)
+  const { faults: mistakes } = applyConfigFile(startCommand, configFile)
+  if (mistakes.length > 0) throw errorInFile(configFile, mistakes)
 
-  // Copy the file's values for the options that this command has, and that were not given in another way.
+  // Copy the file's values to this command. commander records the source of each value: a flag, a variable, the
+  // configuration file or the default.
   for (const key of command.options.map((option) => option.attributeName())) {
-    const isUnset = (command.getOptionValueSource(key) ?? 'default') === 'default'
-    if (isUnset && startCommand.getOptionValueSource(key) === 'config')
-      command.setOptionValueWithSource(key, startCommand.getOptionValue(key), 'config')
+    const source = command.getOptionValueSource(key)
+    const isUnset = source === undefined || source === 'default'
+    const isInFile = startCommand.getOptionValueSource(key) === 'config'
+    if (isUnset && isInFile) command.setOptionValueWithSource(key, startCommand.getOptionValue(key), 'config')
   }
 }

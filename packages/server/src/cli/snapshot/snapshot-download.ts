@@ -16,11 +16,15 @@ import type { ClientOptions } from '../client.ts'
 import { acceptStale, grpcErrorOnly, requireLeader, withLocalClient } from '../local-client.ts'
 import type { LocalClient } from '../local-client.ts'
 
-const path = '/etcdserverpb.Maintenance/Snapshot'
-const digestBytes = 32
+// Downloads a snapshot for `synod snapshot save`. A member that is cut off from the others may lack acknowledged
+// writes, and a backup from it would silently lack them too. So each endpoint is first probed to see whether it is
+// current.
+
+const snapshotMethod = '/etcdserverpb.Maintenance/Snapshot'
+const sha256Bytes = 32
 
 export interface DownloadOptions extends ClientOptions {
-  /** Accept a stale snapshot if no endpoint can reach a quorum. */
+  /** Accept a stale snapshot if no endpoint can reach a quorum. It is text if an environment variable has set it. */
   readonly serializable?: boolean | string
 }
 
@@ -31,12 +35,12 @@ export interface Download {
   readonly staleRevision?: number | undefined
 }
 
-/** What is known about an endpoint as the source of a snapshot. */
-interface Source {
+/** An endpoint from which a snapshot might be downloaded. */
+interface Candidate {
   readonly endpoint: Endpoint
   /** Undefined if the member did not respond, or refused the user. */
   readonly status: StatusResponse | undefined
-  /** Why it cannot provide a current snapshot. */
+  /** Why it cannot provide a current snapshot. Undefined if nothing is known to prevent that. */
   readonly failure: GrpcError | undefined
 }
 
@@ -44,55 +48,60 @@ const noQuorumAdvice = `No endpoint could confirm with a quorum that its data is
 Name more members in --endpoints, or pass --serializable to accept a snapshot that may lack acknowledged writes.`
 
 /**
- * For `synod snapshot save`: writes a snapshot from the first endpoint that has every acknowledged write. If there is
- * none, `serializable` falls back to the endpoint that has applied the most.
+ * Writes a snapshot to `file`, from the first endpoint that has every acknowledged write. If there is none, and
+ * `serializable` is set, it falls back to the endpoint that has applied the most.
  */
 export async function downloadSnapshot(file: string, options: DownloadOptions): Promise<Download> {
-  const mayBeStale = isYes(options.serializable)
+  const acceptsStale = isYes(options.serializable)
+
+  // A `LocalClient` can log in at a member that has no quorum.
   return withLocalClient(options, async (client) => {
-    // Probe all endpoints at once, but use them in order.
-    const probes = client.endpoints.map(async (endpoint) => probe(client, endpoint, mayBeStale))
-    const sources: Source[] = []
-    for (const probed of probes) {
-      const source = await probed
-      // The result is the size of the saved file, or the reason why this endpoint has failed.
-      const result = source.failure ?? (await receive(client, source.endpoint, file, {}))
-      if (typeof result === 'number') return { bytes: result, endpoint: source.endpoint.url }
-      sources.push({ ...source, failure: result })
+    // First pass: look for a current snapshot. All probes start at once, but the endpoints are used in order.
+    const probes = client.endpoints.map(async (endpoint) => probe(client, endpoint, { failFast: acceptsStale }))
+    const failed: Candidate[] = []
+    for (const pendingProbe of probes) {
+      const candidate = await pendingProbe
+      const sizeOrFailure = candidate.failure ?? (await downloadFrom(client, candidate.endpoint, file, {}))
+      if (typeof sizeOrFailure === 'number') return { bytes: sizeOrFailure, endpoint: candidate.endpoint.url }
+      failed.push({ ...candidate, failure: sizeOrFailure })
     }
 
-    const failures = new Map(sources.map(({ endpoint, failure }) => [endpoint.url, failure]))
-    const staleSources = mayBeStale ? newestFirst(sources) : []
-    for (const { endpoint, status } of staleSources) {
-      const result = await receive(client, endpoint, file, acceptStale)
-      if (typeof result === 'number')
-        return { bytes: result, endpoint: endpoint.url, staleRevision: status?.header.revision }
-      failures.set(endpoint.url, result)
+    // Second pass, only with `serializable`: settle for a snapshot that may be stale.
+    const failureByUrl = new Map(failed.map(({ endpoint, failure }) => [endpoint.url, failure]))
+    const fallbacks = acceptsStale ? respondingNewestFirst(failed) : []
+    for (const { endpoint, status } of fallbacks) {
+      const sizeOrFailure = await downloadFrom(client, endpoint, file, acceptStale)
+      if (typeof sizeOrFailure === 'number')
+        return { bytes: sizeOrFailure, endpoint: endpoint.url, staleRevision: status?.header.revision }
+      failureByUrl.set(endpoint.url, sizeOrFailure)
     }
 
-    const lines = [...failures].flatMap(([url, failure]) => (failure ? `${url}: ${explained(failure)}` : []))
-    if (!mayBeStale && sources.some(lacksQuorum)) lines.push(noQuorumAdvice)
+    const lines = [...failureByUrl].flatMap(([url, failure]) => (failure ? `${url}: ${explained(failure)}` : []))
+    if (!acceptsStale && failed.some(lacksQuorum)) lines.push(noQuorumAdvice)
     throw new CommandError(lines.join('\n'))
   })
 }
 
 /**
- * Checks whether an endpoint is current: a member that completes a linearizable read has every write that was
- * acknowledged before. The client checks this itself, because etcd and older Synod releases send a snapshot without a
- * quorum. With `failFast`, a member without a leader refuses at once instead of waiting for one.
+ * Checks whether an endpoint is current, with a linearizable read: a member that completes one has every write that was
+ * acknowledged before. The client has to check this itself, because etcd and older Synod releases send a snapshot even
+ * without a quorum. With `failFast`, a member without a leader refuses the read at once instead of waiting for one.
  */
-async function probe(client: LocalClient, endpoint: Endpoint, failFast: boolean): Promise<Source> {
+async function probe(client: LocalClient, endpoint: Endpoint, { failFast }: { failFast: boolean }): Promise<Candidate> {
   let status: StatusResponse | undefined
   try {
     status = await client.askOne(endpoint, ...rpc('/etcdserverpb.Maintenance/Status'))
-    // A learner refuses linearizable reads. A Synod learner makes the same check before it sends a snapshot.
+
+    // A learner (a non-voting member) refuses linearizable reads. But if it runs Synod, it confirms by itself that it
+    // is current before it sends a snapshot, so the read can be skipped. Only Synod names an engine in its status.
     const isSynodLearner = status.isLearner && status.engine !== ''
-    const defaultTimeout = undefined
     if (!isSynodLearner) {
+      const anyKey = Uint8Array.of(0)
+      const defaultTimeout = undefined
       await client.askOne(
         endpoint,
         '/etcdserverpb.KV/Range',
-        (out) => writeRange(out, rangeOf(Uint8Array.of(0), { countOnly: true })),
+        (out) => writeRange(out, rangeOf(anyKey, { countOnly: true })),
         readRangeResponse,
         defaultTimeout,
         failFast ? requireLeader : {},
@@ -101,7 +110,8 @@ async function probe(client: LocalClient, endpoint: Endpoint, failFast: boolean)
 
     return { endpoint, status, failure: undefined }
   } catch (error) {
-    // The client was closed because a download from another endpoint has finished, so nothing waits for this result.
+    // If another endpoint has already delivered the snapshot, the client is closed, and this probe fails as `Rejected`.
+    // Nothing awaits the probe any more, so throwing would cause an unhandled rejection.
     if (error instanceof Rejected) {
       const mayHaveBeenSent = false
       return { endpoint, status, failure: new GrpcError(error.code, error.message, mayHaveBeenSent) }
@@ -110,17 +120,22 @@ async function probe(client: LocalClient, endpoint: Endpoint, failFast: boolean)
   }
 }
 
-function newestFirst(sources: readonly Source[]): Source[] {
-  const applied = ({ status }: Source): number => status?.raftAppliedIndex ?? 0
-  return sources.filter(({ status }) => status !== undefined).toSorted((a, b) => applied(b) - applied(a))
+/** The candidates that have reported their status, beginning with the one that has applied the most log entries. */
+function respondingNewestFirst(candidates: readonly Candidate[]): Candidate[] {
+  const appliedIndex = ({ status }: Candidate): number => status?.raftAppliedIndex ?? 0
+  return candidates.filter(({ status }) => status !== undefined).toSorted((a, b) => appliedIndex(b) - appliedIndex(a))
 }
 
-function lacksQuorum({ status, failure }: Source): boolean {
+/** A member that reports its status is running. If it is then unavailable or times out, it probably has no quorum. */
+function lacksQuorum({ status, failure }: Candidate): boolean {
   return status !== undefined && (failure?.code === Code.unavailable || failure?.code === Code.deadlineExceeded)
 }
 
-/** Returns the size of the file, or why the member did not deliver it. */
-async function receive(
+/**
+ * Returns the size of the saved file, or the error with which the member has failed. A problem with the file is thrown
+ * instead, because another endpoint would not help with that.
+ */
+async function downloadFrom(
   client: LocalClient,
   endpoint: Endpoint,
   file: string,
@@ -129,8 +144,8 @@ async function receive(
   const { tls = {}, timeout } = client.options
   const channel = connect(endpoint.host, endpoint.port, { tls: endpoint.secure ? tls : undefined })
   try {
-    const login = await client.logIn(endpoint)
-    return await new SnapshotReceiver(channel, file, timeout, { ...metadata, ...login }).ended
+    const loginMetadata = await client.logIn(endpoint)
+    return await new SnapshotReceiver(channel, file, timeout, { ...metadata, ...loginMetadata }).savedBytes
   } catch (error) {
     return grpcErrorOnly(error)
   } finally {
@@ -139,93 +154,98 @@ async function receive(
 }
 
 /**
- * Writes one member's stream to a file. The stream's last message is the SHA-256 digest of all earlier ones. A
- * `GrpcError` means that the member failed, any other error that the file did.
+ * Requests a snapshot from one member as soon as it is constructed, and writes the stream of chunks to a file. The last
+ * chunk is the SHA-256 digest of all earlier ones.
  */
 class SnapshotReceiver {
-  /** Resolves with the size of the file, once it is complete, verified and synced. */
-  readonly ended: Promise<number>
+  /**
+   * Resolves with the size of the file, once it is complete, verified and synced. Rejects with a `GrpcError` if the
+   * member has failed, and with another error if the file cannot be written.
+   */
+  readonly savedBytes: Promise<number>
   private readonly stream: ClientStream
   private readonly descriptor: number
+  private readonly silenceLimitMs: number
+  private silenceTimer: NodeJS.Timeout | undefined
+  /** Covers every chunk except `latestChunk`. */
   private readonly hash: Hash = createHash('sha256')
-  private readonly timeoutMs: number
-  private timer: NodeJS.Timeout | undefined
-  /** The last bytes that arrived: at the end, the checksum. */
-  private last: Uint8Array = new Uint8Array(0)
-  private bytes = 0
+  private latestChunk: Uint8Array = new Uint8Array(0)
+  private bytesWritten = 0
 
-  constructor(channel: GrpcChannel, file: string, timeoutMs: number, metadata: Readonly<Record<string, string>>) {
-    this.timeoutMs = timeoutMs
-    this.descriptor = open(file)
+  constructor(channel: GrpcChannel, file: string, silenceLimitMs: number, metadata: Readonly<Record<string, string>>) {
+    this.silenceLimitMs = silenceLimitMs
+    this.descriptor = openForWriting(file)
 
     const { promise, resolve, reject } = withResolvers<number>()
-    this.ended = promise.finally(() => {
-      clearTimeout(this.timer)
+    this.savedBytes = promise.finally(() => {
+      clearTimeout(this.silenceTimer)
       closeSync(this.descriptor)
     })
-    const fail = (error: unknown): void => {
+
+    const abandon = (error: unknown): void => {
       reject(error)
       this.stream.cancel()
     }
+    const onMessage = (message: Uint8Array): void => {
+      try {
+        this.append(decode('SnapshotResponse', message).blob)
+        this.restartSilenceTimer(abandon)
+      } catch (error) {
+        abandon(new CommandError(`${file}: ${messageOf(error)}`))
+      }
+    }
+    const onEnd = (streamError: GrpcError | undefined): void => {
+      try {
+        if (streamError !== undefined) throw streamError
+        this.verifyAndSync()
+        resolve(this.bytesWritten)
+      } catch (error) {
+        reject(error)
+      }
+    }
 
-    this.stream = channel.stream(
-      path,
-      {
-        message: (message) => {
-          try {
-            this.append(decode('SnapshotResponse', message).blob)
-            this.restartTimeout(fail)
-          } catch (error) {
-            fail(new CommandError(`${file}: ${messageOf(error)}`))
-          }
-        },
-        ended: (error) => {
-          try {
-            resolve(this.finish(error))
-          } catch (failure) {
-            reject(failure)
-          }
-        },
-      },
-      { metadata },
-    )
-
-    this.restartTimeout(fail)
-    // The request has no fields.
+    this.stream = channel.stream(snapshotMethod, { message: onMessage, ended: onEnd }, { metadata })
+    this.restartSilenceTimer(abandon)
+    // The request has no fields, so its encoding is empty.
     this.stream.send(new Uint8Array(0))
     this.stream.end()
   }
 
-  private restartTimeout(fail: (error: GrpcError) => void): void {
-    clearTimeout(this.timer)
+  /** A large snapshot may take any time, so the timeout limits only the wait for each chunk. */
+  private restartSilenceTimer(onTimeout: (error: GrpcError) => void): void {
+    clearTimeout(this.silenceTimer)
     const mayHaveBeenSent = true
-    const silent = new GrpcError(
+    const timeoutError = new GrpcError(
       Code.deadlineExceeded,
-      `nothing received for ${this.timeoutMs} ms (--command-timeout)`,
+      `nothing received for ${this.silenceLimitMs} ms (--command-timeout)`,
       mayHaveBeenSent,
     )
-    this.timer = startTimeout(() => fail(silent), this.timeoutMs)
+    this.silenceTimer = startTimeout(() => onTimeout(timeoutError), this.silenceLimitMs)
   }
 
-  private append(blob: Uint8Array): void {
-    // Hash one message behind, so that the digest itself is left out.
-    this.hash.update(this.last)
-    this.last = new Uint8Array(blob)
-    let written = 0
-    while (written < blob.length) written += writeSync(this.descriptor, blob, written)
-    this.bytes += blob.length
+  private append(chunk: Uint8Array): void {
+    // Any chunk may turn out to be the digest, which must not be hashed. So hash a chunk only when the next one
+    // arrives.
+    this.hash.update(this.latestChunk)
+    this.latestChunk = new Uint8Array(chunk)
+
+    let offset = 0
+    while (offset < chunk.length) offset += writeSync(this.descriptor, chunk, offset)
+    this.bytesWritten += chunk.length
   }
 
-  private finish(error: GrpcError | undefined): number {
-    if (error !== undefined) throw error
-    if (this.last.length !== digestBytes || !this.hash.digest().equals(this.last))
-      throw new GrpcError(Code.internal, 'the snapshot does not match its checksum', true)
+  private verifyAndSync(): void {
+    const digest = this.latestChunk
+    if (digest.length !== sha256Bytes || !this.hash.digest().equals(digest)) {
+      const mayHaveBeenSent = true
+      throw new GrpcError(Code.internal, 'the snapshot does not match its checksum', mayHaveBeenSent)
+    }
     fsyncSync(this.descriptor)
-    return this.bytes
   }
 }
 
-function open(file: string): number {
+/** Only the owner may read the file, because a snapshot has all of the cluster's data. */
+function openForWriting(file: string): number {
   try {
     return openSync(file, 'w', 0o600)
   } catch (error) {

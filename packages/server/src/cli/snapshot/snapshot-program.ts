@@ -6,6 +6,9 @@ import type { Setting } from '../../config/options.ts'
 import { parseRevisionBump, startSettings } from '../../config/start-settings.ts'
 import type { SnapshotRestoreOptions, SnapshotSaveOptions, SnapshotStatusOptions } from './snapshot-commands.ts'
 
+// Declares `synod snapshot save`, `status` and `restore`. Each action imports the command's code only when it runs, and
+// passes the exit code to `done`. `environment: false` means that no SYNOD_* variable sets a flag.
+
 const skipHashCheck: Setting = {
   flag: '--skip-hash-check',
   description: "Accept a file without a checksum, such as a copy of an etcd member's database",
@@ -21,19 +24,37 @@ const etcdWalDir: Setting = {
 
 const sourceDescription = "Snapshot saved by synod or etcdctl, or a stopped etcd's data directory"
 
-/** The settings of `synod start` that determine the member's identity. */
-const initialMemberSettings = startSettings.filter(({ flag }) =>
-  [
-    '--config-file',
-    '--name',
-    '--data-dir',
-    '--initial-cluster',
-    '--initial-cluster-token',
-    '--initial-advertise-peer-urls',
-    '--engine',
-    '--signers-file',
-  ].includes(flag),
-)
+/** The flags of `synod start` that `restore` needs too, because they determine the restored member's identity. */
+const identityFlags = new Set([
+  '--config-file',
+  '--name',
+  '--data-dir',
+  '--initial-cluster',
+  '--initial-cluster-token',
+  '--initial-advertise-peer-urls',
+  '--engine',
+  '--signers-file',
+])
+
+const restoreSettings: readonly Setting[] = [
+  ...startSettings.filter(({ flag }) => identityFlags.has(flag)),
+  {
+    flag: '--bump-revision',
+    argument: 'count',
+    parse: parseRevisionBump,
+    description:
+      'Increase the revision by this amount. Choose more than the number of writes since the snapshot was saved',
+    environment: false,
+  },
+  {
+    flag: '--mark-compacted',
+    description:
+      'Required with --bump-revision. Marks older revisions as compacted, so that watching clients read the keys again',
+    environment: false,
+  },
+  skipHashCheck,
+  etcdWalDir,
+]
 
 const saveSettings: readonly Setting[] = [
   ...clientSettings,
@@ -57,6 +78,12 @@ const saveSettings: readonly Setting[] = [
 /** Adds the backup and restore commands. */
 export function addSnapshotCommands(program: Command, done: Done): void {
   const snapshot = program.command('snapshot').description('Back up and restore a cluster.').exitOverride()
+  addSave(snapshot, done)
+  addStatus(snapshot, done)
+  addRestore(snapshot, done)
+}
+
+function addSave(snapshot: Command, done: Done): void {
   addCommand(snapshot, 'save', 'Save a snapshot of a running cluster or a stopped member.', saveSettings)
     .argument('<file>')
     .addHelpText(
@@ -75,7 +102,9 @@ Examples:
     .action(async (file: string, options: SnapshotSaveOptions) =>
       done(await (await import('./snapshot-commands.ts')).snapshotSave(file, options)),
     )
+}
 
+function addStatus(snapshot: Command, done: Done): void {
   addCommand(snapshot, 'status', 'Verify a snapshot file and summarize its contents.', [
     skipHashCheck,
     etcdWalDir,
@@ -87,35 +116,11 @@ Examples:
     .action(async (file: string, options: SnapshotStatusOptions) =>
       done(await (await import('./snapshot-commands.ts')).snapshotStatus(file, options)),
     )
-
-  addRestore(snapshot, done)
 }
 
 function addRestore(snapshot: Command, done: Done): void {
-  addCommand(
-    snapshot,
-    'restore',
-    "Create a member's data directory from a snapshot. The restored members form a new cluster.",
-    [
-      ...initialMemberSettings,
-      {
-        flag: '--bump-revision',
-        argument: 'count',
-        parse: parseRevisionBump,
-        description:
-          'Increase the revision by this amount. Choose more than the number of writes since the snapshot was saved',
-        environment: false,
-      },
-      {
-        flag: '--mark-compacted',
-        description:
-          'Required with --bump-revision. Marks older revisions as compacted, so that watching clients read the keys again',
-        environment: false,
-      },
-      skipHashCheck,
-      etcdWalDir,
-    ],
-  )
+  const description = "Create a member's data directory from a snapshot. The restored members form a new cluster."
+  addCommand(snapshot, 'restore', description, restoreSettings)
     .argument('<file>', sourceDescription)
     .addHelpText(
       'after',
@@ -133,6 +138,7 @@ Examples:
   synod snapshot restore backup.db --name a --data-dir /var/lib/synod \\
     --initial-cluster a=https://10.0.0.1:2380,b=https://10.0.0.2:2380`,
     )
+    // Before the action runs, fill in the options that come from `--config-file`.
     .hook('preAction', async (command) => (await import('./member-config-file.ts')).applyMemberConfigFile(command))
     .action(async (file: string, options: SnapshotRestoreOptions) =>
       done(await (await import('./snapshot-commands.ts')).snapshotRestore(file, options)),

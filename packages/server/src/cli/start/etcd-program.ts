@@ -22,18 +22,24 @@ Examples:
   ETCD_CONFIG_FILE=/etc/etcd/etcd.yaml synod etcd`
 
 /**
- * Rewrites `process.argv` to run `synod etcd` if the program is named etcd. In either form, etcd's arguments go after
- * `--`, so that commander leaves them alone: they follow Go's rules. Other commands are returned unchanged.
+ * Prepares `process.argv` for `synod etcd`, which can be called in two ways:
+ *
+ *     etcd --name a          (through a link named etcd)
+ *     synod etcd --name a
+ *
+ * Both become `synod etcd -- --name a`. etcd's flags follow Go's rules, which commander does not know, so the `--`
+ * keeps commander from parsing them. The command lines of other commands are returned unchanged.
  */
 export function withEtcdCommand(argv: readonly string[]): readonly string[] {
   const [node = '', program = '', ...args] = argv
-  // In the single executable, only argv0 has the name by which it was called.
+  // In Synod's single executable, the name of the link is only in `process.argv0`.
   const isNamedEtcd = [program, process.argv0].some((path) => basename(path) === 'etcd')
   if (isNamedEtcd) return [node, program, 'etcd', '--', ...args]
-  return args[0] === 'etcd' ? [node, program, 'etcd', '--', ...args.slice(1)] : argv
+  if (args[0] === 'etcd') return [node, program, 'etcd', '--', ...args.slice(1)]
+  return argv
 }
 
-/** Adds `synod etcd`. `readConfigFile` reads the configuration file. */
+/** Adds `synod etcd`. `readConfigFile` fills in a parsed command's options from its `--config-file`. */
 export function addEtcd(
   program: Command,
   environment: Environment,
@@ -46,6 +52,7 @@ export function addEtcd(
     .argument('[flags...]')
     .addHelpText('after', help)
     .action(async (args: readonly string[]) => {
+      // commander has not parsed these flags, so it has not seen a request for help. `help()` does not return.
       if (args.some((word) => /^--?h(elp)?$/.test(word))) command.help()
       done(await (await import('./etcd.ts')).runAsEtcd(args, environment, readConfigFile))
     })

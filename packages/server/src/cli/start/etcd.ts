@@ -10,6 +10,7 @@ import { printableLines, printLine } from '../../terminal/output.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
+/** The flags whose default in etcd differs from that of `synod start`. */
 const etcdDefaults: Readonly<Record<string, string>> = {
   '--initial-cluster-token': 'etcd-cluster',
   '--log-format': 'json',
@@ -34,23 +35,28 @@ export async function runAsEtcd(
 }
 
 /**
- * Resolves etcd's arguments and variables to a member's options. `readConfigFile` completes them from `--config-file`.
- * `print` receives the message of a `CommanderError` before it is thrown.
+ * Turns etcd's arguments and ETCD_* variables into the options of `synod start`. `readConfigFile` fills in a parsed
+ * command's options from its `--config-file`. For an invalid flag, `printError` gets the message, and then a
+ * `CommanderError` is thrown.
  */
 export async function etcdOptions(
   args: readonly string[],
   environment: Environment,
   readConfigFile: (command: Command) => Promise<void>,
-  print: (text: string) => void = (text) => process.stderr.write(printableLines(text)),
+  printError: (text: string) => void = (text) => process.stderr.write(printableLines(text)),
 ): Promise<StartOptions> {
+  // A parser with the flags of `synod start`, and with etcd's other flags.
   const command = addEtcdFlags(addSettings(new Command('etcd'), startSettings))
     .exitOverride()
-    .configureOutput({ outputError: print })
+    .configureOutput({ outputError: printError })
+
   for (const option of command.options) {
-    // Commander must not read the variables, because `translateCommandLine` applies them by etcd's rules.
+    // commander must not read environment variables. `translateCommandLine` below turns them into flags, by etcd's
+    // rules.
     delete option.envVar
-    const fallback = etcdDefaults[option.long ?? '']
-    if (fallback !== undefined) command.setOptionValueWithSource(option.attributeName(), fallback, 'default')
+
+    const etcdDefault = etcdDefaults[option.long ?? '']
+    if (etcdDefault !== undefined) command.setOptionValueWithSource(option.attributeName(), etcdDefault, 'default')
   }
 
   const translation = translateCommandLine(command, args, environment)

@@ -6,21 +6,29 @@ import { builtSite } from '../../http/site.ts'
 import { passwordProgram } from '../../users/passwords.ts'
 
 /**
- * Loads the bundle's files that a member would otherwise read at their first use. An upgrade may have replaced or
- * deleted them by then, while the member keeps running.
+ * The installed program is a bundle of several files, some of which a member reads only when it first needs them. By
+ * then, an upgrade of the package may have replaced or deleted them. So this function loads them at startup.
  */
 export function loadLateFiles(): void {
   const isBundle = import.meta.filename.endsWith('.cjs')
-  // The single executable contains these files, and a run from the sources has no bundle.
+  // Synod's single executable has these files inside it, and a run from the sources has no bundle.
   if (isExecutable() || !isBundle) return
 
-  // The first call reads the web console's files, and keeps them.
+  // The web console. The first call of `builtSite` reads its files, and keeps them in memory.
   builtSite('console-page')
-  // Keep the program of the thread that hashes passwords.
+  // The program of the thread that hashes passwords.
   retainThreadProgram(passwordProgram())
+  loadMetricsLibrary()
+}
 
-  // The metrics library, prom-client, is a separate file of the bundle. Loading that file only defines the library. An
-  // `import()` of it would also initialize it, which would slow down every restart.
+/**
+ * The metrics library, prom-client, is a separate file of the bundle, with a hash in its name. Loading that file only
+ * defines the library. An `import()` of the library would also initialize it, which would slow down every restart.
+ */
+function loadMetricsLibrary(): void {
+  // If the bundle was started from its cache of compiled code, it has a loader of its own in place of `require`.
   const load = CachedBundle.running?.load ?? createRequire(import.meta.url)
-  for (const name of readdirSync(import.meta.dirname)) if (/^prom-client-.*\.cjs$/.test(name)) load(`./${name}`)
+  for (const name of readdirSync(import.meta.dirname)) {
+    if (/^prom-client-.*\.cjs$/.test(name)) load(`./${name}`)
+  }
 }

@@ -5,30 +5,36 @@ import { checkAppendable, LazySink, standardOutput } from '../../base/output/des
 import { LogQueue } from '../../base/output/log-queue.ts'
 import { Output } from '../../base/output/output.ts'
 
-/** One destination of the log. */
+/** One destination of the log: standard output, standard error or a file. */
 export interface LogOutput {
   readonly isTerminal: boolean
   write(line: string): void
+  /** Opens a file again by its path, after it has been rotated. */
   reopen(): void
+  /** Resolves when the queued lines have been written. */
   flush(): Promise<void>
 }
 
-/** The names for standard output (1) and standard error (2). Under systemd, the journal receives standard error. */
+const stdout = 1
+const stderr = 2
+
+/** The names in `--log-outputs` that stand for a standard stream. Any other name is the path of a file. */
 const descriptors: ReadonlyMap<string, 1 | 2> = new Map([
-  ['default', 2],
-  ['stderr', 2],
-  ['/dev/stderr', 2],
-  ['systemd/journal', 2],
-  ['stdout', 1],
-  ['/dev/stdout', 1],
+  ['default', stderr],
+  ['stderr', stderr],
+  ['/dev/stderr', stderr],
+  // systemd passes a service's standard error on to its journal.
+  ['systemd/journal', stderr],
+  ['stdout', stdout],
+  ['/dev/stdout', stdout],
 ])
 
 /** The distinct destinations in `--log-outputs`. */
 export function logDestinations(list: string = 'stderr'): string[] {
   const names = list.split(',').map((name) => name.trim())
-  // Two names for the same descriptor count as one destination.
-  const distinct = new Map(names.map((name) => [descriptors.get(name) ?? name, name]))
-  return [...distinct.values()]
+  // Two names for the same stream, such as `default` and `stderr`, count as one destination.
+  const nameByDestination = new Map(names.map((name) => [descriptors.get(name) ?? name, name]))
+  return [...nameByDestination.values()]
 }
 
 /** Throws a `CommandError` if a file in `--log-outputs` cannot be opened. */
@@ -45,37 +51,42 @@ export function checkLogOutputs(list: string | undefined): void {
 }
 
 /**
- * Opens one destination of `--log-outputs`, for `createLogger`. Files are opened in the background. While a destination
- * cannot be written, its lines also go to standard error. `report` logs the destination's own problems.
+ * Opens one destination of `--log-outputs`. A file is opened in the background.
+ *
+ * Logging must never block the member, so lines pass through a `LogQueue`, which drops them if the destination stalls.
+ * While the destination cannot be written at all, its lines are also copied to standard error. `report` logs such
+ * problems of the destination itself.
  */
 export function openLogOutput(name: string, report: Logger['error']): LogOutput {
-  const gapReporter = (where: string) => (dropped: number) =>
+  const reportDropped = (where: string, dropped: number): void =>
     report(`dropped log lines, because ${where} was stalled or could not be written`, { dropped })
 
-  const fallback = new LogQueue(standardOutput(2), gapReporter('stderr'))
-  const copyToFallback = (line: string): void => {
-    if (line !== '') fallback.write(`synod: --log-outputs ${name} cannot be written (${output.error}): ${line}`)
+  const stderrQueue = new LogQueue(standardOutput(stderr), (dropped) => reportDropped('stderr', dropped))
+  const copyToStderr = (line: string): void => {
+    if (line !== '') stderrQueue.write(`synod: --log-outputs ${name} cannot be written (${output.error}): ${line}`)
   }
-  // Receives the lines that were still queued for a file when it began to fail.
-  const copyWaiting = (waiting: readonly Uint8Array[]): void => {
-    for (const bytes of waiting) copyToFallback(Buffer.from(bytes).toString())
+  // When a file begins to fail, its `Output` calls this with the lines that were still waiting to be written.
+  const copyUnwritten = (lines: readonly Uint8Array[]): void => {
+    for (const bytes of lines) copyToStderr(Buffer.from(bytes).toString())
   }
 
-  // A name without a descriptor is the path of a file.
   const descriptor = descriptors.get(name)
-  const output: Output =
-    descriptor === undefined ? new Output(new LazySink(name), copyWaiting) : standardOutput(descriptor)
-  const queue = new LogQueue(output, gapReporter(name))
+  const isFile = descriptor === undefined
+  const output: Output = isFile ? new Output(new LazySink(name), copyUnwritten) : standardOutput(descriptor)
+  const queue = new LogQueue(output, (dropped) => reportDropped(name, dropped))
 
   return {
-    isTerminal: descriptor !== undefined && isatty(descriptor),
+    isTerminal: !isFile && isatty(descriptor),
     write: (line) => {
-      const wasFailing = output.error !== undefined
+      const failedBeforeWrite = output.error !== undefined
       queue.write(line)
+      const failedAfterWrite = output.error !== undefined
 
-      // When a file begins to fail, `copyWaiting` has already copied this line with the others that were waiting.
-      const isFailing = descriptor === undefined ? wasFailing : output.error !== undefined
-      if (isFailing && output !== fallback.output) copyToFallback(line)
+      // If a file begins to fail during this very write, `copyUnwritten` has already copied the line. So for a file,
+      // only an earlier failure calls for a copy here. A standard stream has no such callback.
+      const needsCopy = isFile ? failedBeforeWrite : failedAfterWrite
+      const isStderrItself = output === stderrQueue.output
+      if (needsCopy && !isStderrItself) copyToStderr(line)
     },
     reopen: () => {
       output.sink.reopen?.().catch((error: unknown) => {

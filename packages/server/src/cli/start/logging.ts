@@ -18,50 +18,56 @@ export interface LogLine {
 interface LogOptions {
   /** The value of `--log-outputs`. */
   readonly outputs?: string | undefined
-  /** JSON lines have the level as a word, the time as ISO 8601 text in `ts`, and a `caller`. */
+  /** Makes JSON lines look like etcd's: the level as a word, the time as ISO 8601 text in `ts`, and a `caller`. */
   readonly asEtcd?: boolean
 }
 
 export interface ServerLogger extends Logger {
   /** Reopens the log files, after they have been rotated. */
   reopen(): void
-  /** Gives a destination that is behind a moment to take the last lines. */
+  /** Waits until all destinations have taken their queued lines, but for `flushLimitMs` at most. */
   flush(): Promise<void>
 }
 
-const flushMs = 1000
+const flushLimitMs = 1000
 
 /** The options that make pino's lines look like etcd's. */
-const etcdShape = {
+const etcdPinoOptions = {
   formatters: { level: (level: string): object => ({ level }) },
-  // Parsers for etcd's log expect the field `caller`. A position in the bundled program would be of no use.
+  // In etcd's log, `caller` is a position in the source, and log parsers expect that field. A position in Synod's
+  // bundled program would be of no use, so the value is a constant.
   base: { caller: 'synod', pid: process.pid },
+  // pino inserts this text into the line as it is, so it needs its own comma.
   timestamp: (): string => `,"ts":"${new Date().toISOString()}"`,
 }
 
 /**
- * Creates the server's logger, which writes text or JSON lines. It buffers only while a destination is behind, so that
- * the last messages before a crash are not lost.
+ * Creates the server's logger. The format `auto` means text if all destinations are terminals, and JSON otherwise.
+ * Lines are buffered only while a destination is behind, so that the last messages before a crash are not lost.
  */
 export function createLogger(
   level: LogLevel,
   format: 'auto' | 'text' | 'json',
   { outputs, asEtcd = false }: LogOptions = {},
 ): ServerLogger {
-  const report: Logger['error'] = (message, fields) => log.error(fields ?? {}, message)
-  const destinations = logDestinations(outputs).map((name) => openLogOutput(name, report))
-
+  // A destination reports its own problems to `log`, which is created below, before any problem can occur.
+  const reportProblem: Logger['error'] = (message, fields) => log.error(fields ?? {}, message)
+  const destinations = logDestinations(outputs).map((name) => openLogOutput(name, reportProblem))
   const isText = format === 'text' || (format === 'auto' && destinations.every(({ isTerminal }) => isTerminal))
+
+  // pino always produces JSON. For the text format, each of its records is converted here.
   const write = (record: string): void => {
     const json = jsonLine(record.trimEnd())
     const line = isText ? `${readableLine(json) ?? json.trimEnd()}\n` : json
-    for (const output of destinations)
-      output.write(isText && !output.isTerminal ? stripVTControlCharacters(line) : line)
+    for (const output of destinations) {
+      const mustRemoveColors = isText && !output.isTerminal
+      output.write(mustRemoveColors ? stripVTControlCharacters(line) : line)
+    }
   }
 
-  const shape = asEtcd && !isText ? etcdShape : {}
-  const serializers = { cause: asError, error: asError }
-  const log = pino({ level, base: { pid: process.pid }, serializers, ...shape }, { write })
+  const formatOptions = asEtcd && !isText ? etcdPinoOptions : {}
+  const serializers = { cause: serializeIfError, error: serializeIfError }
+  const log = pino({ level, base: { pid: process.pid }, serializers, ...formatOptions }, { write })
 
   return {
     debug: (message, fields) => log.debug(fields ?? {}, message),
@@ -72,17 +78,17 @@ export function createLogger(
       for (const output of destinations) output.reopen()
     },
     flush: async () => {
-      await finishesWithin(flushMs, Promise.all(destinations.map(async (output) => output.flush())))
+      await finishesWithin(flushLimitMs, Promise.all(destinations.map(async (output) => output.flush())))
     },
   }
 }
 
-/** The fields of an error are not enumerable, so JSON would leave them out. */
-function asError(value: unknown): unknown {
+/** Copies an error's message and stack to a plain object. They are not enumerable, so JSON would leave them out. */
+function serializeIfError(value: unknown): unknown {
   return isError(value) ? stdSerializers.err(value) : value
 }
 
-/** pino's numeric levels. */
+/** The label for each of pino's numeric levels. */
 const levelNames: Readonly<Record<number, string>> = {
   20: styleText('gray', 'debug'),
   30: styleText('green', 'info '),
@@ -108,20 +114,20 @@ function isLogLine(value: unknown): value is LogLine {
 }
 
 /**
- * Formats a JSON log line as time, level, message and name=value pairs. Peers supply some of the text, so it is
- * escaped.
+ * Formats a JSON log line as time, level, message and name=value pairs. Returns undefined if it is no such line. Some
+ * of the text comes from peers, so `printable` escapes its control characters before they can reach a terminal.
  */
 export function readableLine(line: string): string | undefined {
   const parsed = parseLogLine(line)
   if (parsed === undefined) return undefined
 
   const { level, time, msg, ...fields } = parsed
-  const pairs = Object.entries(fields).filter(([name]) => name !== 'pid')
-  const rest = pairs.map(([name, value]) => {
+  const shownFields = Object.entries(fields).filter(([name]) => name !== 'pid')
+  const pairs = shownFields.map(([name, value]) => {
     const text = typeof value === 'string' ? value : JSON.stringify(value)
     return styleText('gray', printable(` ${name}=${text}`))
   })
-  // Only the time of day, as in 12:34:56.789.
-  const clock = new Date(time).toISOString().slice(11, 23)
-  return `${styleText('gray', clock)} ${levelNames[level] ?? String(level)} ${printable(msg)}${rest.join('')}`
+  // For example, 12:34:56.789.
+  const timeOfDay = new Date(time).toISOString().slice(11, 23)
+  return `${styleText('gray', timeOfDay)} ${levelNames[level] ?? String(level)} ${printable(msg)}${pairs.join('')}`
 }

@@ -6,29 +6,32 @@ import { createLogger, type ServerLogger } from './logging.ts'
 
 type LogSettings = Pick<StartOptions, 'logLevel' | 'logFormat' | 'logOutputs'>
 
-// The number of threads in libuv's pool that each kind of work may occupy.
-/** Backups, the audit log, certificates, the code cache and standard error. Each uses one thread at a time. */
-const sideJobs = 5
-/** One each for the journal and the snapshots. */
-const diskThreads = 2
-
-/**
- * Opens the log of a process that runs a member. A member without data throws a `CommandError` if a log file cannot be
- * opened, which reveals a wrong path. One with data starts anyway, because the quorum may depend on it.
- */
+/** Opens the log of a process that runs a member. `directory` is the member's data directory. */
 export function openProcessLog(options: LogSettings, directory: string, asEtcd: boolean): ServerLogger {
   const { logLevel, logFormat, logOutputs: outputs } = options
-  if (!hasMember(directory)) checkLogOutputs(outputs)
 
+  // At a member's first start, a log file that cannot be opened is probably a wrong path, so this throws. A member that
+  // already has data starts anyway, because the cluster's quorum may depend on it.
+  const isFirstStart = !hasMember(directory)
+  if (isFirstStart) checkLogOutputs(outputs)
+
+  // libuv fixes the size of its thread pool at the first use, which may be the opening of a log file.
   sizeThreadPool(logDestinations(outputs).length)
   queueStandardError()
   return createLogger(logLevel, logFormat, { outputs, asEtcd })
 }
 
+/** One thread for the journal, and one for snapshots. */
+const storageThreads = 2
+/** One thread each for backups, the audit log, certificates, the code cache and standard error. */
+const sideJobThreads = 5
+
 /**
- * Makes the pool large enough that the journal has a thread even if all side jobs and log destinations hang. The size
- * is doubled, because libuv lets name lookups take half of the pool. It reads the variable when the pool is first used.
+ * File operations run in libuv's thread pool, and one that hangs keeps its thread. This makes the pool so large that
+ * the journal still gets a thread if all side jobs and all log destinations hang.
  */
 function sizeThreadPool(logDestinationCount: number): void {
-  process.env['UV_THREADPOOL_SIZE'] ??= String(2 * (diskThreads + sideJobs + logDestinationCount))
+  const fileThreads = storageThreads + sideJobThreads + logDestinationCount
+  // libuv lets name lookups occupy half of the pool, so double the number.
+  process.env['UV_THREADPOOL_SIZE'] ??= String(2 * fileThreads)
 }

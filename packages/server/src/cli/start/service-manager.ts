@@ -8,45 +8,51 @@ import { sendDatagram } from './unix-datagram.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** A helper that hangs is killed. Its message is retried, or is too late anyway. */
-const notifyTimeoutMs = 10_000
-/** The pause before a failed message is repeated doubles from the first value to the second. */
+/** The helper program is killed if it hangs for this long. Its message is then retried, or is too late anyway. */
+const helperTimeoutMs = 10_000
+/** The pause before a failed message is repeated for the first time. It doubles with each further failure. */
 const firstRetryMs = 100
 const longestRetryMs = 60_000
-/** How long after the process has started it stops waiting for a leader. By default, systemd kills it after 90 s. */
+/**
+ * How long `readyAfter` waits, counted from the start of the process. By default, systemd kills a service that is not
+ * ready after 90 s.
+ */
 const joinLimitMs = 60_000
 
 /**
- * Reports the state of the service to systemd (`sd_notify`): ready, stopping, still alive. By default, systemd
- * accepts that only from the main process. If this Node.js cannot send it, the helper `systemd-notify` does. Without
- * systemd, nothing happens.
+ * Tells systemd that the service is ready, still alive, or stopping. Without systemd, it does nothing.
+ *
+ * In systemd's protocol (`sd_notify`), a message is a list of assignments, such as `READY=1`, in a datagram to the Unix
+ * socket that `NOTIFY_SOCKET` names. Not every Node.js can send such a datagram. The helper program `systemd-notify`
+ * then sends it. That is only a fallback, because by default systemd accepts messages only from the main process.
  */
 export class ServiceManager {
   private readonly environment: Environment
   private readonly log: Pick<Logger, 'info' | 'warn'>
-  /** systemd restarts the service if it gets no message for this long. Undefined without a watchdog. */
+  /** systemd restarts the service if it gets no message for this long. Undefined if the unit has no watchdog. */
   private readonly watchdogMs: number | undefined
-  /** Messages are sent in sequence, so that READY=1 cannot arrive after STOPPING=1. */
+  /** Settles when the latest message is done. The next waits for it, so READY=1 cannot arrive after STOPPING=1. */
   private lastMessage: Promise<unknown> = Promise.resolve()
-  private timer: NodeJS.Timeout | undefined
-  /** How many messages in a row have failed. */
-  private failures = 0
+  private nextMessageTimer: NodeJS.Timeout | undefined
+  private failuresInARow = 0
   private isStopping = false
 
   constructor(environment: Environment, log: Pick<Logger, 'info' | 'warn'>) {
     this.environment = environment
     this.log = log
-    this.watchdogMs = watchdogMs(environment)
+    this.watchdogMs = readWatchdogMs(environment)
   }
 
   /** Reports readiness. From then on, the unit's watchdog, if it has one, is notified twice per interval. */
   ready(status: string): void {
-    if (this.hasNotifySocket) void this.report(['READY=1', `STATUS=${status}`])
+    if (this.hasNotifySocket) void this.sendAndScheduleNext(['READY=1', `STATUS=${status}`])
   }
 
   /**
-   * Reports readiness once the member has joined, as etcd does. Scripts restart the next member as soon as `systemctl
-   * restart` returns. The wait is limited, so that systemd does not keep restarting a member that has no quorum.
+   * Reports readiness only once the member has joined its cluster, as etcd does. That matters in a rolling restart,
+   * where a script restarts the next member as soon as `systemctl restart` returns.
+   *
+   * After `limitMs`, it reports readiness anyway. Otherwise systemd would keep restarting a member that has no quorum.
    */
   async readyAfter(
     joined: Promise<void>,
@@ -55,18 +61,19 @@ export class ServiceManager {
   ): Promise<void> {
     if (!this.hasNotifySocket) return
 
-    // The limit resolves with false, and the join with true.
-    const limit = sleep(Math.max(0, limitMs), false, { ref: false })
-    const hasJoined = await Promise.race([joined.then(() => true), limit])
+    const falseAtLimit = sleep(Math.max(0, limitMs), false, { ref: false })
+    const hasJoined = await Promise.race([joined.then(() => true), falseAtLimit])
     if (this.isStopping) return
+
     if (!hasJoined) this.log.warn('reporting readiness to systemd, although this member has no leader yet')
     this.ready(status)
   }
 
+  /** Reports that the service is stopping. No other message follows. */
   stopping(): void {
     this.isStopping = true
-    clearTimeout(this.timer)
-    if (this.hasNotifySocket) void this.enqueue(['STOPPING=1'])
+    clearTimeout(this.nextMessageTimer)
+    if (this.hasNotifySocket) void this.sendInOrder(['STOPPING=1'])
   }
 
   /** Whether systemd has started this process. It then has no terminal. */
@@ -78,31 +85,38 @@ export class ServiceManager {
     return (this.environment['NOTIFY_SOCKET'] ?? '') !== ''
   }
 
-  /** Sends a message and schedules the next one. A failed message is repeated before the watchdog's time is up. */
-  private async report(assignments: readonly string[]): Promise<void> {
+  /** Sends a message. If that succeeds, the next message is a sign of life. If it fails, the message is repeated. */
+  private async sendAndScheduleNext(assignments: readonly string[]): Promise<void> {
     const startedAt = performance.now()
-    const isSent = await this.enqueue(assignments)
+    const isSent = await this.sendInOrder(assignments)
     if (this.isStopping) return
 
-    // Without a watchdog, the pause after a successful message is infinite, so no other follows.
-    const interval = this.watchdogMs ?? Infinity
-    const untilWatchdog = interval / 2 - (performance.now() - startedAt)
-    const untilRetry = Math.min(firstRetryMs * 2 ** (this.failures - 1), longestRetryMs, interval / 8)
-    const pause = isSent ? untilWatchdog : untilRetry
-    const next = isSent ? ['WATCHDOG=1'] : assignments
-    this.timer = startTimeout(() => void this.report(next), Math.max(0, pause)).unref()
+    // Without a watchdog, the interval is infinite, so the time for a sign of life never comes.
+    const intervalMs = this.watchdogMs ?? Infinity
+    if (isSent) {
+      const elapsedMs = performance.now() - startedAt
+      this.schedule(['WATCHDOG=1'], intervalMs / 2 - elapsedMs)
+    } else {
+      // Back off, but leave time for several attempts before the watchdog's interval is over.
+      const backoffMs = firstRetryMs * 2 ** (this.failuresInARow - 1)
+      this.schedule(assignments, Math.min(backoffMs, longestRetryMs, intervalMs / 8))
+    }
   }
 
-  /**
-   * Sends a message after all earlier ones, and returns whether it was sent. Logs the first of consecutive failures.
-   */
-  private async enqueue(assignments: readonly string[]): Promise<boolean> {
-    const sending = this.lastMessage.then(async () => this.send(assignments)).catch(messageOf)
-    this.lastMessage = sending
-    const failure = await sending
+  private schedule(assignments: readonly string[], delayMs: number): void {
+    this.nextMessageTimer = startTimeout(() => void this.sendAndScheduleNext(assignments), Math.max(0, delayMs)).unref()
+  }
 
-    this.failures = failure === undefined ? 0 : this.failures + 1
-    if (this.failures === 1) {
+  /** Sends a message after all earlier ones, and returns whether it was sent. */
+  private async sendInOrder(assignments: readonly string[]): Promise<boolean> {
+    // An exception becomes the text of a failure, so that it does not break the chain of messages.
+    const attempt = this.lastMessage.then(async () => this.sendNow(assignments)).catch(messageOf)
+    this.lastMessage = attempt
+    const failure = await attempt
+
+    this.failuresInARow = failure === undefined ? 0 : this.failuresInARow + 1
+    // Only the first failure of a series is logged, so that retries do not flood the log.
+    if (this.failuresInARow === 1) {
       this.log.warn(
         'systemd-notify failed and will be retried: if it is not installed, use Type=exec without WatchdogSec',
         { why: failure },
@@ -111,13 +125,15 @@ export class ServiceManager {
     return failure === undefined
   }
 
-  /** Sends a message directly if possible, and otherwise through the helper. Resolves with the reason if that fails. */
-  private async send(assignments: readonly string[]): Promise<string | undefined> {
+  /** Sends a datagram, or else uses the helper. Resolves with undefined on success, and otherwise with the reason. */
+  private async sendNow(assignments: readonly string[]): Promise<string | undefined> {
     try {
       sendDatagram(this.environment['NOTIFY_SOCKET'] ?? '', assignments.join('\n'))
       return undefined
     } catch (error) {
-      if (this.failures === 0 && assignments.includes('READY=1')) {
+      // systemd may ignore the helper, and the start would then time out. Tell the operator once how to allow it.
+      const isFirstAttemptAtReady = this.failuresInARow === 0 && assignments.includes('READY=1')
+      if (isFirstAttemptAtReady) {
         const advice = dropInAdvice(currentUnit(), 'NotifyAccess=all')
         this.log.info(
           `systemd-notify reports readiness, because ${messageOf(error)}. If the start times out, ${advice}`,
@@ -127,15 +143,17 @@ export class ServiceManager {
     }
   }
 
-  /** Resolves with the reason if the helper fails. `spawn` may also throw, as when memory is short. */
+  /** Resolves as `sendNow` does. It rejects if `spawn` throws, as it may when memory is short. */
   private async sendWithHelper(assignments: readonly string[]): Promise<string | undefined> {
     // Leave time for a retry within the watchdog's interval, but give the helper at least a second.
-    const timeout = Math.max(1000, Math.min(notifyTimeoutMs, (this.watchdogMs ?? Infinity) / 4))
+    const quarterIntervalMs = (this.watchdogMs ?? Infinity) / 4
+    const timeoutMs = Math.max(1000, Math.min(helperTimeoutMs, quarterIntervalMs))
+
     return new Promise((resolve) => {
       const helper = spawn('systemd-notify', assignments, {
         stdio: 'ignore',
         env: this.environment,
-        signal: AbortSignal.timeout(Math.ceil(timeout)),
+        signal: AbortSignal.timeout(Math.ceil(timeoutMs)),
         killSignal: 'SIGKILL',
       })
       helper.unref()
@@ -159,9 +177,10 @@ function currentUnit(): string {
   return /[^/\n]+\.service$/m.exec(groups)?.[0] ?? 'NAME.service'
 }
 
-/** The value of `WatchdogSec`, if it is meant for this process. */
-function watchdogMs({ WATCHDOG_USEC: microseconds, WATCHDOG_PID: pid }: Environment): number | undefined {
-  const value = Number(microseconds)
-  if (!(value > 0) || (pid !== undefined && pid !== String(process.pid))) return undefined
-  return value / 1000
+/** The unit's `WatchdogSec`, which systemd passes in the environment. Undefined if this process has no watchdog. */
+function readWatchdogMs({ WATCHDOG_USEC, WATCHDOG_PID }: Environment): number | undefined {
+  const microseconds = Number(WATCHDOG_USEC)
+  // The variables may have been inherited from a parent process, for which they were meant.
+  const isForThisProcess = WATCHDOG_PID === undefined || WATCHDOG_PID === String(process.pid)
+  return microseconds > 0 && isForThisProcess ? microseconds / 1000 : undefined
 }

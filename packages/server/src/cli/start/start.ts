@@ -1,6 +1,8 @@
 // `synod start`: the life of a member's process. member/server.ts runs the member itself. This file adds the log, the
-// signals, systemd's notifications, garbage collector settings and the exit. `process.connected` is true for a member
-// of `synod cluster dev`, which has a channel to its parent process.
+// signals, systemd's notifications, garbage collector settings and the exit.
+//
+// `synod cluster dev` runs each of its members as a child process, with a message channel to the parent. In such a
+// child, `process.connected` is true. It reports to its parent instead of systemd, and stops if the parent goes away.
 
 import { statSync, writeFileSync } from 'node:fs'
 import { faultModels } from 'synod/internal/assembly/names'
@@ -30,51 +32,18 @@ import { findEtcdRun, keepEtcdOut } from '../../snapshots/directory-markers.ts'
 import { startServer } from '../../member/server.ts'
 import type { RunningServer } from '../../member/server.ts'
 
-/** Synod creates directories with mode 0700 and files with 0600, but an existing directory keeps its mode. */
-function warnOfOpenDirectory(directory: string, log: ServerLogger): void {
-  const found = statSync(directory, { throwIfNoEntry: false })
-  if (found?.isDirectory() !== true || !isOpenToOthers(found)) return
-  log.warn(`--data-dir ${directory} is accessible to other users on this machine. Run: chmod 700 ${quoted(directory)}`)
-}
-
-/** Warns if etcd has run in this directory, and leaves a file there that keeps etcd from starting in it. */
-function guardDirectory(directory: string, log: ServerLogger): void {
-  const etcdRun = findEtcdRun(directory)
-  if (etcdRun !== undefined) log.warn(`${etcdRun.found}: ${etcdRun.advice}`)
-  try {
-    keepEtcdOut(directory)
-  } catch (error) {
-    log.warn(`cannot write the file that keeps etcd from starting in ${directory}: ${messageOf(error)}`)
-  }
-}
-
-/** Sets the name that top and pgrep show on Linux. `process.title` would also hide the arguments from ps. */
-function nameProcess(name: string, log: ServerLogger): void {
-  try {
-    writeFileSync('/proc/self/comm', name, { flag: 'r+' })
-  } catch (error) {
-    log.debug(`cannot name the process: ${messageOf(error)}`)
-  }
-}
-
 /** How long requests in progress may take after the stop signal. */
 const graceMs = 5000
-/** How long closing files and connections may take after that. A disk that hangs would take forever. */
+/** How long closing files and connections may take after that. Without a limit, a hanging disk would take forever. */
 const closingMs = 5000
 /** How long the process may outlive the member. Nothing that is still pending then is needed. */
 const lingerMs = 500
-
-/**
- * Replaces the advice to remove a member and add it again. That is impossible with PBFT, which never has fewer than
- * four members, and never uses a key with a second disk.
- */
-const replacementWithPbft = 'add a member with a new key, then remove this one (docs/operate/pbft.md)'
 
 /** What differs when another command runs the member: `synod etcd`, `kubernetes start` or `cluster adversary`. */
 interface Variant {
   /** Makes the member Byzantine, for experiments. */
   readonly attack?: Attack
-  /** The log follows etcd's conventions. */
+  /** The log and the report of readiness follow etcd's conventions. */
   readonly asEtcd?: boolean
   /** The log, if the command has already opened it. */
   readonly log?: ServerLogger
@@ -82,30 +51,39 @@ interface Variant {
   readonly beforeStop?: () => Promise<void>
 }
 
-/** Runs one member until it gets a stop signal or halts. */
+/** Runs one member until it gets a stop signal, or halts by itself, as when its disk fails or it is removed. */
 export async function start(options: StartOptions, variant: Variant = {}): Promise<number> {
   try {
-    return await run(options, variant)
+    return await runMember(options, variant)
   } catch (error) {
     if (!(error instanceof MemberHalted)) throw error
 
-    // Report the reason to the parent process. It would otherwise mistake a removal for a graceful stop, and a lost
-    // disk for a problem that a restart fixes.
+    // Tell the parent process why the member has halted. The parent would otherwise mistake a removal for a graceful
+    // stop, and a lost disk for a problem that a restart fixes.
     if (process.connected) process.send?.(error.code)
-    if (faultModels[options.engine].isByzantine)
-      error.message = error.message.replace(/remove (?:it|this one|the member) and add it again.*/, replacementWithPbft)
+    if (faultModels[options.engine].isByzantine) error.message = withPbftAdvice(error.message)
     throw error
   }
 }
 
-async function run(
-  options: StartOptions,
-  { attack, asEtcd = false, beforeStop, log: opened }: Variant,
-): Promise<number> {
+/**
+ * Some messages advise to remove the member and add it again. That is impossible with PBFT, which never has fewer than
+ * four members, and never uses a member's key with a second disk. This puts in the procedure that does work.
+ */
+function withPbftAdvice(message: string): string {
+  return message.replace(
+    /remove (?:it|this one|the member) and add it again.*/,
+    'add a member with a new key, then remove this one (docs/operate/pbft.md)',
+  )
+}
+
+async function runMember(options: StartOptions, variant: Variant): Promise<number> {
+  const { attack, asEtcd = false, beforeStop } = variant
   const config = attack === undefined ? resolveConfig(options) : asByzantine(resolveConfig(options), attack)
   refuseForeignData(config.directory, options)
 
-  const log = opened ?? openProcessLog(options, config.directory, asEtcd)
+  // 1. Set up the process: its log, its name and its signals.
+  const log = variant.log ?? openProcessLog(options, config.directory, asEtcd)
   nameProcess(asEtcd ? 'etcd' : 'synod', log)
   process.on('SIGUSR1', () => log.reopen())
   if (attack !== undefined) log.warn(`UNSAFE: this member is Byzantine (${attack})`)
@@ -113,54 +91,38 @@ async function run(
   log.info(capacityText(config, memoryHere()))
   warnOfOpenDirectory(config.directory, log)
 
-  // Until the member serves clients, a signal exits at once: there is nothing to finish, and startup may hang.
-  if (process.connected) {
-    process.once('disconnect', exitWithFailure)
-    process.channel?.unref()
-  }
-  // A member of `cluster dev` reports to its parent process instead of systemd, so it gets an empty environment here.
+  exitAtOnceIfParentLeaves()
+  // With an empty environment, `ServiceManager` finds no systemd, and does nothing.
   const systemd = new ServiceManager(process.connected ? {} : process.env, log)
-  // A service, or a member with certificates, reloads at SIGHUP instead of stopping.
-  const reloading = systemd.isService || config.tls.clients !== undefined || config.tls.peers !== undefined
-  let started: RunningServer | undefined
-  const signals = serverStopSignals({ reloading })
-  if (!signals.includes('SIGHUP')) process.on('SIGHUP', () => reload(started, log))
-  // The first process of a container (PID 1) ignores signals that it has no handler for. Others need no handler yet.
-  const removeStartupHandlers = onStopSignals(
-    () => exitNow(exitCodes.ok),
-    exitWithFailure,
-    process.pid === 1 ? signals : [],
-  )
 
+  // SIGHUP stops only a member on a terminal that has no certificates. Any other member reloads its files instead.
+  const reloading = systemd.isService || config.tls.clients !== undefined || config.tls.peers !== undefined
+  const stopSignals = serverStopSignals({ reloading })
+  let serverOnceStarted: RunningServer | undefined
+  if (!stopSignals.includes('SIGHUP')) process.on('SIGHUP', () => reload(serverOnceStarted, log))
+  const removeStartupHandlers = exitAtOnceOn(stopSignals)
+
+  // 2. Start the member.
   loadLateFiles()
   collectLessOften(log)
   const server = await startServer(config, log).catch(async (error: unknown) => {
     await prepareExit(log)
     throw error
   })
-  started = server
-  guardDirectory(config.directory, log)
+  serverOnceStarted = server
+  guardAgainstEtcd(config.directory, log)
   collectAfterStartup()
 
-  const stopRequested = untilStopRequested(signals)
+  // From now on, a stop is graceful. The new handlers are installed first, so that no signal finds the process without.
+  const stopRequested = untilStopRequested(stopSignals)
   removeStartupHandlers()
+  announceServing(server, config, { systemd, log, asEtcd })
 
-  // Tell the parent, which cannot find out by probing the port: another process may be listening there.
-  if (process.connected) process.send?.('serving')
-  const status = `member ${config.name} serves clients on ${server.clientUrls.join(', ')}`
-  if (asEtcd) void systemd.readyAfter(server.ready, status)
-  else systemd.ready(status)
-  log.info(status, {
-    member: server.identity.self,
-    cluster: server.identity.cluster,
-    directory: config.directory,
-    ...(server.metricsUrls.length === 0 ? {} : { metrics: server.metricsUrls.join(', ') }),
-  })
-  if (asEtcd) void server.ready.then(() => log.info('ready to serve client requests'))
-
-  // Serve until a stop is requested, or until the member halts by itself.
+  // 3. Serve until a stop is requested, or until the member halts by itself. Only a halt comes with a reason.
   const readyToStop = stopRequested.then(beforeStop).then(() => undefined)
   const halt = await Promise.race([readyToStop, server.halted])
+
+  // 4. Stop.
   systemd.stopping()
   if (halt !== undefined) {
     const noGraceMs = 0
@@ -183,47 +145,84 @@ function asByzantine(config: ServerConfig, attack: Attack): ServerConfig {
   throw new UsageError('a Byzantine member must listen only on loopback, and needs --engine pbft')
 }
 
-function reload(server: RunningServer | undefined, log: ServerLogger): void {
-  log.reopen()
-  server?.reloadCertificates({ inBackground: true })
+/** Sets the name that top and pgrep show on Linux. Setting `process.title` would also hide the arguments from ps. */
+function nameProcess(name: string, log: ServerLogger): void {
+  try {
+    writeFileSync('/proc/self/comm', name, { flag: 'r+' })
+  } catch (error) {
+    log.debug(`cannot name the process: ${messageOf(error)}`)
+  }
 }
+
+/** Synod creates directories with mode 0700 and files with 0600, but an existing directory keeps its mode. */
+function warnOfOpenDirectory(directory: string, log: ServerLogger): void {
+  const stats = statSync(directory, { throwIfNoEntry: false })
+  if (stats?.isDirectory() !== true || !isOpenToOthers(stats)) return
+  log.warn(`--data-dir ${directory} is accessible to other users on this machine. Run: chmod 700 ${quoted(directory)}`)
+}
+
+/** Warns if etcd has run in this directory, and leaves a file there that keeps etcd from starting in it. */
+function guardAgainstEtcd(directory: string, log: ServerLogger): void {
+  const etcdRun = findEtcdRun(directory)
+  if (etcdRun !== undefined) log.warn(`${etcdRun.found}: ${etcdRun.advice}`)
+  try {
+    keepEtcdOut(directory)
+  } catch (error) {
+    log.warn(`cannot write the file that keeps etcd from starting in ${directory}: ${messageOf(error)}`)
+  }
+}
+
+/** Tells the parent process, systemd and the log that the member serves clients. */
+function announceServing(
+  server: RunningServer,
+  config: ServerConfig,
+  { systemd, log, asEtcd }: { systemd: ServiceManager; log: ServerLogger; asEtcd: boolean },
+): void {
+  // The parent cannot find this out by probing the port, because another process may be listening there.
+  if (process.connected) process.send?.('serving')
+
+  // etcd counts as ready only once it has joined its cluster and has a leader. That is when `server.ready` resolves.
+  const status = `member ${config.name} serves clients on ${server.clientUrls.join(', ')}`
+  if (asEtcd) void systemd.readyAfter(server.ready, status)
+  else systemd.ready(status)
+
+  log.info(status, {
+    member: server.identity.self,
+    cluster: server.identity.cluster,
+    directory: config.directory,
+    ...(server.metricsUrls.length === 0 ? {} : { metrics: server.metricsUrls.join(', ') }),
+  })
+  if (asEtcd) void server.ready.then(() => log.info('ready to serve client requests'))
+}
+
+// Stopping. During startup, a request to stop ends the process at once: there are no requests to finish, and the
+// startup may hang. Once the member serves clients, `untilStopRequested` takes over, and a stop is graceful.
 
 function exitWithFailure(): void {
   exitNow(exitCodes.failed)
 }
 
-async function stopGracefully(server: RunningServer, log: ServerLogger): Promise<void> {
-  log.info(`stopping: transferring leadership and finishing requests in progress, for at most ${graceMs / 1000} s`)
-  await stopServer(server, graceMs, log)
-}
+function exitAtOnceIfParentLeaves(): void {
+  if (!process.connected) return
 
-/** Stops the member, and makes sure that its process exits, whatever hangs or is left behind. */
-async function stopServer(server: RunningServer, gracePeriodMs: number, log: ServerLogger): Promise<void> {
-  const deadline = setTimeout(() => {
-    log.error(
-      `the member has not stopped within ${(gracePeriodMs + closingMs) / 1000} s, so it exits now: check its disk`,
-    )
-    void log.flush().then(exitWithFailure)
-  }, gracePeriodMs + closingMs)
-  try {
-    await server.stop(gracePeriodMs)
-    // A member that has halted gets no grace period, and its last line is the reason.
-    if (gracePeriodMs > 0) log.info('stopped')
-  } finally {
-    clearTimeout(deadline)
-    await prepareExit(log)
-  }
-}
-
-/** Flushes the log, and schedules a forced exit, because a file operation that hangs would keep the process alive. */
-async function prepareExit(log: ServerLogger): Promise<void> {
-  await log.flush()
-  exitAfter(lingerMs)
+  process.once('disconnect', exitWithFailure)
+  // Listening on the channel must not keep the process alive.
+  process.channel?.unref()
 }
 
 /**
- * Resolves at the first stop signal. A second one exits at once. A member of `cluster dev` also stops when the channel
- * to its parent closes, because its terminal is gone.
+ * Makes sure that these signals end the process, and returns the function that removes the handlers. An ordinary
+ * process needs none, because a signal kills it by default. But the first process of a container (PID 1) ignores every
+ * signal that it has no handler for.
+ */
+function exitAtOnceOn(signals: readonly NodeJS.Signals[]): () => void {
+  const signalsThatNeedHandler = process.pid === 1 ? signals : []
+  return onStopSignals(() => exitNow(exitCodes.ok), exitWithFailure, signalsThatNeedHandler)
+}
+
+/**
+ * Resolves at the first stop signal. A second one exits at once. In a member of `cluster dev`, it also resolves when
+ * the channel to the parent closes, because the member's terminal is then gone.
  */
 async function untilStopRequested(signals: readonly NodeJS.Signals[]): Promise<void> {
   return new Promise((resolve) => {
@@ -236,25 +235,70 @@ async function untilStopRequested(signals: readonly NodeJS.Signals[]): Promise<v
   })
 }
 
-/** With V8's own limits, full garbage collections would take nearly half of a follower's CPU time. */
+/** Reopens the log files, and reads the certificates again. `server` is undefined during startup. */
+function reload(server: RunningServer | undefined, log: ServerLogger): void {
+  log.reopen()
+  server?.reloadCertificates({ inBackground: true })
+}
+
+async function stopGracefully(server: RunningServer, log: ServerLogger): Promise<void> {
+  log.info(`stopping: transferring leadership and finishing requests in progress, for at most ${graceMs / 1000} s`)
+  await stopServer(server, graceMs, log)
+}
+
+/** Stops the member, and makes sure that its process exits, whatever hangs or is left behind. */
+async function stopServer(server: RunningServer, gracePeriodMs: number, log: ServerLogger): Promise<void> {
+  const limitMs = gracePeriodMs + closingMs
+  const giveUpTimer = setTimeout(() => {
+    log.error(`the member has not stopped within ${limitMs / 1000} s, so it exits now: check its disk`)
+    void log.flush().then(exitWithFailure)
+  }, limitMs)
+
+  try {
+    await server.stop(gracePeriodMs)
+    // A member that has halted gets no grace period. Its last line should be the reason for the halt, not "stopped".
+    const isGraceful = gracePeriodMs > 0
+    if (isGraceful) log.info('stopped')
+  } finally {
+    clearTimeout(giveUpTimer)
+    await prepareExit(log)
+  }
+}
+
+/** Flushes the log, and schedules a forced exit, because a file operation that hangs would keep the process alive. */
+async function prepareExit(log: ServerLogger): Promise<void> {
+  await log.flush()
+  exitAfter(lingerMs)
+}
+
+// Garbage collection.
+
+/**
+ * Lets the heap grow further between full collections. With V8's own limits, those would take nearly half of a
+ * follower's CPU time.
+ *
+ * This changes a V8 flag, and V8 then rejects the cached compiled code of every module that is loaded later. So wait a
+ * second, until the modules are loaded, and save the code cache just before the change. By then, the cache also has the
+ * code for an election and for the first requests.
+ */
 function collectLessOften(log: ServerLogger): void {
-  // Wait, because a changed V8 flag invalidates the precompiled code of every module that is loaded later. The code
-  // cache is saved just before the change, when it includes an election and the first requests.
   setTimeout(() => {
     void CachedBundle.running?.save(log)
     adaptHeapGrowth()
   }, 1000).unref()
 }
 
-/** Long enough for the first election and the first requests to go first. */
-const settledAfterMs = 2000
-/** A larger heap would make the pause noticeable. */
-const smallHeapBytes = 32 * 2 ** 20
+/**
+ * The collection after startup waits this long, so that it does not delay the first election and the first requests.
+ */
+const startupCollectionDelayMs = 2000
+/** That collection is skipped if the heap is larger than this, because its pause would be noticeable. */
+const startupCollectionHeapMax = 32 * 2 ** 20
 
 /**
- * Collects garbage once, soon after startup. Recovery has read whole journal segments, and an idle member allocates too
- * little for V8 to free them.
+ * Collects garbage once, soon after startup. Recovery has read whole journal files into memory, and an idle member
+ * allocates too little to trigger the collection that would free them.
  */
 function collectAfterStartup(): void {
-  setTimeout(() => collectGarbage(smallHeapBytes), settledAfterMs).unref()
+  setTimeout(() => collectGarbage(startupCollectionHeapMax), startupCollectionDelayMs).unref()
 }

@@ -14,41 +14,49 @@ import type { ClusterLoad, List, Measure, Row } from './cluster-load.ts'
 
 export interface TopOptions extends TargetOptions {
   readonly sort?: Measure
+  /** The number of rows in each table. */
   readonly limit: number
+  /** The report covers at least this many of the last seconds. */
   readonly seconds: number
 }
 
-/** `member` is the member's name or, without `--cluster`, its endpoint. */
+/** One member's response. `member` is its name or, without `--cluster`, its endpoint. */
 type Report = Decoded<'LoadResponse'> & { readonly member: string }
-type Stored = Pick<Report, 'stored' | 'storedRevision'>
+
+/**
+ * How much data is stored. `stored` has the number of keys and bytes for each key prefix, as counted at the revision
+ * `storedRevision`. That revision is 0 if the member has not yet finished counting.
+ */
+type StoredData = Pick<Report, 'stored' | 'storedRevision'>
 
 /** `synod top`: prints the heaviest sources of load on the members, and the prefixes that store the most data. */
 export async function top(options: TopOptions): Promise<number> {
   const { reports, failures } = await withLocalClient(options, async (client) =>
     askMembers(client, await targetsOf(client, options), options.seconds),
   )
-  const [first] = reports
-  if (first === undefined) throw new CommandError(failures.join('\n'))
+  const [firstReport] = reports
+  if (firstReport === undefined) throw new CommandError(failures.join('\n'))
 
   const load = clusterLoad(reports, options.sort, options.limit)
-  const { storedRevision } = first
-  const stored = first.stored.toSorted((a, b) => b.bytes - a.bytes).slice(0, options.limit)
+  // Only the first member that responded has counted the stored data.
+  const storedData = {
+    stored: firstReport.stored.toSorted((a, b) => b.bytes - a.bytes).slice(0, options.limit),
+    storedRevision: firstReport.storedRevision,
+  }
 
-  if (options.json === true) printJson(asJson(reports, load, { stored, storedRevision }))
-  else {
-    const rates = listTables(load)
-    if (reports.length > 1) rates.unshift(memberTable(reports))
-    printLine([heading(reports, load, options), ...rates, storedTable({ stored, storedRevision })].join('\n\n'))
+  if (options.json === true) {
+    printJson(asJson(reports, load, storedData))
+  } else {
+    const perMember = reports.length > 1 ? [memberTable(reports)] : []
+    const sections = [heading(reports, load, options), ...perMember, ...listTables(load), storedTable(storedData)]
+    printLine(sections.join('\n\n'))
   }
 
   for (const failure of failures) printWarning(`a member's load is not included: ${failure}`)
   return failures.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 
-/**
- * Asks all members for their load. Counting the stored keys is needed only once, so this asks one member at a time for
- * that too until one responds, and then the rest at once without it.
- */
+/** Asks each target, which is an endpoint or a member, for its load. Returns an error message for each that fails. */
 async function askMembers(
   client: Client,
   targets: readonly Target[],
@@ -56,24 +64,27 @@ async function askMembers(
 ): Promise<{ reports: Report[]; failures: string[] }> {
   const reports: Report[] = []
   const failures: string[] = []
-  const ask = async (target: Target, { stored }: { readonly stored: boolean }): Promise<void> => {
-    const result = await askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Load', { seconds, stored }))
+  const collectFrom = async (target: Target, { countStored }: { readonly countStored: boolean }): Promise<void> => {
+    const call = rpc('/etcdserverpb.Maintenance/Load', { seconds, stored: countStored })
+    const result = await askTarget(client, target, ...call)
     if ('error' in result) {
       failures.push(`${titleOf(target)}: ${explainedFailure(result.error)}`)
       return
     }
 
-    // Two endpoints may lead to the same member.
-    const isNew = reports.every(({ header }) => header.memberId !== result.answer.header.memberId)
-    if (isNew) reports.push({ ...result.answer, member: printable(target.member?.name ?? '') || titleOf(target) })
+    // Two endpoints may lead to the same member, whose load must count only once.
+    const isNewMember = reports.every(({ header }) => header.memberId !== result.answer.header.memberId)
+    if (isNewMember) reports.push({ ...result.answer, member: printable(target.member?.name ?? '') || titleOf(target) })
   }
 
-  const rest: Promise<void>[] = []
+  // All members store the same keys, so only one needs to count them. Ask one member at a time to do that, until one
+  // has responded. Then ask all remaining members at once, only for their load.
+  const remainingCalls: Promise<void>[] = []
   for (const target of targets) {
-    if (reports.length === 0) await ask(target, { stored: true })
-    else rest.push(ask(target, { stored: false }))
+    if (reports.length === 0) await collectFrom(target, { countStored: true })
+    else remainingCalls.push(collectFrom(target, { countStored: false }))
   }
-  await Promise.all(rest)
+  await Promise.all(remainingCalls)
   return { reports, failures }
 }
 
@@ -86,14 +97,14 @@ function heading(reports: readonly Report[], { total }: ClusterLoad, { cluster }
   const members = reports.length === 1 ? '1 member' : `${reports.length} members`
   const hint = cluster === true ? '' : ' (--cluster asks all members)'
   return [
-    `Load on ${members} in the last ${secondsOf(reports)} s${hint}`,
-    `Total: ${rate(total.requests)} requests/s, ${rate(total.errors)} errors/s, ${size(Math.round(total.bytes))}/s, ` +
+    `Load on ${members} in the last ${periodSeconds(reports)} s${hint}`,
+    `Total: ${rateText(total.requests)} requests/s, ${rateText(total.errors)} errors/s, ${size(Math.round(total.bytes))}/s, ` +
       `open watches: ${total.watches}`,
   ].join('\n')
 }
 
 /** The length of the longest period that a member has reported on. */
-function secondsOf(reports: readonly Report[]): number {
+function periodSeconds(reports: readonly Report[]): number {
   return Math.ceil(Math.max(...reports.map(({ milliseconds }) => milliseconds)) / 1000)
 }
 
@@ -109,8 +120,8 @@ const nameColumns: Readonly<Record<List, readonly ('client' | 'user' | 'method' 
 const rateTitles = ['REQUESTS/S', 'ERRORS/S', 'BYTES/S', 'TIME/S', 'WATCHES']
 
 function rateCells({ requests, errors, bytes, time, watches }: Record<Measure, number>): string[] {
-  const duration = time < 1 ? `${rate(1000 * time)} ms` : `${rate(time)} s`
-  return [rate(requests), rate(errors), size(Math.round(bytes)), duration, String(watches)]
+  const duration = time < 1 ? `${rateText(1000 * time)} ms` : `${rateText(time)} s`
+  return [rateText(requests), rateText(errors), size(Math.round(bytes)), duration, String(watches)]
 }
 
 /** Each member's total, sorted by name. */
@@ -125,19 +136,23 @@ function memberTable(reports: readonly Report[]): string {
   return table([['MEMBER', ...rateTitles], ...rows])
 }
 
+/** A table for each way of grouping the load, such as by client or by user. A list without rows gets no table. */
 function listTables(load: ClusterLoad): string[] {
   return lists.flatMap((list) => {
     const rows = load.rows(list)
-    const head = [...nameColumns[list].map((name) => name.toUpperCase()), ...rateTitles]
-    const cells = (row: Row): string[] => [
-      ...nameColumns[list].map((name) => (name === 'prefix' ? prefixText(row.prefix) : row[name] || '-')),
+    if (rows.length === 0) return []
+
+    const columns = nameColumns[list]
+    const titles = [...columns.map((column) => column.toUpperCase()), ...rateTitles]
+    const cellsOf = (row: Row): string[] => [
+      ...columns.map((column) => (column === 'prefix' ? prefixText(row.prefix) : row[column] || '-')),
       ...rateCells(row),
     ]
-    return rows.length === 0 ? [] : table([head, ...rows.map(cells)])
+    return [table([titles, ...rows.map(cellsOf)])]
   })
 }
 
-function storedTable({ stored, storedRevision }: Stored): string {
+function storedTable({ stored, storedRevision }: StoredData): string {
   if (storedRevision === 0) return 'The stored keys are still being counted. Run the command again to see them.'
   if (stored.length === 0) return `No keys are stored at revision ${storedRevision}.`
   const rows = stored.map(({ prefix, keys, bytes }) => [prefixText(prefix), String(keys), size(bytes)])
@@ -149,13 +164,16 @@ function prefixText(prefix: Uint8Array | undefined): string {
   return prefix.length === 0 ? '(all keys)' : keyText(prefix)
 }
 
-/** Formats a rate with one decimal below 10, and with none above. */
-function rate(value: number): string {
+/** For example: 0, <0.1, 2.5 or 130. */
+function rateText(value: number): string {
   if (value > 0 && value < 0.1) return '<0.1'
-  return value.toFixed(value > 0 && value < 10 ? 1 : 0)
+
+  const decimals = value > 0 && value < 10 ? 1 : 0
+  return value.toFixed(decimals)
 }
 
-function asJson(reports: readonly Report[], load: ClusterLoad, { stored, storedRevision }: Stored): object {
+function asJson(reports: readonly Report[], load: ClusterLoad, { stored, storedRevision }: StoredData): object {
+  // A row has only the names by which its list is grouped. The others are empty, and are left out.
   const rowJson = ({ client, user, method, prefix, ...rates }: Row): object => ({
     ...Object.fromEntries(Object.entries({ client, user, method }).filter(([, name]) => name !== '')),
     ...(prefix && named('prefix', prefix)),
@@ -163,7 +181,7 @@ function asJson(reports: readonly Report[], load: ClusterLoad, { stored, storedR
   })
   return {
     members: reports.length,
-    seconds: secondsOf(reports),
+    seconds: periodSeconds(reports),
     total: ratesJson(load.total),
     byMember: memberTotals(reports).map(({ member, total }) => Object.assign({ member }, ratesJson(total))),
     ...Object.fromEntries(lists.map((list) => [list, load.rows(list).map(rowJson)])),

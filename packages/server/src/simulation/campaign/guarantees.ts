@@ -1,6 +1,9 @@
 /**
- * The guarantees that `synod simulate server` checks. A check calls `Trial.markInForce` when the precondition of its
- * guarantee holds, which records that the seed has tested it. It throws `violation` if the guarantee is broken.
+ * The guarantees that `synod simulate server` checks. A check uses these names in two ways:
+ *
+ * - It throws `violation(name, details)` if the guarantee is broken.
+ * - It calls `trial.markInForce(name)` when the run reaches a situation in which a bug would break the guarantee. This
+ *   shows afterwards which guarantees the seeds have really tested.
  */
 export const guarantees = [
   'a call ends within its timeout',

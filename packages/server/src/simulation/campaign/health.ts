@@ -6,8 +6,13 @@ import type { SimulatedWorld } from '../simulated-world.ts'
 export const settleMs = 12_000
 
 /**
- * Tells from the faults so far what the cluster owes its clients. The campaign's checks ask it before they demand that
- * a call succeeds or that a watch makes progress. All times are world times in milliseconds.
+ * Under faults, a failed call is not always a bug. This class tells from the faults so far when a failure has no
+ * excuse. The checks of `synod simulate server` ask it before they demand that a call succeeds or that a watch makes
+ * progress.
+ *
+ * Every fault has a `target`, which is a member or a client's process. A network fault may also have a `peer`, and then
+ * hits only the link between those two. Each method looks at the period from `since` until now, in simulated
+ * milliseconds. A fault that still lasts has the `end` `Infinity`.
  */
 export class Health {
   private readonly world: SimulatedWorld
@@ -17,63 +22,72 @@ export class Health {
   }
 
   /**
-   * The faults that were active at some time since then. Clock faults are left out, because they excuse no failure:
+   * The faults that were active at some time in the period. Clock faults are left out, because they excuse no failure:
    * drift stays within what Synod tolerates, and nothing may depend on the wall clock.
    */
   private faultsSince(since: number): FaultRecord[] {
     return this.world.faults.records.filter(({ type, end }) => end >= since && !type.startsWith('clock'))
   }
 
-  /**
-   * The members that have been slow since then. They respond to health checks, so clients cannot avoid them at once.
-   */
+  private isMember(name: string): boolean {
+    return this.world.members.includes(name)
+  }
+
+  /** The members that were slow in the period. They still pass health checks, so clients cannot avoid them at once. */
   slowMembers(since: number): string[] {
-    const slow = this.faultsSince(since).filter(({ type }) => type.startsWith('slow'))
+    const slowFaults = this.faultsSince(since).filter(({ type }) => type.startsWith('slow'))
     return this.world.members.filter((name) =>
-      slow.some(({ target, peer }) => [target.name, peer?.name].includes(name)),
+      slowFaults.some(({ target, peer }) => target.name === name || peer?.name === name),
     )
   }
 
-  /** Whether the process `client` and one majority of the members have had no fault since then. */
+  /** Whether the process `client`, and the same majority of the members, were free of faults for the whole period. */
   hasMajority(client: string, since: number): boolean {
     const { members } = this.world
     const faults = this.faultsSince(since)
-    const hit = new Set(faults.map(({ target }) => target.name))
-    if (hit.has(client)) return false
+    if (faults.some(({ target }) => target.name === client)) return false
 
-    // A slow leader keeps its leadership. It cannot tell whether the others are fast enough to elect a successor.
+    // A healthy majority does not help if the leader is slow. Such a leader does not step down, because it cannot tell
+    // whether the others are fast enough to elect a successor.
     if (this.slowMembers(since).some((name) => this.world.hasLed(name, since))) return false
 
-    // A fault on a link to another process does not concern this client.
-    const concerns = ({ peer }: FaultRecord): boolean =>
-      peer === undefined || peer.name === client || members.includes(peer.name)
+    const unhealthy = new Set<string>()
+    for (const { target, peer } of faults) {
+      const isOnLinkToOtherClient = peer !== undefined && peer.name !== client && !this.isMember(peer.name)
+      if (isOnLinkToOtherClient) continue
 
-    // A fault counts against its target if that is a member, and otherwise against the other end of its link.
-    const unhealthy = new Set<string | undefined>()
-    for (const { target, peer } of faults.filter(concerns))
-      unhealthy.add(members.includes(target.name) ? target.name : peer?.name)
+      // A fault counts against its target if that is a member, and otherwise against the other end of its link.
+      if (this.isMember(target.name)) unhealthy.add(target.name)
+      else if (peer !== undefined) unhealthy.add(peer.name)
+    }
 
     return members.filter((name) => !unhealthy.has(name)).length > members.length / 2
   }
 
-  /** Whether the client must have been served since then: it has a healthy majority, and has had time to find it. */
+  /**
+   * Whether the cluster had to serve the client throughout the period. That needs a healthy majority, and enough time
+   * to find it: from `settleMs` before the period on, no fault that could cause a failover may have begun or ended.
+   */
   owesService(client: string, since: number): boolean {
-    const from = since - settleMs
-    // A fault that has begun or ended since then may have caused a failover that is still in progress.
-    const isChange = ({ start, end }: FaultRecord): boolean => start >= from || end < Infinity
-    const isRelevant = ({ target, peer }: FaultRecord): boolean =>
-      this.world.members.includes(target.name) || peer !== undefined
-    return this.hasMajority(client, from) && !this.faultsSince(from).filter(isRelevant).some(isChange)
+    const calmSince = since - settleMs
+    if (!this.hasMajority(client, calmSince)) return false
+
+    const mayCauseFailover = ({ target, peer }: FaultRecord): boolean =>
+      this.isMember(target.name) || peer !== undefined
+    const lastedThroughout = ({ start, end }: FaultRecord): boolean => start < calmSince && end === Infinity
+    return this.faultsSince(calmSince).filter(mayCauseFailover).every(lastedThroughout)
   }
 
-  /** Whether both hosts have been running since then, and able to talk to each other. Disk faults do not matter. */
+  /** Whether both hosts were running for the whole period, and able to talk to each other. */
   areConnected(host: string, otherHost: string, since: number): boolean {
-    return this.faultsSince(since).every(({ type, target, peer }) => {
-      if (![host, otherHost].includes(target.name) || faultKinds[type].affects === 'disk') return true
+    const pair = [host, otherHost]
+    const separatesPair = ({ type, target, peer }: FaultRecord): boolean => {
+      if (!pair.includes(target.name) || faultKinds[type].affects === 'disk') return false
 
-      // A fault at one of the two is harmless only if it is limited to the link to a third host.
-      return peer !== undefined && ![host, otherHost].includes(peer.name)
-    })
+      const isOnLinkToThirdHost = peer !== undefined && !pair.includes(peer.name)
+      return !isOnLinkToThirdHost
+    }
+    return !this.faultsSince(since).some(separatesPair)
   }
 
   wasPaused(name: string, since: number): boolean {

@@ -4,17 +4,18 @@ import type { Client, Lease, Lock } from '@synod/client'
 import { isFailure, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-// `trial.markInForce(guarantee)` asserts nothing. It records that the run has reached a situation in which a bug would
-// violate that guarantee. A check fails only by throwing a `violation`.
+// The workloads of `synod simulate server` for leases and locks. Each runs in a simulated process, whose name is
+// `name`, while random faults occur.
+//
+// - `trial.call` makes a call, and returns its result or, instead of throwing, its failure.
+// - `think` pauses for a random time.
+// - `trial.markInForce` asserts nothing. It records that the run has reached a situation in which a bug would violate
+//   that guarantee. A check fails only by throwing a `violation`.
 
 /** The TTL of the leases. It is long enough for the slowest failover between two renewals. */
 const leaseSeconds = 20
 
-/**
- * A workload of the campaign that holds one lease after another, each with a key. The key must exist while the lease is
- * valid, and a healthy majority must keep it valid. `name` is the simulated process that runs it, and `think` is a
- * random pause between two steps.
- */
+/** Holds one lease after another. The lease's key must exist while it is valid, and a healthy cluster must renew it. */
 export async function holdLease(trial: Trial, name: string): Promise<void> {
   await using client = trial.connect()
 
@@ -43,34 +44,39 @@ async function keepKey(trial: Trial, name: string, client: Client, { id, signal 
 
   while (!trial.isEnding && !signal.aborted) {
     const entry = await trial.call(name, 'read', async () => client.get(key))
-    const isChecked = !isFailure(entry) && !signal.aborted
-    if (isChecked) trial.markInForce('a lease does not expire before its holder is told')
-
-    if (entry === undefined && !signal.aborted)
-      throw violation('a lease does not expire before its holder is told', `${key} is gone`)
+    const hasReadUnderValidLease = !isFailure(entry) && !signal.aborted
+    if (hasReadUnderValidLease) {
+      trial.markInForce('a lease does not expire before its holder is told')
+      if (entry === undefined) throw violation('a lease does not expire before its holder is told', `${key} is gone`)
+    }
     await think(1500)
   }
 }
 
 /**
- * A lease must last if, for twice its TTL, its holder had a healthy majority and the members had one fault at most.
- * `lostAt` is when the holder was told of the loss, or undefined if the lease has lasted.
+ * Checks that a lease was not lost without an excuse. `lostAt` is when its holder was told of the loss, or undefined if
+ * it has lasted. The check looks back over two TTLs, in which a fault could have prevented the renewals.
  */
 function checkLeaseLasted(trial: Trial, name: string, { signal }: Lease, lostAt: number | undefined): void {
   const since = (lostAt ?? trial.now) - 2 * 1000 * leaseSeconds
   const memberFaults = trial.world.faults.records.filter(
     ({ start, target }) => start >= since && trial.world.members.includes(target.name),
   )
-  // Faults that begin at the same instant count as one.
+
+  // The TTL allows for one failover, but not for several. Faults that begin at the same instant count as one.
   const faultCount = new Set(memberFaults.map(({ start }) => start)).size
-  if (!trial.health.hasMajority(name, since) || faultCount > 1) return
+  const hasExcuse = !trial.health.hasMajority(name, since) || faultCount > 1
+  if (hasExcuse) return
 
   trial.markInForce('a lease that is renewed at a healthy majority does not expire')
   if (lostAt !== undefined)
     throw violation('a lease that is renewed at a healthy majority does not expire', String(signal.reason))
 }
 
-/** A workload that takes turns at one lock. A holder whose signal is not aborted must have the highest token so far. */
+/**
+ * Several processes take turns at one lock, and share this object. Each holder gets a fencing token that is higher than
+ * all earlier ones. So a process that believes it holds the lock, while a higher token exists, is a second holder.
+ */
 export class Locks {
   private readonly trial: Trial
   /** The highest fencing token that any process has got for the lock, or 0 before the first. */
@@ -109,7 +115,7 @@ export class Locks {
       throw violation('each holder of a lock has its own token', `${name} got ${token} again`)
 
     this.highestToken = Math.max(this.highestToken, token)
-    for (let steps = 30 * Math.random(); steps > 0 && !signal.aborted; steps--) {
+    for (let stepsLeft = 30 * Math.random(); stepsLeft > 0 && !signal.aborted; stepsLeft--) {
       if (token < this.highestToken)
         throw violation(
           'a lock has one holder at a time',

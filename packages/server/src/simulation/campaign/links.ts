@@ -5,19 +5,20 @@ import { writeBurst } from './registers.ts'
 import { isFailure, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-// The campaign's checks of replication: that values cross each link once, and that every member catches up.
+// The checks of replication in `synod simulate server`: values cross each link once, and every member catches up.
+// `trial.markInForce` and `trial.count` assert nothing. They only record what the seed has tested.
 
 /**
- * The total size of a burst of large values. It occupies the narrowest link for 1.6 s, and crosses two such links
- * within a request's timeout.
+ * The total size of a burst of large values. The narrowest simulated link needs 1.6 s for it, so the burst can cross
+ * two such links, to the leader and on to a follower, within a request's timeout.
  */
 const burstBytes = 2_000_000
-/** How many times a link may carry a burst. Headers and heartbeats add far less than the excess over 1. */
+/** How many times a link may carry the bytes of a burst: once, with a generous margin for headers and heartbeats. */
 const copiesMax = 1.25
 /** How long a member may take to serve reads again. The slowest state machine catches up in about half of this. */
 const catchUpMs = 30_000
 
-/** Writes large values at one member, all at once. */
+/** Writes `burstBytes` in values of the given size, all at once and through one member. */
 export async function writeLargeValues(trial: Trial, valueBytes: number): Promise<void> {
   await using client = trial.connect()
   const value = new Uint8Array(valueBytes)
@@ -28,15 +29,15 @@ export async function writeLargeValues(trial: Trial, valueBytes: number): Promis
 
 /**
  * Checks that a burst of large values crosses each link only once. There must be no faults and no other writes.
- * `priorities` are the members' leader priorities, in the order of their names.
+ * `priorities` has each member's leader priority, in the order of `world.members`. A leader hands its role over to a
+ * member with a higher priority.
  */
 export async function checkCopies(trial: Trial, valueBytes: number, priorities: readonly number[] = []): Promise<void> {
   const { members, site } = trial.world
   const priorityOf = (member: string): number => priorities[members.indexOf(member)] ?? 0
   const firstLeader = await trial.world.leader()
-  const links = members.flatMap((from) =>
-    members.map((to) => ({ from, to, before: site.network.link(from, to).carried })),
-  )
+  const bytesCarried = (from: string, to: string): number => site.network.link(from, to).carried
+  const links = members.flatMap((from) => members.map((to) => ({ from, to, bytesBefore: bytesCarried(from, to) })))
 
   await writeLargeValues(trial, valueBytes)
   await checkEveryMember(trial)
@@ -46,9 +47,10 @@ export async function checkCopies(trial: Trial, valueBytes: number, priorities: 
   trial.markInForce('a link without faults carries a value once')
   const lastLeader = await trial.world.leader()
   const hadHandover = priorityOf(lastLeader) > priorityOf(firstLeader)
-  for (const { from, to, before } of links) {
-    const copies = (site.network.link(from, to).carried - before) / burstBytes
-    // A member may forward the values to the leader, take over because of its priority, and replicate them to it.
+  for (const { from, to, bytesBefore } of links) {
+    const copies = (bytesCarried(from, to) - bytesBefore) / burstBytes
+    // After a handover, one link may rightly have carried the values twice. The new leader may have forwarded them to
+    // the old one while it was still a follower, and then have replicated them to it as the leader.
     const mayCarryTwice = hadHandover && from === lastLeader && to === firstLeader
     if (copies > copiesMax + (mayCarryTwice ? 1 : 0))
       throw violation('a link without faults carries a value once', `${from} sent ${to} ${copies.toFixed(1)} copies`)
@@ -64,7 +66,8 @@ export async function checkCatchUp(trial: Trial): Promise<void> {
   const followers = world.members.filter((name) => name !== leader)
   const restart = world.inject('crash', pick(world.site.draws.for('catch-up'), followers))
 
-  // If the members are far apart, the follower misses more appends than the leader may have in flight.
+  // A leader has only a limited number of appends in flight to a follower, which matters if round trips are long. So in
+  // that case, let the follower miss more writes than that limit.
   const areMembersDistant = world.site.bottlenecks.longestRoundTrip > 100
   await writeBurst(trial, areMembersDistant ? 300 : 1)
   await sleep(1000)
@@ -78,26 +81,30 @@ export async function checkCatchUp(trial: Trial): Promise<void> {
  * client that knows all members would hide a stuck one by failing over.
  */
 export async function checkEveryMember(trial: Trial): Promise<void> {
-  // Before the first fault, no read may fail, so the deadline is already past.
-  const deadline = trial.world.faults.records.length === 0 ? 0 : trial.now + catchUpMs
+  // After faults, the members get time to catch up. Before the first fault, no read may fail at all.
+  const hasHadFaults = trial.world.faults.records.length > 0
+  const failuresAllowedUntil = hasHadFaults ? trial.now + catchUpMs : 0
 
-  const readAt = async (member: string): Promise<void> => {
-    await using client = trial.connectTo(member)
-    for (let served = 0; served < 3;) {
-      try {
-        await client.get('burst')
-        served++
-      } catch (error) {
-        if (!isFailure(error)) throw error
-        if (trial.now > deadline) throw violation('every member catches up and serves reads', error.message)
-        served = 0
-        await sleep(200)
-      }
+  await Promise.all(trial.world.members.map(async (member) => checkReadsAt(trial, member, failuresAllowedUntil)))
+}
+
+async function checkReadsAt(trial: Trial, member: string, failuresAllowedUntil: number): Promise<void> {
+  await using client = trial.connectTo(member)
+
+  let servedInARow = 0
+  while (servedInARow < 3) {
+    try {
+      // Any key will do, and it need not exist.
+      await client.get('burst')
+      servedInARow++
+    } catch (error) {
+      if (!isFailure(error)) throw error
+      if (trial.now > failuresAllowedUntil) throw violation('every member catches up and serves reads', error.message)
+      servedInARow = 0
+      await sleep(200)
     }
-
-    trial.count('members that had to serve reads')
-    trial.markInForce('every member catches up and serves reads')
   }
 
-  await Promise.all(trial.world.members.map(readAt))
+  trial.count('members that had to serve reads')
+  trial.markInForce('every member catches up and serves reads')
 }

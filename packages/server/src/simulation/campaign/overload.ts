@@ -7,17 +7,24 @@ import { checkEveryMember } from './links.ts'
 import { isFailure, root, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-/** A burst, followed by twice as many writes as the cluster can take. Each writer retries. */
+// A check of `synod simulate server`. An overloaded cluster can waste all of its capacity on writes whose callers have
+// already given up, so that almost none succeeds. It must refuse some writes instead, and complete the others in time.
+
+/** The parameters of an overload: a burst of writes, followed by twice as many as the cluster can take. */
 export interface Overload {
-  /** The writes per second that the run's bottlenecks allow. */
+  /** The writes per second that the run's slow links allow. */
   readonly capacity: number
   readonly valueBytes: number
   /** The burst has as many writes as the cluster completes in this time. */
   readonly burstSeconds: number
   /** The members to which the writers connect. */
   readonly through: 'leader' | 'follower' | 'all'
+  /** How long a writer waits for each attempt. */
   readonly timeoutMs: number
-  /** A writer without a deadline just cancels its call, so the member cannot know when that will happen. */
+  /**
+   * Whether writers send their timeout along with each call. If not, they simply cancel the call when the time is up,
+   * and the member cannot know in advance when that will be.
+   */
   readonly hasDeadline: boolean
 }
 
@@ -26,13 +33,10 @@ const retryPauseMs = 100
 const measuredMs = 6000
 /** The share of its capacity that the cluster must spend on writes that succeed. */
 const goodputMin = 0.8
-/** A lease of this TTL expires if its renewals wait behind the writes. */
+/** The TTL of a bystander's lease. It is so short that the lease expires if its renewals wait behind the writes. */
 const leaseSeconds = 5
 
-/**
- * Checks that an idle, healthy cluster does useful work under overload, and recovers from it. Some seeds of the
- * campaign end with this.
- */
+/** Checks that a healthy cluster without other clients does useful work under overload, and recovers from it. */
 export async function checkOverload(trial: Trial, overload: Overload): Promise<void> {
   const { capacity, timeoutMs } = overload
   await checkEveryMember(trial)
@@ -44,22 +48,25 @@ export async function checkOverload(trial: Trial, overload: Overload): Promise<v
   // A normal load, at half of the capacity.
   await writers.writeSteadily(capacity / 2, 1000)
 
-  // The burst, and then the overload. The members begin to refuse writes once the first writers have timed out.
+  // The burst, and then twice the capacity. The members begin to refuse writes only once the first writers have timed
+  // out, so let a few timeouts pass before measuring.
   for (let i = 0; i < overload.burstSeconds * capacity; i++) void writers.write()
   await writers.writeSteadily(2 * capacity, 3 * timeoutMs)
 
   // Measure the goodput: the writes per second that succeed while the overload goes on.
-  const before = writers.succeeded
+  const succeededBefore = writers.succeeded
   await writers.writeSteadily(2 * capacity, measuredMs)
-  const goodput = (1000 * (writers.succeeded - before)) / measuredMs
+  const goodput = (1000 * (writers.succeeded - succeededBefore)) / measuredMs
   trial.markInForce('an overloaded cluster spends its capacity on writes that succeed')
   if (goodput < goodputMin * capacity) {
     const details = `${goodput.toFixed(1)} writes per second succeeded, of ${capacity} that are possible`
     throw violation('an overloaded cluster spends its capacity on writes that succeed', details)
   }
 
-  // Back to the normal load. Once the last writers of the overload have stopped retrying, no write may fail.
+  // Back to the normal load. First let the last writers of the overload use up their retries.
   await writers.writeSteadily(capacity / 2, attemptsMax * timeoutMs)
+
+  // From now on, no write may fail.
   const { finished } = await writers.writeSteadily(capacity / 2, 2000)
   const outcomes = await finished
   const failures = outcomes.filter((isWritten) => !isWritten).length
@@ -80,15 +87,19 @@ async function membersFor({ world }: Trial, { through }: Overload): Promise<read
   return through === 'leader' ? [leader] : world.members.filter((name) => name !== leader).slice(0, 1)
 }
 
-/** Independent writers: a new one starts on schedule, however many are still waiting. */
+/** Simulates many independent writers: a new write starts on schedule, however many earlier ones are still waiting. */
 class Writers {
+  /** How many writes have succeeded so far. */
   succeeded = 0
+  /** One client for each member. The writes use them in turn. */
   private readonly clients: readonly Client[]
   private readonly overload: Overload
   private readonly value: Uint8Array
   private started = 0
 
   constructor({ hasUsers }: Trial, members: readonly string[], overload: Overload) {
+    // A client sends its timeout to the member. To simulate a writer that sends none, make it too long to matter, and
+    // let `write` cancel the call with a signal instead.
     const timeout = overload.hasDeadline ? overload.timeoutMs : 60_000
     this.clients = members.map((member) => connect(clientUrlOf(member), { timeout, ...(hasUsers && { user: root }) }))
     this.overload = overload
@@ -116,8 +127,9 @@ class Writers {
   }
 
   /**
-   * Starts writes at a fixed rate, and returns once the last one has started. `finished` then tells for each write
-   * whether it succeeded. It is wrapped in an object so that awaiting this method does not wait for it.
+   * Starts writes at a fixed rate, and returns once the last one has started. The promise `finished` tells later
+   * whether each write has succeeded. It is wrapped in an object, because an async method would wait for a bare
+   * promise.
    */
   async writeSteadily(perSecond: number, durationMs: number): Promise<{ finished: Promise<boolean[]> }> {
     const start = performance.now()

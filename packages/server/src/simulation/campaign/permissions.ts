@@ -5,6 +5,12 @@ import { rpc } from '../../proto/codec.ts'
 import { isFailure, root, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
+// The workloads of `synod simulate server` for seeds with authentication.
+//
+// `trial.call(process, label, call, isExpected)` makes a call, and returns its result or, instead of throwing, its
+// failure. It fails the seed if a healthy cluster has refused the call, unless `isExpected` accepts that error.
+// `trial.markInForce` only records that the seed has tested a guarantee, and `think` pauses for a random time.
+
 const guest: Credentials = { name: 'guest', password: 'guest' }
 const guarantee = 'a revoked permission gives no further access'
 /** The value of `READWRITE` in etcd's `Permission.Type`. */
@@ -28,8 +34,8 @@ export async function enableAuthentication(trial: Trial): Promise<void> {
 }
 
 /**
- * Two workloads of the campaign, for seeds with authentication. An administrator grants a guest access to one key after
- * another, and revokes it. The guest keeps trying, and must be denied once a revocation is acknowledged.
+ * Two processes share this object. An administrator grants a guest access to one key after another, and revokes it
+ * again. The guest keeps trying to use the current key, and must be denied once a revocation is acknowledged.
  */
 export class Permissions {
   private readonly trial: Trial
@@ -39,7 +45,7 @@ export class Permissions {
    */
   private round = 0
   /** The keys whose revocation has been acknowledged. */
-  private readonly revoked = new Set<string>()
+  private readonly revokedKeys = new Set<string>()
 
   constructor(trial: Trial) {
     this.trial = trial
@@ -52,19 +58,23 @@ export class Permissions {
     await using client = trial.connect()
 
     while (!trial.isEnding) {
-      const secret = `secret/${++this.round}`
-      const key = Buffer.from(secret)
+      this.round++
+      const keyName = `secret/${this.round}`
+      const key = Buffer.from(keyName)
+
       const grant = rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: guest.name, perm: { type: readWrite, key } })
-      const granted = await trial.call(name, 'grant', async () => admin.change(...grant))
+      const grantOutcome = await trial.call(name, 'grant', async () => admin.change(...grant))
+      // Give the guest time to use the key, and to open a watch on it.
       await think(2000)
-      if (isFailure(granted)) continue
+      if (isFailure(grantOutcome)) continue
 
       const revoke = rpc('/etcdserverpb.Auth/RoleRevokePermission', { role: guest.name, key })
-      const revoked = await trial.call(name, 'revoke', async () => admin.change(...revoke), isNotGranted)
-      if (isFailure(revoked)) continue
+      const revokeOutcome = await trial.call(name, 'revoke', async () => admin.change(...revoke), isNotGranted)
+      if (isFailure(revokeOutcome)) continue
 
-      this.revoked.add(secret)
-      await trial.call(name, 'write', async () => client.put(secret, 'written after the revocation'))
+      // From now on, the guest's calls must fail, and its watch must not see this write.
+      this.revokedKeys.add(keyName)
+      await trial.call(name, 'write', async () => client.put(keyName, 'written after the revocation'))
       await think(2000)
     }
 
@@ -80,7 +90,8 @@ export class Permissions {
 
     while (!trial.isEnding) {
       const key = `secret/${this.round}`
-      const wasRevoked = this.revoked.has(key)
+      // Only a call that begins after the acknowledgement must be denied, so look at this before the call.
+      const wasRevoked = this.revokedKeys.has(key)
       const access = async (): Promise<unknown> => (Math.random() < 0.5 ? client.get(key) : client.put(key, 'guest'))
       const outcome = await trial.call(name, 'access as guest', access, isDenied)
 
@@ -100,12 +111,16 @@ export class Permissions {
   }
 }
 
-/** A watch that the guest has opened in time must not see what the administrator writes after the revocation. */
+/**
+ * Watches a key while the guest has access. That watch must not deliver the administrator's write after the revocation.
+ */
 async function watchSecret(trial: Trial, client: Client, key: string, signal: AbortSignal): Promise<void> {
   try {
-    for await (const { changes } of client.watch(key, { signal }))
-      if (changes.some(({ value }) => value !== 'guest'))
-        throw violation(guarantee, `a watch saw a later write to ${key}`)
+    for await (const { changes } of client.watch(key, { signal })) {
+      // The guest itself only ever writes the value "guest".
+      const hasSeenAdminsWrite = changes.some(({ value }) => value !== 'guest')
+      if (hasSeenAdminsWrite) throw violation(guarantee, `a watch saw a later write to ${key}`)
+    }
   } catch (error) {
     // The watch may be rejected. It may fail as compacted only if the seed has had a compaction.
     const isExpected = error instanceof Compacted ? trial.mayBeCompacted : error instanceof Rejected
@@ -113,7 +128,7 @@ async function watchSecret(trial: Trial, client: Client, key: string, signal: Ab
   }
 }
 
-/** Logs in with one new client after another. */
+/** Keeps logins in flight while faults occur. Each new client logs in before its first call. */
 export async function logInRepeatedly(trial: Trial, name: string): Promise<void> {
   while (!trial.isEnding) {
     await using client = trial.connect()

@@ -10,11 +10,17 @@ import type { Overload } from './overload.ts'
 export interface Outage {
   readonly type: FaultType
   readonly at: 'leader' | 'follower'
-  /** Limits a network fault to the links with its peers. A member that clients still reach is harder to avoid. */
+  /**
+   * Limits a network fault to the links with the other members. That is the harder case for clients: they still reach
+   * the member, and have to find out that it is useless.
+   */
   readonly sparesClients: boolean
 }
 
-/** What one seed of the server's campaign does. `planOf` draws it from the seed, and `campaignSetup` carries it out. */
+/**
+ * What one seed of `synod simulate server` does. Clients first work through random faults, and then through one lasting
+ * outage. The rest of the plan varies the cluster, and adds optional checks.
+ */
 export interface Plan {
   readonly members: number
   readonly engine: EngineName
@@ -29,9 +35,11 @@ export interface Plan {
   readonly bottlenecks: readonly Bottleneck[]
   /** If set, there are bursts of values of this size. */
   readonly largeValueBytes?: number | undefined
-  /** The members' leader priorities, in the order of their names. Default: 0 for each. */
+  /**
+   * The members' leader priorities, in the order of their names. The member with the highest should lead. Default: 0.
+   */
   readonly leaderPriorities?: readonly number[] | undefined
-  /** Whether the run ends with a restore of the members' volumes. */
+  /** Whether the run ends by replacing the members' disks with earlier copies. */
   readonly restoresVolumes?: boolean
   /** If set, the run ends with this overload. */
   readonly overload?: Overload | undefined
@@ -55,34 +63,38 @@ const outageTypes: readonly FaultType[] = [
   'full-disk',
 ]
 
-/** The slowest state machine, in milliseconds per revision. Every member must keep up with the clients in the end. */
-const applyMax = 16
+/**
+ * The longest time that a slow state machine may take for one revision, in milliseconds. A slower one could not keep up
+ * with the clients, which every member has to in the end.
+ */
+const applyMsMax = 16
 
-/** Links at the supported limits, which uniform draws rarely reach. */
-function distantLinks(random: RandomState, names: readonly string[]): Bottleneck[] {
-  return names.flatMap((name, i) =>
-    names.slice(0, i).map((peer) => ({
-      type: 'link',
-      between: [peer, name],
-      roundTrip: pick(random, [1, 60, 220, 300, 300, 300]),
-      megabits: pick(random, [10, 10, 100]),
-    })),
-  )
+/** Each pair of members, once. */
+function pairsOf(names: readonly string[]): [string, string][] {
+  return names.flatMap((name, i) => names.slice(0, i).map((earlier): [string, string] => [earlier, name]))
 }
 
-/** Links between nearby members that carry 25 values of 50 KB per second. */
-function narrowLinks(random: RandomState, names: readonly string[]): Bottleneck[] {
-  return names.flatMap((name, i) =>
-    names.slice(0, i).map((peer) => ({
-      type: 'link',
-      between: [peer, name],
-      roundTrip: pick(random, [1, 10, 60]),
-      megabits: 10,
-    })),
-  )
+/** Links that are mostly as slow as Synod supports. The ordinary random bottlenecks rarely reach those limits. */
+function drawDistantLinks(random: RandomState, names: readonly string[]): Bottleneck[] {
+  return pairsOf(names).map((pair) => ({
+    type: 'link',
+    between: pair,
+    roundTrip: pick(random, [1, 60, 220, 300, 300, 300]),
+    megabits: pick(random, [10, 10, 100]),
+  }))
 }
 
-/** Draws an overload for a cluster with `narrowLinks`, which determine its capacity. */
+/** Links between nearby members that carry 10 megabits per second, which is 25 values of 50 KB. */
+function drawNarrowLinks(random: RandomState, names: readonly string[]): Bottleneck[] {
+  return pairsOf(names).map((pair) => ({
+    type: 'link',
+    between: pair,
+    roundTrip: pick(random, [1, 10, 60]),
+    megabits: 10,
+  }))
+}
+
+/** Draws an overload for a cluster with the narrow links above, which determine its capacity. */
 function drawOverload(random: RandomState): Overload {
   return {
     capacity: 25,
@@ -94,37 +106,42 @@ function drawOverload(random: RandomState): Overload {
   }
 }
 
+/** Draws the plan of a seed. The same seed always gives the same plan. */
 export function planOf(seed: number): Plan {
+  // Each aspect of the plan has a random generator of its own, so that a change to one aspect leaves the others as is.
   const draws = new Draws(seed)
   const random = draws.for('campaign')
-  const members = chance(random, 0.1) ? 5 : 3
-  const names = memberNames(members)
-  const drawnBottlenecks = drawBottlenecks(draws, names, { limits: { apply: applyMax } })
-
-  // Each aspect of the plan draws from a random generator of its own.
   const linkRandom = draws.for('campaign: links')
-  const isDistant = chance(linkRandom, 0.25)
   const priorityRandom = draws.for('campaign: priorities')
   const extraFaultRandom = draws.for('campaign: extra faults')
-
   const overloadRandom = draws.for('campaign: overload')
-  const overload = !isDistant && chance(overloadRandom, 0.15) ? drawOverload(overloadRandom) : undefined
-  let bottlenecks = drawnBottlenecks
-  if (isDistant)
-    bottlenecks = [...drawnBottlenecks.filter(({ type }) => type !== 'link'), ...distantLinks(linkRandom, names)]
-  // The capacity is known only if the links are the bottleneck, and not the disks.
-  if (overload !== undefined)
-    bottlenecks = [...drawnBottlenecks.filter(({ type }) => type === 'apply'), ...narrowLinks(overloadRandom, names)]
 
+  const members = chance(random, 0.1) ? 5 : 3
+  const names = memberNames(members)
+  const ordinaryBottlenecks = drawBottlenecks(draws, names, { limits: { apply: applyMsMax } })
+
+  // A seed may have distant members or an overload, but not both, because each needs links of its own.
+  const isDistant = chance(linkRandom, 0.25)
+  const overload = !isDistant && chance(overloadRandom, 0.15) ? drawOverload(overloadRandom) : undefined
+
+  let bottlenecks = ordinaryBottlenecks
+  if (isDistant) {
+    const allButLinks = ordinaryBottlenecks.filter(({ type }) => type !== 'link')
+    bottlenecks = [...allButLinks, ...drawDistantLinks(linkRandom, names)]
+  } else if (overload !== undefined) {
+    // The check of an overload must know the cluster's capacity. So only the links may limit it, and not a slow disk.
+    const slowStateMachines = ordinaryBottlenecks.filter(({ type }) => type === 'apply')
+    bottlenecks = [...slowStateMachines, ...drawNarrowLinks(overloadRandom, names)]
+  }
+
+  const hasLargeValues = chance(linkRandom, isDistant ? 0.6 : 0.2)
   return {
     members,
     overload,
     extraFaults: (['clock-jump', 'compaction', 'replace-member'] as const).filter(() => chance(extraFaultRandom, 0.4)),
     leaderPriorities: chance(priorityRandom, 1 / 3) ? names.map(() => pick(priorityRandom, [0, 1, 2])) : undefined,
     bottlenecks,
-    largeValueBytes: chance(linkRandom, isDistant ? 0.6 : 0.2)
-      ? pick(linkRandom, [20_000, 100_000, 1_000_000])
-      : undefined,
+    largeValueBytes: hasLargeValues ? pick(linkRandom, [20_000, 100_000, 1_000_000]) : undefined,
     engine: pick(random, simulatedEngines),
     hasUsers: chance(random, 0.5),
     restoresVolumes: chance(draws.for('campaign: volumes'), 0.4),

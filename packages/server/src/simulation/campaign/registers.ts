@@ -7,11 +7,14 @@ import { scenarioHost } from '../os/speeds.ts'
 import { isFailure, root, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
+// The workloads of `synod simulate server` that write keys. `trial.call` makes a call, and returns its result or,
+// instead of throwing, its failure. `think` pauses for a random time.
+
 const keys = ['kv/a', 'kv/b', 'kv/c']
 
 /**
- * A workload of the campaign that reads, writes and compare-and-sets a few keys. It records each key's history, and
- * `check` verifies at the end that it is linearizable.
+ * Treats each of a few keys as a register: a single value that clients read, write and compare-and-set (`cas`). It
+ * records when each call began and ended, and `check` verifies at the end that each key's history is linearizable.
  */
 export class Registers {
   private readonly trial: Trial
@@ -19,7 +22,8 @@ export class Registers {
     key,
     recorder: new Recorder<RegisterOperation, RegisterResult>('register'),
   }))
-  private lastSession = 0
+  private sessionCount = 0
+  /** Every write uses a new number as its value, so that a read reveals exactly which write it has seen. */
   private lastValue = 0
 
   constructor(trial: Trial) {
@@ -30,24 +34,25 @@ export class Registers {
   async run(name: string): Promise<void> {
     const { trial } = this
     await using client = trial.connect()
-    // After a crash, the process is a new client, whose earlier call may still take effect.
-    this.lastSession++
-    const session = `${name}/${this.lastSession}`
-    // What this client believes each key to hold. A compare-and-set expects that value.
-    const seen = new Map<string, RegisterResult>()
+    // In a history, a session makes one call at a time. A call from before a crash may still take effect, so after each
+    // restart the process needs a new session.
+    this.sessionCount++
+    const session = `${name}/${this.sessionCount}`
+    // This client's guess at each key's value, which its next compare-and-set expects. A wrong guess does no harm.
+    const guesses = new Map<string, RegisterResult>()
 
     while (!trial.isEnding) {
       for (const { key, recorder } of this.recorders) {
         this.lastValue++
         const value = String(this.lastValue)
-        const operation = drawOperation(value, seen.get(key) ?? null)
+        const operation = drawOperation(value, guesses.get(key) ?? null)
 
         recorder.invoke(session, trial.now, operation)
         const outcome = await trial.call(name, operation.type, async () => this.perform(client, key, operation))
 
         if (!isFailure(outcome)) {
           recorder.ok(session, trial.now, outcome)
-          seen.set(key, operation.type === 'read' ? outcome : value)
+          guesses.set(key, operation.type === 'read' ? outcome : value)
         } else if (outcome instanceof Rejected) {
           recorder.rejected(session, trial.now, outcome.message)
           trial.rejectedValues.add(value)
@@ -80,6 +85,7 @@ export class Registers {
     this.trial.writes.push({ revision, at: this.trial.now })
   }
 
+  /** Throws a violation unless every key's history is linearizable. `markInForce` records that this was a real test. */
   check(): void {
     if (this.trial.writes.length > 0) this.trial.markInForce('reads and writes are linearizable')
     for (const { key, recorder } of this.recorders) {
@@ -90,32 +96,35 @@ export class Registers {
   }
 }
 
-/** `value` is new, and `lastSeen` is what this client believes the key to hold. */
-function drawOperation(value: string, lastSeen: RegisterResult): RegisterOperation {
+/** `value` is what a write would store. `guess` is what a compare-and-set would expect, with null for an absent key. */
+function drawOperation(value: string, guess: RegisterResult): RegisterOperation {
   const dice = Math.random()
   if (dice < 0.3) return { type: 'write', value }
-  if (dice < 0.5) return { type: 'cas', from: lastSeen, to: value }
+  if (dice < 0.5) return { type: 'cas', from: guess, to: value }
   return { type: 'read' }
 }
 
 /**
- * Writes large values, so that journals need new files. The client starts at the member with the index `first`. It
- * never reads, so only its writes can tell it that a member has failed.
+ * Writes large values, so that the members' journals keep needing new files. The client starts at the member with the
+ * index `firstMember`. It never reads, so only its writes can tell it that this member has failed.
  */
-export async function writeBulk(trial: Trial, name: string, first: number): Promise<void> {
+export async function writeBulk(trial: Trial, name: string, firstMember: number): Promise<void> {
   const value = new Uint8Array(12_000)
-  // The first client writes until the random faults are over, and may fail over meanwhile. The second one starts at
-  // the member `first` again, so that each member has a writer when the lasting outage of one member begins.
-  for (const isOver of [() => trial.isHealed, () => trial.isEnding]) {
-    await using client = trial.connect(root, first)
-    while (!isOver()) {
+
+  // A run has two phases: random faults until the world is healed, and then a lasting outage of one member. In the
+  // first phase, a client may fail over to another member. So the second phase gets a new client that starts at
+  // `firstMember` again, to make sure that the member with the outage has a writer.
+  const phaseEndConditions = [() => trial.isHealed, () => trial.isEnding]
+  for (const isPhaseOver of phaseEndConditions) {
+    await using client = trial.connect(root, firstMember)
+    while (!isPhaseOver()) {
       await trial.call(name, 'large write', async () => client.put('bulk', value))
       await think(1500)
     }
   }
 }
 
-/** Makes small writes from the scenario itself, far enough apart to get separate log entries. */
+/** Makes `count` small writes from the scenario itself. They start 40 ms apart, so each gets a log entry of its own. */
 export async function writeBurst(trial: Trial, count: number): Promise<void> {
   await using client = trial.connect()
   const write = async (i: number): Promise<void> => {

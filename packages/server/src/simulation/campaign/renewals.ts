@@ -7,44 +7,48 @@ import { checkEveryMember } from './links.ts'
 import { isFailure, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
+// A check of `synod simulate server`. The leader does not write every renewal of a lease to the log. It records the
+// leases' remaining times only now and then, in "checkpoints". A new leader must nevertheless keep each lease for as
+// long as its predecessor has promised.
+
 /**
- * The leader records the remaining time of leases in the log now and then, in checkpoints. With this TTL, they are
- * further apart than the grace period that a new leader gives each lease, which would otherwise hide small errors.
+ * A new leader adds a grace period to each lease, which would hide a small error. With this long TTL, checkpoints are
+ * further apart than that grace period, so a forgotten renewal shows.
  */
 const ttlSeconds = 100
 const leaseCount = 8
 /** The pause between two renewals. The renewals of all leases together span more than two checkpoints. */
 const pauseMs = 3000
 
-/** An acknowledged renewal: the lease must last until this time. */
+/** An acknowledged renewal: the lease must last until this simulated time. */
 interface Renewal {
   readonly id: bigint
   readonly until: number
 }
 
-/**
- * Checks that a new leader honors the renewals of its predecessor. Leases of the same age are renewed one after
- * another, so that some renewals are acknowledged before they are recorded and others wait for a checkpoint. The leader
- * loses power at the instant of the last acknowledgement. There must be no other faults.
- */
+/** Checks that a new leader honors the renewals of its predecessor. The cluster must have no other faults. */
 export async function checkRenewals(trial: Trial): Promise<void> {
   const { world } = trial
   const draws = world.site.draws.for('renewals')
   const client = trial.connectAdmin(pick(draws, world.members))
-  const granted = await Promise.all(Array.from({ length: leaseCount }, async () => grant(client)))
+  const leaseIds = await Promise.all(Array.from({ length: leaseCount }, async () => tryGrant(client)))
 
+  // All leases have the same age. Renewing them one after another covers both cases: some renewals are acknowledged
+  // before they are recorded, and others have to wait for a checkpoint.
   const renewals: Renewal[] = []
   let leader = await world.leader()
-  for (const id of granted) {
+  for (const id of leaseIds) {
     if (id === undefined) continue
 
     await sleep(pauseMs)
+    // Look up the leader before the renewal, so that no time passes between the last renewal and the power failure.
     leader = await world.leader()
     const sentAt = trial.now
     const response = await unlessFailed(renewLease(client, id))
     if (response !== undefined) renewals.push({ id, until: sentAt + 1000 * response.ttl })
   }
 
+  // The leader loses power at the instant of the last acknowledgement. Then wait until the cluster has recovered.
   const restart = world.inject('power-failure', leader)
   await sleep(pauseMs)
   restart()
@@ -56,21 +60,24 @@ export async function checkRenewals(trial: Trial): Promise<void> {
 }
 
 /** Returns the new lease's ID, or undefined if the call failed. */
-async function grant(client: Cluster): Promise<bigint | undefined> {
+async function tryGrant(client: Cluster): Promise<bigint | undefined> {
   const response = await unlessFailed(client.ask(...rpc('/etcdserverpb.Lease/LeaseGrant', { ttl: ttlSeconds })))
   return response?.id
 }
 
 async function checkTimeLeft(trial: Trial, client: Cluster, { id, until }: Renewal): Promise<void> {
   const response = await unlessFailed(client.ask(...rpc('/etcdserverpb.Lease/LeaseTimeToLive', { id })))
+  // There is nothing to check without a response, or if the promised time has already passed.
   if (response === undefined || trial.now >= until) return
 
+  // These two calls only record, for the statistics, that the seed has tested this guarantee.
   trial.markInForce('a new leader honors an acknowledged renewal')
   trial.count('renewals that a new leader had to honor')
 
-  // The remaining time is rounded down to whole seconds.
+  // The reported time is rounded down to whole seconds, so the lease may last up to a second longer.
   const latestEnd = trial.now + 1000 * (response.ttl + 1)
   if (latestEnd >= until) return
+
   const promised = Math.floor((until - trial.now) / 1000)
   const details = `lease ${id} has ${response.ttl} s left, but its renewal promised another ${promised} s`
   throw violation('a new leader honors an acknowledged renewal', details)

@@ -6,9 +6,16 @@ import { checkEveryMember } from './links.ts'
 import { isFailure, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
+// A check of `synod simulate server`. An operator may restore the members' disks ("volumes") from copies that were
+// taken at different times. If a majority goes back in time like that, acknowledged writes are lost, so the members
+// normally refuse to go on. With `--accept-reverted-majority` they recover, and clients must be told that the history
+// has changed.
+//
+// `trial.markInForce` asserts nothing. It only records that the seed has put a guarantee to the test.
+
 /**
- * Longer than a member takes to save its peers' watermarks: its record of how far each peer's data has come, by which
- * it later notices that a peer's volume has gone back in time.
+ * A member notices that a peer's volume has gone back in time by its "watermarks": its record of how far each peer's
+ * data had come. It saves them only now and then, but always within this time.
  */
 const watermarksSavedMs = 6500
 /** How long the cluster may take to accept a write. It is enough for two starts of the slowest state machine. */
@@ -19,10 +26,7 @@ const noticeMs = 30_000
 const clusterContinues = 'a cluster continues from restored volumes'
 const clientsNotice = 'clients notice that volumes were restored'
 
-/**
- * Copies the members' volumes at different times, and later restores a majority of them or all, with
- * `--accept-reverted-majority`. There must be no other faults.
- */
+/** Copies the members' volumes, and later restores a majority of them or all. The cluster must have no other faults. */
 export async function checkRestoredVolumes(trial: Trial): Promise<void> {
   const { world } = trial
   await using client = trial.connect()
@@ -32,8 +36,10 @@ export async function checkRestoredVolumes(trial: Trial): Promise<void> {
   // `volumes/kept` is in every copy, and `volumes/lost` in none.
   const restoreCopies = await copyVolumes(trial, client)
   const lostRevision = await putUntilAcknowledged(trial, client, 'volumes/lost')
-  const watched = client.watch('volumes/never', { from: lostRevision + 1 }).next()
-  const watchEnd = watched.catch((error: unknown) => error)
+
+  // Open a watch on a key that never changes, so that only an error can end it.
+  const firstChange = client.watch('volumes/never', { from: lostRevision + 1 }).next()
+  const watchEnd = firstChange.catch((error: unknown) => error)
 
   // Stop all members, put the copies back, and start the members again.
   const restarts = world.members.map((name) => world.inject('crash', name))
@@ -41,7 +47,8 @@ export async function checkRestoredVolumes(trial: Trial): Promise<void> {
   world.acceptRevertedMajority()
   for (const restart of restarts) restart()
 
-  // The first client stays idle, so that its watch and its lease have to notice the recovery by themselves.
+  // The cluster must work again. A new client checks that, while the first one stays idle: its watch and its lease have
+  // to notice the recovery by themselves.
   await using newClient = trial.connect()
   trial.markInForce(clusterContinues)
   const revision = await putUntilAcknowledged(trial, newClient, 'volumes/new')
@@ -49,6 +56,8 @@ export async function checkRestoredVolumes(trial: Trial): Promise<void> {
   if ((await newClient.get('volumes/kept')) === undefined)
     throw violation(clusterContinues, 'a write from before the oldest copy is gone')
 
+  // Clients must notice the recovery. Revisions jump ahead, so that none of the lost ones gets a second meaning. The
+  // first client's lease is reported as lost, and its watch fails as compacted.
   trial.markInForce(clientsNotice)
   if (revision <= lostRevision) throw violation(clientsNotice, `revision ${revision} was used twice`)
 
@@ -63,24 +72,24 @@ export async function checkRestoredVolumes(trial: Trial): Promise<void> {
   trial.count('recoveries from restored volumes')
 }
 
-/**
- * Copies the volumes of all members but one, and in most seeds that one's too, some time later. Returns the functions
- * that put the copies back. The earlier copies are a majority, and are old enough for a peer to notice their return.
- */
+/** Copies volumes at different times, with writes in between. Returns the functions that put the copies back. */
 async function copyVolumes(trial: Trial, client: Client): Promise<(() => void)[]> {
   const { world } = trial
   const draws = world.site.draws.for('restored volumes')
-  const newest = pick(draws, world.members)
+  const lastMember = pick(draws, world.members)
 
+  // Copy all members but one, which is a majority.
   const restoreCopies: (() => void)[] = []
-  for (const name of world.members.filter((other) => other !== newest)) {
+  for (const name of world.members.filter((other) => other !== lastMember)) {
     restoreCopies.push(world.machine(name).storage.copy())
     await putUntilAcknowledged(trial, client, 'volumes/between')
     await sleep(pick(draws, [0, 300, 2000]))
   }
 
+  // Wait until the last member has saved watermarks that are newer than those copies, so that it will notice when they
+  // come back. In most seeds, its own volume is then copied too. Otherwise it keeps its current data.
   await sleep(watermarksSavedMs)
-  if (chance(draws, 0.7)) restoreCopies.push(world.machine(newest).storage.copy())
+  if (chance(draws, 0.7)) restoreCopies.push(world.machine(lastMember).storage.copy())
   return restoreCopies
 }
 

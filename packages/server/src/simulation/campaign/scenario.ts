@@ -16,7 +16,10 @@ import { Registers, writeBulk, writeBurst } from './registers.ts'
 import { checkRenewals } from './renewals.ts'
 import { checkRestoredVolumes } from './restored-volumes.ts'
 import { isFailure, Trial, violation } from './trial.ts'
-import { checkManyStreams, Follower, watchAt } from './watches.ts'
+import { ChangeWatcher, checkManyStreams, watchAt } from './watches.ts'
+
+// The scenario of `synod simulate server`, which is also called the campaign. Clients work through random faults, and
+// then through a lasting outage of one member. A series of single checks follows, and at the end everything is closed.
 
 const outageMs = 35_000
 /** How long connections may take to close. */
@@ -25,9 +28,8 @@ const closeMs = 3000
 const stopMs = 10_000
 
 /**
- * Sets up one seed of `synod simulate server`. Clients work through random faults, and then through a lasting outage of
- * one member. At the end everything is closed. The run fills in two statistics: `counts` says how often each check was
- * made, and `inForce` has the guarantees whose preconditions held at some time, so that a bug would have broken them.
+ * Sets up one seed. The run fills in two statistics for the caller. `counts` says how often each check was made.
+ * `inForce` gets the guarantees that were really put to the test, so that a bug would have broken them.
  */
 export function campaignSetup(plan: Plan, counts: Map<string, number>, inForce: Set<Guarantee> = new Set()): Setup {
   const { members, engine, hasUsers, randomFaultsMs, bottlenecks } = plan
@@ -43,6 +45,7 @@ export function campaignSetup(plan: Plan, counts: Map<string, number>, inForce: 
   }
 }
 
+/** The steps that come before the first fault. */
 async function prepare(trial: Trial, { largeValueBytes, leaderPriorities }: Plan): Promise<void> {
   if (trial.hasUsers) await enableAuthentication(trial)
   await checkEveryMember(trial)
@@ -53,35 +56,38 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   const { randomFaultsMs, outage, largeValueBytes, restoresVolumes, overload } = plan
   const { world } = trial
   const registers = new Registers(trial)
-  const follower = new Follower(trial)
-  const workloads = workloadsOf(trial, registers, follower)
-  const finished = Object.entries(workloads).map(async ([name, run]) => world.process(name, async () => run(name)))
+  const changeWatcher = new ChangeWatcher(trial)
 
-  // Random faults hit the workloads and the members.
+  // Start each workload in a simulated process of its own.
+  const workloads = workloadsOf(trial, registers, changeWatcher)
+  const running = Object.entries(workloads).map(async ([name, run]) => world.process(name, async () => run(name)))
+
+  // Phase 1: random faults hit the workloads and the members. Some seeds add a burst of large values halfway through.
   await sleep(randomFaultsMs / 2)
-  if (largeValueBytes !== undefined) finished.push(writeLargeValues(trial, largeValueBytes))
+  if (largeValueBytes !== undefined) running.push(writeLargeValues(trial, largeValueBytes))
   await sleep(randomFaultsMs / 2)
   await world.heal()
   trial.isHealed = true
 
-  // One member has an outage that lasts long enough for the others to owe service without it.
+  // Phase 2: one member has an outage. It lasts so long that the others must serve the clients without that member.
   await sleep(settleMs / 2)
   await beginOutage(world, outage)
-  // Behind a firewall, a follower gets new entries but cannot respond. The burst fills the leader's window of appends.
-  await Promise.all([sleep(outageMs), outage.type === 'firewall' && writeBurst(trial, 300)])
+  // Behind a firewall, a follower gets new entries but cannot acknowledge them. A burst of writes then drives the
+  // leader to its limit on unacknowledged appends.
+  await Promise.all([sleep(outageMs), outage.type === 'firewall' ? writeBurst(trial, 300) : undefined])
   await world.heal()
   await checkEveryMember(trial)
 
-  // The workloads finish, and their histories are checked.
+  // Phase 3: the workloads finish, and their histories are checked.
   trial.isEnding = true
-  await Promise.all(finished)
+  await Promise.all(running)
   await sleep(closeMs)
   checkNothingIsOpen(trial, Object.keys(workloads))
-  // A lost or a rejected write also breaks linearizability, but the follower's checks name the cause.
-  await follower.check()
+  // A lost write would fail both of these checks. The watcher goes first, because its error names the cause.
+  await changeWatcher.check()
   registers.check()
 
-  // The remaining checks each need a cluster without other faults or clients.
+  // Phase 4: the checks that each need a cluster without other faults or clients.
   await checkManyStreams(trial, await world.leader())
   await checkCatchUp(trial)
   await checkRenewals(trial)
@@ -104,7 +110,7 @@ function checkNothingIsOpen(trial: Trial, processes: readonly string[]): void {
 function workloadsOf(
   trial: Trial,
   registers: Registers,
-  follower: Follower,
+  changeWatcher: ChangeWatcher,
 ): Record<string, (name: string) => Promise<unknown>> {
   const locks = new Locks(trial)
   const permissions = new Permissions(trial)
@@ -113,7 +119,9 @@ function workloadsOf(
     'client-1': async (name) => registers.run(name),
     'client-2': async (name) => registers.run(name),
     writer: async (name) => Promise.all(trial.world.members.map(async (_, i) => writeBulk(trial, name, i))),
-    follower: async (name) => follower.run(name),
+    // This client follows the changes of the whole cluster. It is no follower in the sense of consensus.
+    follower: async (name) => changeWatcher.run(name),
+    // This client keeps one watch open at each single member.
     watcher: async (name) => Promise.all(trial.world.members.map(async (member) => watchAt(trial, name, member))),
     'locker-1': async (name) => Promise.all([locks.run(name), holdLease(trial, name)]),
     'locker-2': async (name) => locks.run(name),
@@ -130,20 +138,22 @@ async function beginOutage(world: SimulatedWorld, { type, at, sparesClients }: O
   const target = at === 'leader' ? leader : pick(world.site.draws.for('outage'), followers)
 
   if (faultKinds[type].affects === 'links' && sparesClients) {
+    // Cut only the links to the other members, so that clients still reach the target.
     for (const peer of world.members) if (peer !== target) world.inject(type, target, { peer })
   } else {
     world.inject(type, target)
   }
 }
 
-/** Stops the members. One of them has a login in flight, which waits for its paused peers. */
+/** Checks that all members stop in time after SIGTERM, even one that has a client's login in progress. */
 async function stopMembers(trial: Trial): Promise<void> {
   const { world } = trial
   const first = pick(world.site.draws.for('stop'), world.members)
   const others = world.members.filter((name) => name !== first)
   await using client = trial.connectTo(first)
 
-  // A new client logs in before its first call, so this read is what puts the login in flight.
+  // A new client logs in before its first call, and a login needs a quorum. With the other members paused, the login
+  // for this read is therefore still waiting when the signal arrives.
   for (const name of others) world.inject('pause', name, { duration: 300 })
   const read = client.get('kv/a').catch((error: unknown) => {
     if (!isFailure(error)) throw error

@@ -13,29 +13,33 @@ const timeoutMs = 10_000
 export const root: Credentials = { name: 'root', password: 'root' }
 
 /**
- * The error that a check throws to fail the seed. Its first line names the guarantee, because a failed seed is repeated
- * with fewer faults for as long as that line stays the same.
+ * The error that a check throws to fail the seed. Its first line has only the guarantee, and no details. A failed seed
+ * is repeated with fewer and fewer faults, and that first line decides whether it still fails in the same way.
  */
 export function violation(guarantee: Guarantee, details: string): Error {
   return new Error(`violated: ${guarantee}\n${details}`)
 }
 
-/** Whether this is one of the two errors with which a client's call may fail under faults. */
+/**
+ * Whether this is one of the two errors with which a client's call may fail under faults: `Rejected` if the call has
+ * had no effect, or `Unknown` if it may have had one.
+ */
 export function isFailure(outcome: unknown): outcome is Rejected | Unknown {
   return outcome instanceof Rejected || outcome instanceof Unknown
 }
 
-/** Waits for a random time with this mean. */
+/** A client's pause between two steps. It waits for a random time with this mean. */
 export async function think(meanMs: number): Promise<void> {
   await sleep(2 * meanMs * Math.random())
 }
 
 /**
- * What the workloads and checks of one seed of the server's campaign share: the world, the ways to connect to it, the
- * acknowledged writes, and the statistics on which checks were made.
+ * One seed's run of `synod simulate server`. Its workloads and checks share this object: the simulated world, the ways
+ * to connect to it, the outcomes of writes, and the statistics on what was tested.
  */
 export class Trial {
   readonly world: SimulatedWorld
+  /** Tells whether the faults so far can excuse a failure. */
   readonly health: Health
   /** Whether authentication is enabled. */
   readonly hasUsers: boolean
@@ -43,14 +47,16 @@ export class Trial {
   isHealed = false
   /** Set when the workloads should finish their current step and return. */
   isEnding = false
-  /** The acknowledged writes under `kv/`, with the world time of each response. */
+  /** The acknowledged writes under `kv/`, with the simulated time of each response. */
   readonly writes: { readonly revision: number; readonly at: number }[] = []
   /** The values of the writes that were rejected. */
   readonly rejectedValues: Set<string> = new Set()
   private readonly counts: Map<string, number>
   private readonly guaranteesInForce: Set<Guarantee>
 
-  /** The trial adds to `counts` and `inForce`, which belong to the caller. See the methods `count` and `markInForce`. */
+  /**
+   * The trial adds to `counts` and `inForce`, which belong to the caller. See the methods `count` and `markInForce`.
+   */
   constructor(
     world: SimulatedWorld,
     hasUsers: boolean,
@@ -64,6 +70,7 @@ export class Trial {
     this.guaranteesInForce = inForce
   }
 
+  /** The simulated time, in milliseconds. */
   get now(): number {
     return this.world.site.loop.now
   }
@@ -73,17 +80,17 @@ export class Trial {
     return this.world.faults.records.some(({ type }) => type === 'compaction')
   }
 
-  /** Counts an event for the campaign's statistics. */
+  /** Counts an event for the statistics. */
   count(what: string): void {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1)
   }
 
-  /** Records that a guarantee's precondition holds, so that a bug would violate it. */
+  /** Records that the run has reached a situation in which a bug would violate this guarantee. It asserts nothing. */
   markInForce(guarantee: Guarantee): void {
     this.guaranteesInForce.add(guarantee)
   }
 
-  /** A client that prefers the member with the index `first`. */
+  /** A client that knows all members, and tries the one with the index `first` before the others. */
   connect(user: Credentials = root, first: number = Math.floor(Math.random() * this.world.members.length)): Client {
     const { endpoints } = this.world
     return connect([...endpoints.slice(first), ...endpoints.slice(0, first)], this.hasUsers ? { user } : {})
@@ -107,42 +114,56 @@ export class Trial {
   }
 
   /**
-   * Makes a call for the process `client`, and returns its result or its failure. Checks that it ends within its
-   * timeout, and that it succeeds if the client has had a healthy majority for a while. `what` names the call in
-   * reports. `isExpected` selects the errors that are proper responses, such as a denied permission.
+   * Makes a call, and returns its result or, instead of throwing, its failure. It also checks two guarantees: the call
+   * ends within its timeout, and it succeeds if the cluster is healthy enough.
+   *
+   * `caller` is the name of the calling process, and `label` names the call in reports. `isExpected` selects the errors
+   * that are proper responses and so count as success, such as a denied permission.
    */
   async call<Result>(
-    client: string,
-    what: string,
-    call: () => Promise<Result>,
+    caller: string,
+    label: string,
+    makeCall: () => Promise<Result>,
     isExpected: (error: Error) => boolean = () => false,
   ): Promise<Result | Rejected | Unknown> {
     const start = this.now
-    const overdue = setTimeout(() => {
-      if (!this.health.wasPaused(client, start)) throw violation('a call ends within its timeout', `${client}: ${what}`)
+
+    // A caller that was paused is excused, because its own timeout could not fire. Otherwise the exception from this
+    // timer is uncaught, which fails the seed.
+    const overdueTimer = setTimeout(() => {
+      if (!this.health.wasPaused(caller, start))
+        throw violation('a call ends within its timeout', `${caller}: ${label}`)
     }, timeoutMs + 1000)
 
-    const outcome = await call().catch((error: unknown) => {
+    const outcome = await makeCall().catch((error: unknown) => {
       if (isFailure(error)) return error
       throw error
     })
-    clearTimeout(overdue)
+    clearTimeout(overdueTimer)
+    if (!this.health.wasPaused(caller, start)) this.markInForce('a call ends within its timeout')
 
-    if (!this.health.wasPaused(client, start)) this.markInForce('a call ends within its timeout')
     const hasFailed = isFailure(outcome) && !isExpected(outcome)
     this.count(hasFailed ? `calls that failed as ${outcome.name}` : 'calls that got a response')
 
-    if (!this.health.owesService(client, start)) return outcome
-    this.count('calls that had to succeed')
-    this.markInForce('a call succeeds while a healthy majority is reachable')
-    if (!hasFailed) return outcome
+    if (this.health.owesService(caller, start)) {
+      this.count('calls that had to succeed')
+      this.markInForce('a call succeeds while a healthy majority is reachable')
 
-    // A write cannot be sent again once a member has it, so it may time out at a slow member.
-    const slow = this.health.slowMembers(start - settleMs)
-    const wentToSlowMember = slow.some((name) => outcome.message.startsWith(clientUrlOf(name)))
-    if (outcome instanceof Unknown && wentToSlowMember) return outcome
+      if (hasFailed && !this.wasWriteAtSlowMember(outcome, start)) {
+        const details = `${caller}: ${label}, sent at ${(start / 1000).toFixed(3)} s: ${outcome.message}`
+        throw violation('a call succeeds while a healthy majority is reachable', details)
+      }
+    }
+    return outcome
+  }
 
-    const details = `${client}: ${what}, sent at ${(start / 1000).toFixed(3)} s: ${outcome.message}`
-    throw violation('a call succeeds while a healthy majority is reachable', details)
+  /**
+   * The one failure that is allowed despite a healthy majority. Once a slow member has a write, the client cannot send
+   * it to another member, or it might be applied twice. So the write may time out, with an unknown outcome.
+   */
+  private wasWriteAtSlowMember(failure: Rejected | Unknown, start: number): boolean {
+    // A failure's message begins with the URL of the member that got the call.
+    const slowMembers = this.health.slowMembers(start - settleMs)
+    return failure instanceof Unknown && slowMembers.some((name) => failure.message.startsWith(clientUrlOf(name)))
   }
 }

@@ -4,11 +4,11 @@ import { memberConfigs } from '../member-program.ts'
 import { intercept } from '../node/interception.ts'
 import { runSeed, type Setup } from '../run.ts'
 import { Trial } from './trial.ts'
-import { Follower } from './watches.ts'
+import { ChangeWatcher } from './watches.ts'
 
 // `synod simulate server` records in a `Trial` which writes under `kv/` were acknowledged and which were rejected. At
-// the end, `Follower.check` compares that with the store's history. It must still work after the store has compacted
-// them.
+// the end, `ChangeWatcher.check` compares that with the store's history. It must still work after the store has
+// compacted them.
 
 /**
  * Writes revisions 2 to 4, of which 3 is outside `kv/`, and compacts them. `record` then claims outcomes of writes.
@@ -29,7 +29,7 @@ async function checkAfterCompaction(record: (trial: Trial) => void): Promise<str
     await expect(client.watch('kv/a', { from: 3 }).next()).rejects.toThrow('compacted')
 
     record(trial)
-    await new Follower(trial).check().catch((error: unknown) => (violation = String(error)))
+    await new ChangeWatcher(trial).check().catch((error: unknown) => (violation = String(error)))
   }
   const setup = { configs: memberConfigs(1, 'raft'), faults: [], bottlenecks: [], timeLimit: 60_000, scenario }
 

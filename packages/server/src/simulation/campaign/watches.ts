@@ -9,11 +9,19 @@ import { settleMs } from './health.ts'
 import { root, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-const watchPath = '/etcdserverpb.Watch/Watch'
-const createRequest = encode('WatchRequest', {
+// The workloads and checks of `synod simulate server` for watches. Other workloads write the keys under `kv/`, and list
+// their acknowledged writes in `trial.writes`. A watch counts as stuck if it has missed one of those for `settleMs`,
+// the time that a failover may take.
+//
+// `trial.markInForce` asserts nothing. It only records that the seed has put a guarantee to the test.
+
+const watchMethod = '/etcdserverpb.Watch/Watch'
+/** Opens a watch on all keys under `kv/`. In ASCII, `0` comes right after `/`. */
+const watchRequest = encode('WatchRequest', {
   createRequest: { key: Buffer.from('kv/'), rangeEnd: Buffer.from('kv0') },
 })
 
+/** A put or a deletion, in the form in which the simulation records it. */
 interface Write {
   readonly revision: number
   readonly key: string
@@ -34,37 +42,42 @@ function writeText({ revision, key, checksum }: Write): string {
 }
 
 /**
- * A workload of the campaign that watches `kv/` with the client, across failovers and its own restarts. At the end,
- * `check` verifies that it has seen each change once, and that the store has kept exactly the right writes. It follows
- * the changes as a client does, and has nothing to do with a follower in consensus.
+ * Watches `kv/` with Synod's client, across failovers and restarts of its own process. At the end, `check` verifies
+ * that it has seen each change once, and that the store has kept exactly the right writes.
  */
-export class Follower {
+export class ChangeWatcher {
   private readonly trial: Trial
   private readonly seen: Write[] = []
   /** The revisions that were compacted before the watch reached them. */
-  private readonly skipped = new Set<number>()
+  private readonly skippedRevisions = new Set<number>()
   /** The watch has delivered or skipped everything up to this revision. An empty store is at revision 1. */
-  private revision = 1
+  private reachedRevision = 1
 
   constructor(trial: Trial) {
     this.trial = trial
   }
 
+  /** The workload of the simulated process `name`. It returns once the run is ending and it has seen every write. */
   async run(name: string): Promise<void> {
     const { trial } = this
     await using client = trial.connect()
     const stop = new AbortController()
-    const monitor = setInterval(() => this.checkProgress(name, stop), 1000)
+    const monitor = setInterval(() => {
+      this.checkProgress(name)
+      if (trial.isEnding && this.firstUnseenWrite() === undefined) stop.abort()
+    }, 1000)
 
     while (!stop.signal.aborted) {
       try {
-        for await (const batch of client.watch({ prefix: 'kv/' }, { from: this.revision + 1, signal: stop.signal })) {
+        const options = { from: this.reachedRevision + 1, signal: stop.signal }
+        for await (const batch of client.watch({ prefix: 'kv/' }, options)) {
           this.seen.push(...batch.changes.map(writeOf))
-          this.revision = batch.revision
+          this.reachedRevision = batch.revision
           trial.markInForce('a watch fails as Compacted only if its changes are gone')
         }
       } catch (error) {
-        if (error instanceof Compacted) this.skipTo(error)
+        // Under faults, a watch may be compacted or rejected. It is then opened again after a random pause.
+        if (error instanceof Compacted) this.skipCompactedRevisions(error)
         else if (!(error instanceof Rejected)) throw error
         await think(500)
       }
@@ -73,34 +86,41 @@ export class Follower {
     clearInterval(monitor)
   }
 
-  /** The watch must not lag behind the writes for long. Stops it once the run is ending and it has seen them all. */
-  private checkProgress(name: string, stop: AbortController): void {
-    const { trial } = this
-    const since = trial.now - settleMs
-    const mustProgress = trial.health.owesService(name, since)
-    if (mustProgress && trial.writes.some(({ at }) => at < since)) trial.markInForce("a client's watch makes progress")
-
-    const unseen = trial.writes.find(({ revision }) => revision > this.revision)
-    if (unseen === undefined) {
-      if (trial.isEnding) stop.abort()
-    } else if (unseen.at < since && mustProgress) {
-      throw violation("a client's watch makes progress", `${name} has not seen revision ${unseen.revision}`)
-    }
+  private firstUnseenWrite(): Trial['writes'][number] | undefined {
+    return this.trial.writes.find(({ revision }) => revision > this.reachedRevision)
   }
 
-  /** Continues after the revisions that a compaction has taken away, if the error was justified. */
-  private skipTo({ oldest, message }: Compacted): void {
-    if (!this.trial.mayBeCompacted || oldest <= this.revision)
-      throw violation('a watch fails as Compacted only if its changes are gone', `after ${this.revision}: ${message}`)
+  /**
+   * If the cluster has been healthy enough to serve this process, the watch must have seen all but the latest writes.
+   */
+  private checkProgress(name: string): void {
+    const { trial } = this
+    const dueBefore = trial.now - settleMs
+    if (!trial.health.owesService(name, dueBefore)) return
+
+    if (trial.writes.some(({ at }) => at < dueBefore)) trial.markInForce("a client's watch makes progress")
+    const unseen = this.firstUnseenWrite()
+    if (unseen !== undefined && unseen.at < dueBefore)
+      throw violation("a client's watch makes progress", `${name} has not seen revision ${unseen.revision}`)
+  }
+
+  /**
+   * Moves past a compaction. The error is justified only if there was one, and it went beyond what the watch has seen.
+   */
+  private skipCompactedRevisions({ oldest, message }: Compacted): void {
+    if (!this.trial.mayBeCompacted || oldest <= this.reachedRevision) {
+      const details = `after ${this.reachedRevision}: ${message}`
+      throw violation('a watch fails as Compacted only if its changes are gone', details)
+    }
 
     this.trial.count('watches that missed a compaction')
-    while (this.revision < oldest) {
-      this.revision++
-      this.skipped.add(this.revision)
+    while (this.reachedRevision < oldest) {
+      this.reachedRevision++
+      this.skippedRevisions.add(this.reachedRevision)
     }
   }
 
-  /** The revision of the last compaction, or 0 if there was none. A watch from the first revision reveals it. */
+  /** The revision of the last compaction, or 0 if there was none. A watch from revision 1 fails with that number. */
   private async findCompactedRevision(client: Client): Promise<number> {
     const watch = client.watch({ prefix: 'kv/' }, { from: 1 })
     try {
@@ -113,55 +133,75 @@ export class Follower {
     }
   }
 
-  /** All writes under `kv/`. Those that the store has compacted come from the simulation's record. */
+  /** All writes under `kv/` that the store has ever applied. */
   private async readHistory(): Promise<readonly Write[]> {
     await using client = this.trial.connect()
-    const last = await client.put('kv/end', '')
-    const from = (await this.findCompactedRevision(client)) + 1
+    // A watch never ends by itself. This write marks the point at which the history is complete.
+    const endMarker = await client.put('kv/end', '')
+    const firstKept = (await this.findCompactedRevision(client)) + 1
 
+    // The store no longer has the compacted revisions, so those come from the simulation's own record.
     const history: Write[] = []
-    for (let revision = 1; revision < from; revision++) {
+    for (let revision = 1; revision < firstKept; revision++) {
       for (const { key, checksum } of this.trial.world.site.history.changesAt(revision))
         if (key.startsWith('kv/')) history.push({ revision, key, checksum })
     }
 
-    for await (const { changes, revision } of client.watch({ prefix: 'kv/' }, { from })) {
+    for await (const { changes, revision } of client.watch({ prefix: 'kv/' }, { from: firstKept })) {
       history.push(...changes.map(writeOf))
-      if (revision >= last.revision) break
+      if (revision >= endMarker.revision) break
     }
     return history
   }
 
-  /** Compares what it saw with the store's history, and that history with the outcomes of the writes. */
+  /** Compares the store's history with the outcomes of the writes, and with what the watch has seen. */
   async check(): Promise<void> {
-    const { trial } = this
     const history = await this.readHistory()
+    checkRejectedWritesAreAbsent(this.trial, history)
+    checkAcknowledgedWritesArePresent(this.trial, history)
+    this.checkSeenMatches(history)
+  }
 
-    for (const value of trial.rejectedValues) {
-      trial.markInForce('a rejected write is never applied')
-      const rejected = checksumOf(value)
-      const applied = history.find(({ checksum }) => checksum === rejected)
-      if (applied !== undefined) throw violation('a rejected write is never applied', `${applied.key} = ${value}`)
-    }
-
-    const revisions = new Set(history.map(({ revision }) => revision))
-    if (trial.writes.length > 0) trial.markInForce('an acknowledged write is never lost')
-    const lost = trial.writes.find(({ revision }) => !revisions.has(revision))
-    if (lost !== undefined) throw violation('an acknowledged write is never lost', `revision ${lost.revision}`)
-
-    const due = history
-      .filter(({ revision }) => revision <= this.revision && !this.skipped.has(revision))
+  private checkSeenMatches(history: readonly Write[]): void {
+    const expected = history
+      .filter(({ revision }) => revision <= this.reachedRevision && !this.skippedRevisions.has(revision))
       .map(writeText)
     const seen = this.seen.map(writeText)
-    if (due.length > 0) trial.markInForce('a watch delivers each change once, in order')
-    // The extra element finds a watch that has seen more than was due.
-    const at = [...due, undefined].findIndex((write, i) => write !== seen[i])
-    if (at >= 0) throw violation('a watch delivers each change once, in order', `saw ${seen[at]}, not ${due[at]}`)
+    if (expected.length > 0) this.trial.markInForce('a watch delivers each change once, in order')
+
+    // Look one write past the end of `expected`, so that a watch that has seen too much is found too.
+    const differsAt = [...expected, undefined].findIndex((write, i) => write !== seen[i])
+    if (differsAt >= 0)
+      throw violation(
+        'a watch delivers each change once, in order',
+        `saw ${seen[differsAt]}, not ${expected[differsAt]}`,
+      )
   }
 }
 
-/** The metadata of a call by root that requires a leader. */
-async function metadataAt(trial: Trial, channel: GrpcChannel): Promise<Record<string, string>> {
+/** Every write has a value of its own, so a value's checksum identifies the write. */
+function checkRejectedWritesAreAbsent(trial: Trial, history: readonly Write[]): void {
+  for (const value of trial.rejectedValues) {
+    trial.markInForce('a rejected write is never applied')
+    const rejectedChecksum = checksumOf(value)
+    const applied = history.find(({ checksum }) => checksum === rejectedChecksum)
+    if (applied !== undefined) throw violation('a rejected write is never applied', `${applied.key} = ${value}`)
+  }
+}
+
+function checkAcknowledgedWritesArePresent(trial: Trial, history: readonly Write[]): void {
+  if (trial.writes.length > 0) trial.markInForce('an acknowledged write is never lost')
+
+  const revisions = new Set(history.map(({ revision }) => revision))
+  const lost = trial.writes.find(({ revision }) => !revisions.has(revision))
+  if (lost !== undefined) throw violation('an acknowledged write is never lost', `revision ${lost.revision}`)
+}
+
+// The remaining checks use gRPC directly, as etcd's clients do, because Synod's client would hide problems by failing
+// over to another member.
+
+/** Logs in as root if necessary. Returns the metadata for calls that a member must end if it has no leader. */
+async function logInRequiringLeader(trial: Trial, channel: GrpcChannel): Promise<Record<string, string>> {
   if (!trial.hasUsers) return { hasleader: 'true' }
 
   const login = await channel.unary('/etcdserverpb.Auth/Authenticate', encode('AuthenticateRequest', root), {
@@ -170,7 +210,9 @@ async function metadataAt(trial: Trial, channel: GrpcChannel): Promise<Record<st
   return { hasleader: 'true', token: decode('AuthenticateResponse', login).token }
 }
 
-/** Keeps a watch that requires a leader open at one member, as etcd's clients do. It must make progress or end. */
+/**
+ * Keeps a watch open at one member. The watch requires a leader, so the member must either deliver changes or end it.
+ */
 export async function watchAt(trial: Trial, name: string, member: string): Promise<void> {
   while (!trial.isEnding) {
     const channel = connect(member, 2379)
@@ -186,46 +228,55 @@ export async function watchAt(trial: Trial, name: string, member: string): Promi
 
 /** Returns when the watch ends, or when a fault between the process and the member excuses it from making progress. */
 async function watchOnce(trial: Trial, name: string, member: string, channel: GrpcChannel): Promise<void> {
-  const opened = trial.now
-  const metadata = await metadataAt(trial, channel)
+  const openedAt = trial.now
+  const metadata = await logInRequiringLeader(trial, channel)
 
-  const { promise: over, resolve: end } = withResolvers<void>()
-  // The revision that the last response has reached, and when it came. Undefined until the first response.
-  let reached: { readonly revision: number; readonly at: number } | undefined
-  const message = (bytes: Uint8Array): void => {
+  const { promise: finished, resolve: finish } = withResolvers<void>()
+  let lastResponse: WatchProgress | undefined
+  const onMessage = (bytes: Uint8Array): void => {
+    // A response without events, such as the first one, has the revision that the watch has reached in its header.
     const { header, events, canceled } = decode('WatchResponse', bytes)
-    reached = { revision: events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0, at: trial.now }
+    lastResponse = { revision: events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0, at: trial.now }
     if (events.length > 0) trial.count('responses to watches at one member')
-    if (canceled) end()
+    if (canceled) finish()
   }
+  channel.stream(watchMethod, { message: onMessage, ended: () => finish() }, { metadata }).send(watchRequest)
 
-  channel.stream(watchPath, { message, ended: () => end() }, { metadata }).send(createRequest)
   const monitor = setInterval(() => {
-    if (trial.isEnding || !trial.health.areConnected(name, member, opened)) {
-      end()
-      return
-    }
-    if (reached === undefined) return
-
-    if (trial.now - opened > settleMs) trial.markInForce('a watch that requires a leader makes progress or ends')
-    const next = trial.writes.find(({ revision }) => revision > (reached?.revision ?? 0))
-    if (next !== undefined && trial.now - Math.max(next.at, reached.at) > settleMs)
-      throw violation(
-        'a watch that requires a leader makes progress or ends',
-        `${member} has not sent revision ${next.revision}`,
-      )
+    if (trial.isEnding || !trial.health.areConnected(name, member, openedAt)) finish()
+    else if (lastResponse !== undefined) checkNotStuck(trial, member, openedAt, lastResponse)
   }, 1000)
 
-  await over
+  await finished
   clearInterval(monitor)
+}
+
+/** The revision that a watch's response has reached, and when that response arrived. */
+interface WatchProgress {
+  readonly revision: number
+  readonly at: number
+}
+
+function checkNotStuck(trial: Trial, member: string, openedAt: number, lastResponse: WatchProgress): void {
+  const guarantee = 'a watch that requires a leader makes progress or ends'
+  if (trial.now - openedAt > settleMs) trial.markInForce(guarantee)
+
+  const nextWrite = trial.writes.find(({ revision }) => revision > lastResponse.revision)
+  if (nextWrite === undefined) return
+
+  // The watch has owed a response since that write. But each response that it sends while catching up restarts the
+  // time.
+  const silentSince = Math.max(nextWrite.at, lastResponse.at)
+  if (trial.now - silentSince > settleMs)
+    throw violation(guarantee, `${member} has not sent revision ${nextWrite.revision}`)
 }
 
 /** Checks that many open streams do not block the other calls on their connection. */
 export async function checkManyStreams(trial: Trial, member: string): Promise<void> {
   const channel = connect(member, 2379)
-  const metadata = await metadataAt(trial, channel)
-  const handler = { message: () => undefined, ended: () => undefined }
-  for (let i = 0; i < 300; i++) channel.stream(watchPath, handler, { metadata }).send(createRequest)
+  const metadata = await logInRequiringLeader(trial, channel)
+  const ignoreResponses = { message: () => undefined, ended: () => undefined }
+  for (let i = 0; i < 300; i++) channel.stream(watchMethod, ignoreResponses, { metadata }).send(watchRequest)
 
   const status = channel.unary('/etcdserverpb.Maintenance/Status', new Uint8Array(0), { metadata })
   const response = await Promise.race([status, sleep(settleMs, undefined, { ref: false })])
