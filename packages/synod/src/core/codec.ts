@@ -19,7 +19,7 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /**
  * Node IDs and keys are almost always short and ASCII. Up to this length, a loop over the characters is faster than a
- * call of `encoder` or `decoder`.
+ * call of `encoder` or `decoder`. `Writer` uses its loop for up to twice this length.
  */
 const shortTextLength = 32
 

@@ -32,7 +32,7 @@ export type Held<Message> =
   | { readonly after: number; readonly to: NodeId; readonly message: Message }
   | { readonly after: number; readonly action: () => void }
 
-/** An event that the engine has reported. The methods of `Effects` that create the events say what each means. */
+/** An event that the engine has reported. The method of `Effects` with the same name says what each type means. */
 export type Output =
   | { readonly type: 'decided'; readonly index: Index; readonly term: Term; readonly command: Command | undefined }
   | { readonly type: 'led' }
@@ -66,11 +66,15 @@ export interface EffectsDependencies<Message, Durable> {
 /**
  * The consensus engine's only way to affect the world, in production and in the simulator alike. While the engine
  * handles a message or a timeout, it calls these methods to store records, send messages and report events. None of
- * them calls back into the engine. Events are queued, and the member processes them after the engine has returned.
+ * them calls back into the engine. Events are queued as _outputs_, which the member processes after the engine has
+ * returned.
  *
  * This class enforces the rule **durable before sent**: a message passed to `send` is held back until all records that
  * were persisted before it are synced, even if it is addressed to this member. A vote, for example, must not leave
  * while a crash could still make the voter forget it.
+ *
+ * The rule is kept by counting journal records. Suppose that 12 are `appended`, and the first 10 are `durable`, which
+ * means synced to disk. A message that is sent now is held with `after: 12`, and `durableUpTo(12)` releases it.
  */
 export class Effects<Message, Durable> implements EngineEnvironment<Message, Durable>, TakesSnapshots {
   readonly self: NodeId
@@ -144,7 +148,7 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     this.dependencies.syncs?.allowForSyncs(timer, syncs)
   }
 
-  /** Tells the leader that this follower is alive, although its response to heartbeat `round` waits for the disk. */
+  /** Tells the leader that this follower is alive, while its response to the heartbeat number `round` awaits a sync. */
   sendSignOfLife(leader: NodeId, term: Term, round: number): void {
     this.dependencies.syncs?.sendSignOfLife(leader, term, round)
   }
@@ -199,7 +203,7 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     this.onceSynced(this.appended, action)
   }
 
-  /** Runs an action once the journal's first `records` are durable. */
+  /** Like `onceDurable`, but waits only until the number of durable records has reached `records`. */
   onceSynced(records: number, action: () => void): void {
     assert(records >= (this.held.at(-1)?.after ?? 0), 'effects wait for the disk in order')
     if (records <= this.durable) action()

@@ -21,7 +21,10 @@ const assumedBytesPerMs = 1250
 const congestionMemory: Milliseconds = 10_000
 /** If the cluster applies at most this much while a command is in flight, the command is "quiet": it met no queue. */
 const quietBytes = 64 * 1024
-/** This part of the window follows the whole cluster's throughput, so that the members converge on equal shares. */
+/**
+ * The window is computed mostly from this member's own load, but to this share from the load of the whole cluster. That
+ * makes the members converge on equal windows.
+ */
 const clusterWeight = 0.25
 
 /**
@@ -35,6 +38,9 @@ const clusterWeight = 0.25
  * Only a delay that grows with the load counts. Round trips and the syncs of this member's disk delay a small command
  * as much as a large one, so a smaller window would only lower the throughput. The caller passes that part of the
  * latency as `unavoidable`.
+ *
+ * For example, if a command usually takes 20 ms, congestion begins when one takes more than 520 ms (`toleratedDelay`
+ * more). The window is then sized for a latency of 270 ms (`congestedDelay` more), until the congestion is over.
  */
 export class FlightWindow {
   /** The window, as learned from earlier commands. */
@@ -66,6 +72,7 @@ export class FlightWindow {
     const { applyTime, operations } = this.recentCost
     if (applyTime === 0) return networkLimit
 
+    // This is the number of operations that fit into `toleratedLatency` at the recent speed, times their size.
     const stateMachineLimit = (operationBytes * operations * toleratedLatency) / applyTime
     return Math.min(networkLimit, stateMachineLimit)
   }
@@ -103,33 +110,39 @@ export class FlightWindow {
     unavoidable: Milliseconds,
     isShedding: boolean,
   ): void {
-    // Step 1: split the command's latency into the time that the state machine was busy, and all other waiting.
+    // Split the command's latency into the time that the state machine was busy, and all other waiting.
     const clusterBytes = this.appliedBytes - flight.appliedBytes
     const applying = applyTime - flight.applyTime
     const waiting = Math.max(0, now - flight.at - applying)
     const latency = applying + waiting
 
-    // Step 2: update the latency without load. Only a quiet command can raise it, but any command can lower it.
+    // Update the latency without load. Only a quiet command can raise it, but any command can lower it.
     const isQuiet = clusterBytes <= quietBytes
     if (isQuiet) this.measureBaseLatency(flight, waiting, now)
     this.baseLatency = Math.min(this.baseLatency, waiting)
 
-    // Step 3: decide whether the load made the command too slow. A busy state machine keeps the member from noticing
-    // that a sync has ended, which inflates `unavoidable`, so its time is subtracted.
+    // While the state machine is busy, the member cannot notice that a sync has ended. So the measured `unavoidable`
+    // includes time that was spent applying, which is due to the load and must be subtracted.
     const usualLatency = this.usualLatency(unavoidable - applying)
     // A quiet command met no queue, so its waiting is not due to the load.
     const latencyFromLoad = isQuiet ? applying : latency
 
+    // Decide whether the load made the command too slow. The limit is stricter during congestion.
     const isCongested = this.isCongested(now) || isShedding || latencyFromLoad > usualLatency + toleratedDelay
     const allowedLatency = usualLatency + (isCongested ? congestedDelay : toleratedDelay)
     const isTooSlow = latencyFromLoad > allowedLatency
+
+    // Fast commands alone do not end the congestion, because they may be fast only thanks to the small window. It ends
+    // once the member has also left most of the window unused for a while.
     const isWindowInUse = flight.bytes >= this.learnedBytes / 2
     if (isCongested && (isTooSlow || isWindowInUse)) this.congestedUntil = now + congestionMemory
 
-    // Step 4: find the load that would have taken exactly the allowed time. If 1 MB took 500 ms and 250 ms are allowed,
-    // that is 0.5 MB. A fast command never shrinks the window, because it does not show that more would be too much.
+    // Find the load that would have taken exactly the allowed time. If 1 MB took 500 ms and 250 ms are allowed, that is
+    // 0.5 MB.
     const loadBytes = (1 - clusterWeight) * flight.bytes + clusterWeight * clusterBytes
     const fittingBytes = (loadBytes * allowedLatency) / Math.max(latency, 1)
+
+    // A fast command never shrinks the window, because it does not show that more would be too much.
     this.learnedBytes = isTooSlow ? fittingBytes : Math.max(this.learnedBytes, fittingBytes)
   }
 

@@ -143,8 +143,8 @@ export interface MemberOptions {
   /** How long to wait for the leader's response before resending a request. Default: 300 ms. */
   readonly retry: Milliseconds
   /**
-   * After its last sync, an idle journal writes one more record, as evidence that the sync completed. This is how long
-   * it must be idle first. Default: 20 ms.
+   * How long the journal must be idle before it writes a "mark", a record that changes nothing. After a restart, the
+   * mark shows that the records before it were synced. Default: 20 ms.
    */
   readonly markAfter: Milliseconds
   /**

@@ -18,7 +18,7 @@ export interface Change {
   readonly key: KeyId
   /** The revision of the store, shared by all changes of one transaction. */
   readonly modRevision: number
-  /** The position of the change within its revision. */
+  /** Orders the changes of one revision among themselves. */
   readonly position: number
   /** The revision at which the key was created, or 0 if this change deletes it. */
   readonly createRevision: number

@@ -56,7 +56,10 @@ export class DurableCommits implements RequestTracker {
     }
   }
 
-  /** Called by a timer. Fails the requests whose deadline is at or before `expired`. Returns true if any are left. */
+  /**
+   * Called periodically. Fails the requests whose deadline is at or before `expired`, and returns true if any are left.
+   * While the disks are slow, the caller extends all timeouts by passing an `expired` that is earlier than `now`.
+   */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     for (const request of this.waiting) {
       if (request.deadline > expired) continue

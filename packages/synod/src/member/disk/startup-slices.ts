@@ -6,8 +6,8 @@ import type { Timers } from '../timers.ts'
  * Runs long startup work, such as reading the journal, in short time slices. The member may share its event loop with
  * an application, which must get to run in between.
  *
- * The work is a generator that yields wherever it may be interrupted. When a slice is over, this class sets a timer
- * without delay. The timer has no handler of its own: the member calls `resume` whenever its alarm goes off.
+ * The work is a generator that yields wherever it may be interrupted. When a slice is over, this class sets the timer
+ * `startup` without delay. That timer needs no handler, because the member calls `resume` whenever a timer is due.
  */
 export class StartupSlices {
   private readonly clock: Pick<Clock, 'now'>
@@ -40,6 +40,7 @@ export class StartupSlices {
     this.continueWork = undefined
     this.timers.clear('startup')
     continueWork()
+    // The clock's single alarm has just gone off, so set it again for the next timer.
     this.timers.rearm()
     return true
   }

@@ -19,7 +19,7 @@ const forgetFactor = 6
  * Flow control needs the time of fast syncs too. For that, `recentTime` is measured with the clock.
  */
 export class SyncWatch {
-  /** How long recent syncs took. An increase takes effect at once, but a decrease only by a quarter. */
+  /** How long recent syncs took. A slower sync sets it at once, but a faster one closes only a quarter of the gap. */
   recentTime: Milliseconds = 0
   private readonly core: Core
   private readonly changed: () => void

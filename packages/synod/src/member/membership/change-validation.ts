@@ -9,7 +9,7 @@ export interface ValidationContext {
   /** The latest membership. The engine accepts no change until the previous one is committed. */
   readonly membership: Membership
   /** The ID of the disk with which the origin has connected to the leader, if the leader knows it. */
-  readonly diskOf: string | undefined
+  readonly originDisk: string | undefined
   /** The maximum number of learners, which are members without a vote. */
   readonly learnersMax: number
 }
@@ -89,7 +89,7 @@ function contactProblem(id: NodeId, contact: string, context: ValidationContext)
 function diskProblem(id: NodeId, disk: string | undefined, context: ValidationContext): ChangeRefusal | undefined {
   const { contacts } = context.membership
   const registeredDisk = diskIn(contacts, id)
-  const allowedDisk = registeredDisk ?? (id === context.origin ? context.diskOf : undefined)
+  const allowedDisk = registeredDisk ?? (id === context.origin ? context.originDisk : undefined)
   if (disk !== undefined && disk !== allowedDisk) {
     const message =
       registeredDisk === undefined

@@ -23,14 +23,15 @@ interface Awaited {
  */
 export class Consents {
   private readonly core: Core
-  private readonly changes: Pick<MembershipChanges, 'submit'>
+  /** Carries out a member's update of its own contact, which is how consent is published. */
+  private readonly membershipChanges: Pick<MembershipChanges, 'submit'>
   private awaited: readonly Awaited[] = []
   /** The commit index at the last call of `respond`, which shows whether the cluster is making progress. */
-  private lastDecided: Index = 0
+  private lastCommitIndex: Index = 0
 
   constructor(core: Core, changes: Pick<MembershipChanges, 'submit'>) {
     this.core = core
-    this.changes = changes
+    this.membershipChanges = changes
   }
 
   /** Requests the changes. Returns a rejection if they are refused at once. Otherwise `answer` is called later. */
@@ -40,10 +41,10 @@ export class Consents {
     // Consent is given to one change at a time, and a member needs none to update its own contact. Such requests go
     // straight to `MembershipChanges`, which carries out the update and rejects the rest.
     const isPassedOn = change === undefined || changes.length > 1 || change.type === 'update'
-    if (isPassedOn) return this.changes.submit(changes, answer)
+    if (isPassedOn) return this.membershipChanges.submit(changes, answer)
 
-    // In a Byzantine engine, `change` only checks whether the change would be valid. The refusal `pending` says that an
-    // earlier change is still in progress, which is no reason to withhold consent.
+    // In a Byzantine cluster, `engine.change` changes nothing, and only says why the change cannot be made. The code
+    // `pending` means that nothing but consent is missing. Any other code means that the change is invalid.
     const refused = state.runsEngine ? engine.change(changes) : undefined
     if (refused !== undefined && 'code' in refused && refused.code !== 'pending')
       return new Rejected(refused.message, { code: refused.code === 'not-leader' ? 'no-leader' : refused.code })
@@ -57,8 +58,9 @@ export class Consents {
       const deadline = ports.clock.now() + options.changes.patience
       this.awaited = [...this.awaited, { change, answer, deadline }]
     }
-    // The last argument is the change being consented to. It is checked first, so that it does not cost the quorum.
-    return this.changes.submit([consent], awaitOthers, changes)
+    // The last argument is the change being consented to. The consent is published only if a healthy quorum would
+    // remain after that change.
+    return this.membershipChanges.submit([consent], awaitOthers, changes)
   }
 
   /** Called at the end of each tick. Responds to the changes that are in force or have timed out. */
@@ -66,16 +68,16 @@ export class Consents {
     if (this.awaited.length === 0) return
 
     const { status } = this.core
-    const { committedMembership: membership, decided: index } = status
+    const { committedMembership: membership, decided: commitIndex } = status
     const now = this.core.ports.clock.now()
 
-    // After a change is committed, hundreds of further entries are decided before the new voters take over. As long as
-    // entries are being decided, the request's timeout (the option `patience`) therefore starts again.
-    if (index > this.lastDecided) {
+    // After a change is committed, hundreds of further entries must be committed before the new voters take over. So
+    // the request's timeout (the option `patience`) starts again whenever the commit index advances.
+    if (commitIndex > this.lastCommitIndex) {
       const committed = this.awaited.filter(({ change }) => isCommitted(change, membership))
       for (const request of committed) request.deadline = now + this.core.options.changes.patience
     }
-    this.lastDecided = index
+    this.lastCommitIndex = commitIndex
 
     // While the disks are slow, `extraPatience` is added to every timeout.
     const expiredThrough = now - this.core.syncTimes.extraPatience
@@ -84,8 +86,10 @@ export class Consents {
     )
     this.awaited = this.awaited.filter((request) => !finished.includes(request))
 
-    for (const { change, answer } of finished)
-      answer(isInForce(change, status) ? { index, membership } : unfinishedError(change, membership, 'timeout'))
+    for (const { change, answer } of finished) {
+      if (isInForce(change, status)) answer({ index: commitIndex, membership })
+      else answer(unfinishedError(change, membership, 'timeout'))
+    }
   }
 
   /** A member that stops does not wait for the other administrators. */

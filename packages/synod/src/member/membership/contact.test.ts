@@ -47,9 +47,9 @@ describe('the leader', () => {
     },
   }
 
-  /** Validates a change that `origin` has requested. `diskOf` is the disk with which `origin` has connected. */
-  const validate = (change: MembershipChange, origin = 'a', diskOf?: string): unknown =>
-    validateChanges([change], { origin, membership, diskOf, learnersMax: 2 })
+  /** Validates a change that `origin` has requested. `originDisk` is the disk with which `origin` has connected. */
+  const validate = (change: MembershipChange, origin = 'a', originDisk?: string): unknown =>
+    validateChanges([change], { origin, membership, originDisk, learnersMax: 2 })
   const update = (id: string, contact: string): MembershipChange => ({ type: 'update', id, contact })
 
   it('merges an update into the existing contact', () => {
@@ -78,7 +78,7 @@ describe('the leader', () => {
 
     const full = { ...membership, joining: [] }
     const added = { type: 'addLearner', id: 'e', contact: '{"v":1}' } as const
-    expect(validateChanges([added], { origin: 'a', membership: full, diskOf: undefined, learnersMax: 2 })).toEqual({
+    expect(validateChanges([added], { origin: 'a', membership: full, originDisk: undefined, learnersMax: 2 })).toEqual({
       code: 'too-many-learners',
       message: 'too many learners (2, limit 2): promote or remove one first',
     })

@@ -57,12 +57,13 @@ type State =
       readonly term: Term
       readonly leader: NodeId
       /**
-       * The indexes of the engine's own entries, such as memberships, that were committed in `term` since the request.
-       * The commit can overtake the leader's response, so one of these entries may be this change.
+       * The indexes of entries that may be this change. The commit can reach this member before the leader's response
+       * says which index the change has. So until then, the member notes each committed entry of `term` that is not a
+       * client's command.
        */
-      readonly seen: Index[]
+      readonly possibleIndexes: Index[]
       /** When the request was last sent. */
-      at: Milliseconds
+      sentAt: Milliseconds
     }
   /** It is in the leader's log. */
   | { readonly type: 'appended'; readonly index: Index; readonly term: Term }
@@ -92,6 +93,7 @@ interface Pending {
   validated?: { readonly against: Membership; readonly result: readonly MembershipChange[] | ChangeRefusal }
 }
 
+/** The leader's response: the index at which it has appended the change, or why it has not. */
 type AppendOutcome = { readonly index: Index } | ChangeRefusal
 
 /** A request that this member has received as the leader. */
@@ -105,7 +107,10 @@ interface Received {
   outcome?: AppendOutcome
 }
 
-/** The refusals that are worth a retry: there is no leader, or its first entry or an earlier change is uncommitted. */
+/**
+ * The refusals that are worth a retry. The member that was asked does not lead (`not-leader`), an earlier change is not
+ * committed yet (`pending`), or the leader's first entry is not (`too-early`).
+ */
 const temporaryRefusals: ReadonlySet<ChangeRefusal['code']> = new Set(['not-leader', 'pending', 'too-early'])
 
 /**
@@ -114,6 +119,9 @@ const temporaryRefusals: ReadonlySet<ChangeRefusal['code']> = new Set(['not-lead
  * - The origin is the member on which a change was requested. It queues the change, forwards it to the leader, and
  *   watches its own log for the commit.
  * - The leader validates the change, checks that a healthy quorum would remain, and gives it to the engine.
+ *
+ * The origin sends the message `change`. The leader responds with `changing` if it has appended the change, and with
+ * `unchanged` if not. When the origin knows the final outcome, it _answers_ the caller that requested the change.
  *
  * A change must not be applied twice, so the origin retries only if it knows that an attempt has failed. It can know,
  * because each request names a term, and the leader appends the change in that term or never. Once an entry of a later
@@ -138,7 +146,7 @@ export class MembershipChanges {
     this.diskOf = diskOf
   }
 
-  /** Number of changes that wait for a response. */
+  /** The number of changes that have not been answered yet. */
   get outstanding(): number {
     return this.queue.length
   }
@@ -178,6 +186,8 @@ export class MembershipChanges {
     this.sendFirstIfWaiting()
   }
 
+  // As origin: sending the request
+
   /** Sends the first change in the queue on its way, unless that has been done or must wait. */
   private sendFirstIfWaiting(): void {
     const [first] = this.queue
@@ -197,7 +207,7 @@ export class MembershipChanges {
     if (leader === undefined) return
 
     const id = this.core.sequences.take()
-    first.state = { type: 'asked', id, term, leader, seen: [], at: now }
+    first.state = { type: 'asked', id, term, leader, possibleIndexes: [], sentAt: now }
     if (leading) this.handleRequest(options.self, { type: 'change', term, id, changes: first.changes })
     else this.sendToLeader(first.changes, id, term, leader)
   }
@@ -228,6 +238,8 @@ export class MembershipChanges {
       return
     }
 
+    // If this publishes a consent, a healthy quorum must remain after the change that is consented to. The check is
+    // `waiting` until enough members have reported their health.
     const verdict = pending.consentCheck?.advance() ?? 'passed'
     if (verdict === 'waiting') return
     if (verdict !== 'passed') {
@@ -242,31 +254,6 @@ export class MembershipChanges {
 
   private sendToLeader(changes: readonly MembershipChange[], id: number, term: Term, leader: NodeId): void {
     this.core.transmit(leader, { type: 'change', term, id, changes })
-  }
-
-  /** Handles the response of the leader of `term`, which may be this member. */
-  private handleOutcome(pending: Pending, outcome: AppendOutcome, term: Term): void {
-    if ('index' in outcome) pending.state = { type: 'appended', index: outcome.index, term }
-    else this.retryOrReject(pending, outcome)
-  }
-
-  private retryOrReject(pending: Pending, { code, message }: ChangeRefusal): void {
-    // The requester did not choose the member that was asked, so to the requester `not-leader` means there is no
-    // leader.
-    const detail: RejectedDetail = { code: code === 'not-leader' ? 'no-leader' : code }
-    const refused = new Rejected(message, detail)
-    if (temporaryRefusals.has(code)) this.retryLater(pending, refused)
-    else this.finish(pending, refused)
-  }
-
-  private retryLater(pending: Pending, why: Rejected): void {
-    if (this.closed) {
-      this.finish(pending, why)
-      return
-    }
-
-    pending.state = { type: 'waiting', until: this.core.ports.clock.now() + this.limits.pause, why }
-    this.core.timers.ensureWithin('repeat', this.limits.pause)
   }
 
   // As leader
@@ -329,26 +316,51 @@ export class MembershipChanges {
   private validate(origin: NodeId, changes: readonly MembershipChange[]): readonly MembershipChange[] | ChangeRefusal {
     const { membership } = this.core.status
     const learnersMax = this.limits.learners
-    return validateChanges(changes, { origin, membership, diskOf: this.diskOf(origin), learnersMax })
+    return validateChanges(changes, { origin, membership, originDisk: this.diskOf(origin), learnersMax })
   }
 
-  // As origin
+  // As origin: following the change to its end
 
   /** Handles the leader's report that it has appended the change. */
   handleAppended(from: NodeId, { id, index }: Extract<PeerMessage<never>, { type: 'changing' }>): void {
     const pending = this.waitingFor(from, id)
     if (pending?.state.type !== 'asked') return
 
-    const { term, seen } = pending.state
+    const { term, possibleIndexes } = pending.state
     this.handleOutcome(pending, { index }, term)
     // The entry may have been committed here before the response arrived.
-    if (seen.includes(index)) this.markCommitted(pending, index)
+    if (possibleIndexes.includes(index)) this.markCommitted(pending, index)
   }
 
   /** Handles the leader's report that the change is not in its log and never will be. */
   handleRefusal(from: NodeId, { id, code, message }: Extract<PeerMessage<never>, { type: 'unchanged' }>): void {
     const pending = this.waitingFor(from, id)
     if (pending?.state.type === 'asked') this.retryOrReject(pending, { code, message })
+  }
+
+  /** Handles the response of the leader of `term`, which may be this member. */
+  private handleOutcome(pending: Pending, outcome: AppendOutcome, term: Term): void {
+    if ('index' in outcome) pending.state = { type: 'appended', index: outcome.index, term }
+    else this.retryOrReject(pending, outcome)
+  }
+
+  private retryOrReject(pending: Pending, { code, message }: ChangeRefusal): void {
+    // `not-leader` is about the member that the origin has asked. The caller does not know which one that was, so it is
+    // told that no leader was found.
+    const detail: RejectedDetail = { code: code === 'not-leader' ? 'no-leader' : code }
+    const refused = new Rejected(message, detail)
+    if (temporaryRefusals.has(code)) this.retryLater(pending, refused)
+    else this.finish(pending, refused)
+  }
+
+  private retryLater(pending: Pending, why: Rejected): void {
+    if (this.closed) {
+      this.finish(pending, why)
+      return
+    }
+
+    pending.state = { type: 'waiting', until: this.core.ports.clock.now() + this.limits.pause, why }
+    this.core.timers.ensureWithin('repeat', this.limits.pause)
   }
 
   /** Returns the change that waits for this leader's response to this request, if any. */
@@ -366,31 +378,35 @@ export class MembershipChanges {
     if (first === undefined || first.state.type === 'waiting' || first.state.type === 'committed') return
 
     const { state } = first
+    // A published contact has no known index. It is committed once it appears in the committed membership.
     if (state.type === 'published') {
       const { contacts } = this.core.status.committedMembership
       if (isInternal && contacts[this.core.options.self] === state.contact) this.markCommitted(first, index)
       return
     }
 
+    // The leader has said where the change is, and that very entry is now committed.
     if (state.type === 'appended' && state.index === index && state.term === term) {
       this.markCommitted(first, index)
       return
     }
-    if (state.type === 'asked' && state.term === term && isInternal) state.seen.push(index)
+
+    // The leader has not responded yet, so this entry may be the change.
+    if (state.type === 'asked' && state.term === term && isInternal) state.possibleIndexes.push(index)
     if (state.term < term) this.handleEndOfTerm(first, state)
   }
 
-  /** Called when an entry of a later term than the request's is committed. Nothing more of that term can be. */
+  /** Called when an entry of a later term is committed. The request's term can then commit nothing more. */
   private handleEndOfTerm(pending: Pending, state: SentState): void {
     // The change is certainly lost if its index was known and has not come up, or if the term has committed no entry
     // that could be the change.
-    if (state.type === 'appended' || state.seen.length === 0) {
+    if (state.type === 'appended' || state.possibleIndexes.length === 0) {
       const message = 'the leader changed before the membership change was committed: it was not applied'
       this.retryLater(pending, new Rejected(message, { code: 'no-leader' }))
       return
     }
 
-    // The leader never reported the change's index, and one of the entries in `seen` may have been the change.
+    // The leader never reported the change's index, and one of `possibleIndexes` may have been the change.
     this.finish(
       pending,
       new Unknown('the leader changed before it responded: list the members to see whether the change was applied', {
@@ -415,9 +431,9 @@ export class MembershipChanges {
   }
 
   /**
-   * Answers a committed change, unless the old voters are still needed. They are while the membership is joint, which
-   * means that it lists both the old and the new voters. An operator may switch off a removed voter as soon as the
-   * response arrives.
+   * Answers a committed change, unless the old voters are still needed. An operator may switch off a removed voter as
+   * soon as the answer arrives. So the answer waits while the membership is joint, which means that decisions need both
+   * the old and the new voters.
    */
   private answerIfInForce(): void {
     const [first] = this.queue
@@ -434,6 +450,8 @@ export class MembershipChanges {
     this.queue.splice(at, 1)
     pending.answer(outcome)
   }
+
+  // As origin: timeouts and stopping
 
   /**
    * Called periodically. Resends a request that the links may have dropped, and fails changes that have timed out.
@@ -460,11 +478,11 @@ export class MembershipChanges {
     const { term } = this.core.status
     if (state.type !== 'asked' || state.term !== term || state.leader === this.core.options.self) return
 
-    const untilDue = state.at + this.core.options.retry - now
+    const untilDue = state.sentAt + this.core.options.retry - now
     if (untilDue > 0) {
       this.core.timers.ensureWithin('repeat', untilDue)
     } else {
-      state.at = now
+      state.sentAt = now
       this.sendToLeader(changes, state.id, term, state.leader)
     }
   }

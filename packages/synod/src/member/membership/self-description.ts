@@ -12,6 +12,7 @@ import type { ChangeAnswer } from './membership-changes.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'status' | 'timers'>
 
+/** Requests membership changes, and calls `answer` with the outcome. */
 type Change = (changes: readonly MembershipChange[], answer: ChangeAnswer) => void
 
 /**
@@ -40,7 +41,6 @@ export class SelfDescription {
   /** The last problem that was logged, so that retries do not log it again. */
   private loggedProblem: string | undefined
 
-  /** `change` requests a membership change, and calls back with the outcome. */
   constructor(core: Core, change: Change) {
     this.core = core
     this.requestChange = change
@@ -55,7 +55,7 @@ export class SelfDescription {
 
   /** Called when the member starts, and after each membership change, which may have overwritten the contact. */
   publishIfNew(): void {
-    this.publishIfNeeded('change')
+    this.publishIfNeeded('possible-change')
   }
 
   /** Called when the timer that `scheduleRetry` has set fires. */
@@ -69,7 +69,7 @@ export class SelfDescription {
     this.core.timers.ensure('publish', retryInterval)
   }
 
-  private publishIfNeeded(trigger: 'change' | 'retry-timer'): void {
+  private publishIfNeeded(trigger: 'possible-change' | 'retry-timer'): void {
     const { state, status } = this.core
     const { diskId } = state
     const { self } = this.core.options
@@ -88,13 +88,15 @@ export class SelfDescription {
       mergeContact(contacts[self], contact) === contacts[self]
     try {
       if (isPublishedIn(membership)) {
-        // The update is in our log. If it is not committed yet, a new leader may discard it. A voter would hear about
-        // that from the new leader, so a voter has nothing more to do either way.
-        if (isPublishedIn(committedMembership) || !membership.learners.includes(self)) return
+        if (isPublishedIn(committedMembership)) return
 
-        // This member is a learner, which has no vote, and its update is not committed. A leader sends nothing to a
-        // learner whose disk ID it does not know, so we would never hear that the update was discarded. We therefore
-        // wait for one retry interval, and then publish again, provided that we know a leader.
+        // The update is in our log but not committed, so a new leader may still discard it. A voter would learn of that
+        // from the new leader, and would then publish again.
+        if (!membership.learners.includes(self)) return
+
+        // A learner (a member without a vote) might never learn of it: a leader ignores a learner until the membership
+        // has the learner's disk ID, and that ID would be discarded with the update. So a learner publishes again after
+        // one retry interval, provided that it knows a leader.
         const shouldWait = trigger !== 'retry-timer' || leader === undefined
         if (shouldWait) return this.scheduleRetry()
       }

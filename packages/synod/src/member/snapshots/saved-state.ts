@@ -18,8 +18,8 @@ const preferIncrementsFor: Milliseconds = 600_000
 /** An incremental snapshot is due when the journal has grown by this fraction of the state's size. */
 const incrementShare = 1 / 32
 /**
- * The maximum number of files in one snapshot, because startup opens them all. A store that only grows reaches 8 GiB
- * before it has this many, so until then it is never rewritten.
+ * The maximum number of files in one snapshot. There is a limit because startup opens them all. A store that only grows
+ * reaches 8 GiB before it has this many, and so needs no whole snapshot until then.
  */
 const filesMax = 256
 /** Peers can fetch only whole snapshots. After a peer has asked, all are whole for this long, in case it asks again. */
@@ -39,7 +39,7 @@ export class SavedStates {
   /** Until this time, snapshots are whole, because a peer has asked for one. */
   private wholeUntil: Milliseconds = 0
   /** Until this time, snapshots stay incremental however large their files grow, because a whole one did not fit. */
-  private lacksSpaceUntil: Milliseconds = 0
+  private incrementalUntil: Milliseconds = 0
 
   constructor(increments: Increments | undefined) {
     this.increments = increments
@@ -58,7 +58,7 @@ export class SavedStates {
     if (newest.version < increments.oldest || newest.files >= filesMax) return undefined
 
     const isCompact = newest.bytes <= 2 * increments.wholeBytes
-    return isCompact || now < this.lacksSpaceUntil ? newest : undefined
+    return isCompact || now < this.incrementalUntil ? newest : undefined
   }
 
   /**
@@ -78,7 +78,7 @@ export class SavedStates {
    * can still be shortened.
    */
   noRoomForWhole(now: Milliseconds): void {
-    this.lacksSpaceUntil = now + preferIncrementsFor
+    this.incrementalUntil = now + preferIncrementsFor
   }
 
   /**

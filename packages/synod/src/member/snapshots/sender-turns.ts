@@ -37,14 +37,17 @@ export class SenderTurns {
     return true
   }
 
+  /** Counts a failed fetch against its sender, whatever the cause. */
   failed(peer: NodeId): void {
     this.failures.set(peer, (this.failures.get(peer) ?? 0) + 1)
   }
 
+  /** Called in addition to `failed`, if the sender's turn ended before the snapshot was complete. */
   ranOutOfTime(): void {
     this.length *= 2
   }
 
+  /** Called in addition to `failed`, if the sender was silent for too long. */
   stalled(): void {
     this.stallFactor = Math.min(2 * this.stallFactor, stallFactorMax)
   }

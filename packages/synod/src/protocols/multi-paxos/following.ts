@@ -9,8 +9,9 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 
 /**
  * Restarts the election timer. The timeout is random, by default between one and two times `electionTimeoutMin`, so
- * that dueling candidates are rare. It is shorter while `earlyRetriesLeft` is set, after the leader was suspected to
- * have failed.
+ * that dueling candidates are rare.
+ *
+ * Once the leader is suspected to have failed, the next few timeouts are shorter. `earlyRetriesLeft` counts them.
  */
 export function awaitElection(paxos: MultiPaxosContext): void {
   const { earlyRetriesLeft, activeMembership } = paxos.state
@@ -19,8 +20,8 @@ export function awaitElection(paxos: MultiPaxosContext): void {
   const [min, max] = electionDelay(paxos.options, earlyRetriesLeft, roundTrip)
   paxos.env.setTimer('election', min, max)
 
-  // This flag makes a member ignore canvasses while it sends a large promise. `sendPromise` sets it anew for each part,
-  // so it ends with the timeout in which it was set.
+  // While a large promise is on its way to one candidate, this flag makes the member ignore other candidates. The flag
+  // must not outlast the exchange, so it is cleared here, and `sendPromise` sets it again for as long as it is sending.
   if (paxos.state.isSendingPromise === true) paxos.state.isSendingPromise = undefined
 }
 
@@ -45,8 +46,9 @@ export function becomeFollower(paxos: MultiPaxosContext, leader: NodeId | undefi
   state.mustLearnThrough = 0
   if (leader === undefined) state.heardFromLeader = false
 
-  // A follower that asks its leader for missing slots doubles the timeout (the `learn` timer) with each retry. If it
-  // has done so, cancel the request, so that an election need not wait for that long timeout.
+  // A follower has only one request for missing slots open at a time, and doubles its timeout with each retry
+  // (`learnBackoff`). An election may require this member to ask another peer for slots. So cancel a request that has
+  // backed off, or the election would have to wait for that long timeout.
   if (state.learnBackoff !== undefined) {
     state.learnBackoff = undefined
     state.learning = false
@@ -86,7 +88,8 @@ export function recognizeLeader(paxos: MultiPaxosContext, ballot: Ballot, leader
   promise(paxos, ballot)
   if (isNew || state.role !== 'follower' || state.leader !== leader) {
     becomeFollower(paxos, leader)
-    // `missed` is how far the previous leader's last heartbeat said that the log was decided.
+    // `missed` is the decided slot that the last heartbeat announced, by which the next heartbeat detects lost values.
+    // The new leader has announced none yet.
     state.missed = 0
   }
 

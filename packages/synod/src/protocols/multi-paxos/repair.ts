@@ -15,8 +15,8 @@ import type { MultiPaxosState } from './state.ts'
 //
 // There are two ways to make sure that what was forgotten cannot matter. "Repair" in the README has the full argument.
 //
-// - All peers report, which sets the flag `repair.known`. The member adopts the highest reported promise, and learns
-//   the values up to the highest reported slot, `repair.through`.
+// - All peers report. The member adopts the highest reported promise, and sets the flag `repair.known`: it now knows
+//   how much it can have forgotten. It then learns the values up to the highest reported slot, `repair.through`.
 // - Some peer stays silent. The member then picks a round that is beyond any promise it can have forgotten,
 //   `repair.round`, and makes the others elect a leader in a later round.
 //
@@ -45,7 +45,7 @@ export function mayAccept({ state }: MultiPaxosContext): boolean {
 
 /** Whether the member has no peer to ask: it knows none, or it is the only member. */
 export function isUnrepairable({ state, env }: MultiPaxosContext): boolean {
-  return state.repair !== undefined && awaitedPeers(env.self, knownMembers(state, state.repair), {}).length === 0
+  return state.repair !== undefined && awaitedPeers(env.self, membersInRecords(state, state.repair), {}).length === 0
 }
 
 /** Says what the repair is waiting for, or returns undefined if there is none. */
@@ -68,7 +68,7 @@ export function beginRepair(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   if (state.repair === undefined) return
 
-  const members = knownMembers(state, state.repair)
+  const members = membersInRecords(state, state.repair)
   const awaiting = awaitedPeers(env.self, members, {})
   const repair = { ...state.repair, known: false, round: undefined, awaiting, told: [], members }
   record(paxos, { type: 'repairing', ...hardState(state), repair })
@@ -77,11 +77,16 @@ export function beginRepair(paxos: MultiPaxosContext): void {
 }
 
 /**
- * The members according to the readable records, as lists that each carry the slot (`index`) of their membership. Only
- * the latest lists count as current. The first list has every member ever mentioned. Its slot is 0, so a former
- * member is awaited only if the peers' reports still name it.
+ * Returns the members that the readable records name, from which `awaitedPeers` chooses whom to wait for. There are up
+ * to two lists, each with the slot (`index`) of its membership:
+ *
+ * - Every member that was ever mentioned, at slot 0.
+ * - The members of the latest membership, at its own slot.
+ *
+ * `awaitedPeers` disregards a list once a peer's report begins with a later membership. So the repair first asks
+ * everyone, but then stops waiting for former members, unless the reports still name them.
  */
-function knownMembers({ memberships }: MultiPaxosState, repair: Repair): PlacedMembers[] {
+function membersInRecords({ memberships }: MultiPaxosState, repair: Repair): PlacedMembers[] {
   const recorded = repair.members.flatMap(({ members }) => members)
   const logged = memberships.flatMap(({ membership }) => membersOf(membership))
   const all = { index: 0, members: [...new Set([...recorded, ...logged])] }
@@ -99,7 +104,7 @@ function withoutLeavingVoters({ index, membership }: PlacedMembership): PlacedMe
 /** Asks the peers for their reports. The `repair` timer repeats this until all have reported, or the repair ends. */
 export function askPromises(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
-  if (state.repair?.known !== false) return
+  if (state.repair === undefined || state.repair.known) return
 
   // Ask even the peers that have reported, because a new report may show that a silent peer has since been removed.
   const { awaiting, told } = state.repair
@@ -133,9 +138,14 @@ export function onAskPromise(paxos: MultiPaxosContext, from: NodeId): void {
 }
 
 /**
- * The members that this one would accept as candidates, all of which the asking member must hear from. These are the
- * latest members, preceded by the former voters if an undecided slot still needs those. The answer holds even after a
- * restart, because a member writes its decisions to the journal during a membership change.
+ * Returns the members that this one would accept as candidates. The asking member may have made a promise to any of
+ * them, so it must hear from them all. Normally they are the members of the latest membership.
+ *
+ * A new membership takes effect only `alpha` slots after it is decided. Until then, the former voters (the `electors`
+ * of the slots in between) may still be candidates, and are returned first, as a list of their own.
+ *
+ * A restart cannot make this member accept a former voter again, because a member writes its decisions to the journal
+ * during a membership change.
  */
 function possibleCandidates({ state, options }: MultiPaxosContext): PlacedMembers[] {
   const latest = state.memberships.at(-1)
@@ -180,9 +190,11 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
 // The second way: a later round
 
 /**
- * Sets `repair.round` if a quorum has reported and the other peers have stayed silent for several timeouts. By now this
- * member has adopted the highest promise of that quorum. No candidate is ever `skippedRounds` ahead of a whole quorum,
- * so a round that much higher is beyond every forgotten promise.
+ * Sets `repair.round` if a quorum has reported and the other peers have stayed silent for several timeouts.
+ *
+ * A forgotten promise may have gone to a silent peer, so its round is unknown. But a candidate may be only a limited
+ * number of rounds ahead of what a quorum knows, and `skippedRounds` is well above that limit. This member has already
+ * adopted the quorum's highest promise, so adding `skippedRounds` gives a round beyond every forgotten promise.
  */
 function giveUpOnSilentPeers(paxos: MultiPaxosContext, repair: Repair): void {
   const { state } = paxos

@@ -66,7 +66,7 @@ export class MultiPaxosStatus implements EngineStatus {
     return Object.keys(progress).filter((id) => progress[id]?.removedPeer !== undefined)
   }
 
-  /** On the leader, the highest slot that this member has accepted. */
+  /** On the leader, the highest slot that the member `id` has accepted. */
   reached(id: NodeId): Index | undefined {
     return this.leading ? this.paxos.state.progress[id]?.accepted : undefined
   }

@@ -28,7 +28,8 @@ import { extendedHistory, nullRequest } from './statements.ts'
 //
 // The journal consists of segments. Each begins with a "head", a record that holds all persistent state except the
 // decided requests. A "configuration" is a numbered period with one set of voters, and a "slot" is the state for one
-// sequence number.
+// sequence number. `state.replicas` lists the replicas that vote now. A replica is "joining" while its membership is
+// empty, which it is until a peer has sent it a snapshot.
 //
 // A damaged disk leaves a gap in the journal. The replica then goes through a "repair", in three steps:
 // 1. `lose` discards the state and sets `state.repair`. The records after the gap are only searched for newer voters,
@@ -63,17 +64,19 @@ export function knownVotersOf(state: PbftState): KnownVoters {
 }
 
 /**
- * During a repair, the voters that were found on the damaged disk may be more recent than `state.membership`. Returns
- * the repair, which holds those voters, for as long as it is ahead in that sense. Otherwise returns undefined.
+ * Returns the repair if the voters that it has found on the damaged disk may be more recent than `state.membership`.
+ * That is so until the replica has caught up, in one of two ways. Otherwise returns undefined.
  */
 export function repairAhead(state: PbftState): Repair | undefined {
   const { repair, bound, snapshot, configuration } = state
 
-  // A repair catches up either from a peer's snapshot, or by replaying the peers' log from the first request. Until the
-  // snapshot arrives, the replica has no membership, like one that is joining. A replay passes through outdated peer
-  // addresses. It is over when the replica executes a request that it signed after the loss, which sets `bound`.
+  // It may be waiting for a peer's snapshot, and has no membership until then.
+  if (isJoining(state)) return repair
+
+  // Or it may be replaying the peers' log from the first request, and so pass through outdated peer addresses. The
+  // replay has caught up when the replica executes a request that it signed after the loss. That sets `bound`.
   const isReplaying = bound === undefined && snapshot === undefined && configuration === repair?.configuration
-  return isJoining(state) || isReplaying ? repair : undefined
+  return isReplaying ? repair : undefined
 }
 
 /** Discards the state, and marks the replica as needing a repair. It remembers only the given voters. */
@@ -102,9 +105,14 @@ function beginsRepair(record: Durable): boolean {
 
 /** Handles a record that follows a gap in the journal. It is not applied, but it may name newer voters. */
 function skipAfterGap(state: PbftState, repair: Repair, record: Durable): void {
-  if (record.type === 'head') skipHead(state, repair, record, record.executed)
-  else if (record.type === 'repairing') skipHead(state, repair, record.head, record)
-  else if (record.type === 'snapshot') skipSnapshot(state, repair, record.snapshot)
+  if (record.type === 'head') {
+    skipHead(state, repair, record, record.executed)
+  } else if (record.type === 'repairing') {
+    // This record wraps a head that was written during an earlier repair. The newest voters are in the record itself.
+    skipHead(state, repair, record.head, record)
+  } else if (record.type === 'snapshot') {
+    skipSnapshot(state, repair, record.snapshot)
+  }
 }
 
 /** A head is newer than all records before it, so its voters are taken even if they are of the same configuration. */
@@ -181,7 +189,7 @@ function apply(pbft: Folding, record: Durable): void {
     case 'repaired':
       state.repair = undefined
       return
-    // A mark changes no state.
+    // A mark changes no state. The journal writes one only to show that the records before it were synced.
     case 'mark':
   }
 }
@@ -235,31 +243,33 @@ function foldDecided(pbft: Folding, { certificate, request }: Entry): void {
   )
 
   // A duplicate, or a request from a former member, takes up its sequence number but has no effect.
-  const executed = request !== undefined && isMember(state, request.command.origin) && !isExecuted(state, request)
-  if (executed) {
+  const takesEffect = request !== undefined && isMember(state, request.command.origin) && !isExecuted(state, request)
+  if (takesEffect) {
     state.lastExecuted[request.command.origin] = request.command.sequence
     // A request holds either client operations, or its member's own metadata, called its "contact".
     if (request.content === 'contact') state.membership = withContact(state.membership, request, options)
   }
 
-  state.log.push({ certificate, request, executed, membership: state.membership })
+  state.log.push({ certificate, request, executed: takesEffect, membership: state.membership })
   state.history = extendedHistory(env, state.history, digest)
   state.bytesSince += request?.command.bytes.length ?? 0
 
   // Members consent to a membership change in their metadata. Also, a new member becomes a voter with its first
   // request.
-  const mayChangeMembership = executed && (request.content === 'contact' || state.membership.joining.length > 0)
+  const mayChangeMembership = takesEffect && (request.content === 'contact' || state.membership.joining.length > 0)
   if (mayChangeMembership) considerChange(pbft, sequence)
 
   scheduleSnapshotIfDue(pbft, sequence)
 }
 
 /**
- * A snapshot is due at the first checkpoint after enough requests or bytes, counted from the sequence number of the
- * previous one (`snapshotDue`). This describes the snapshot in `state.due`, from where the running replica takes it.
+ * A snapshot is due at the first checkpoint after enough requests or bytes. This function only describes the snapshot,
+ * in `state.due`. The running replica finds the description there, and takes the snapshot.
  */
 function scheduleSnapshotIfDue({ state, options }: Folding, sequence: Sequence): void {
-  const isDue = sequence - state.snapshotDue >= options.snapshotInterval || state.bytesSince >= options.snapshotBytes
+  // `snapshotDue` is the sequence number at which the previous snapshot became due.
+  const requestsSince = sequence - state.snapshotDue
+  const isDue = requestsSince >= options.snapshotInterval || state.bytesSince >= options.snapshotBytes
   if (!isDue || sequence % options.checkpointInterval !== 0) return
 
   state.snapshotDue = sequence
@@ -303,7 +313,7 @@ function continueFromSnapshot(state: PbftState, { id, executed }: Snapshot): voi
   state.compacted = id.index
   restoreExecutedState(state, executed)
 
-  // Other voters start with a view of their own, and without any votes.
+  // The snapshot has moved the replica into a new configuration, which starts in its own first view, without any votes.
   if (!isSameConfiguration) beginOrdering(state)
 }
 
@@ -317,7 +327,7 @@ function discardLogThrough(state: PbftState, through: Sequence): void {
   state.seals = state.seals.filter(({ sequence }) => sequence >= state.compacted)
 }
 
-/** Copies `lastExecuted`, because the state changes it in place. */
+/** Restores what the executed requests have established. `lastExecuted` is copied, because it is changed in place. */
 function restoreExecutedState(state: PbftState, executed: Snapshot['executed']): void {
   Object.assign(state, executed, { lastExecuted: { ...executed.lastExecuted } })
 }

@@ -93,7 +93,8 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   bootstrap(membership: Membership): Durable {
     const isJoiningCluster = membership.voters.length === 0
     const replicas = isJoiningCluster ? (this.options.introduced ?? []) : membership.voters
-    // A cluster that was recovered from a single replica has fewer than four until it has grown again.
+    // A new cluster needs four replicas. The cluster that a replica joins may be smaller, if it was rebuilt from a
+    // single replica after a disaster and is growing again.
     checkReplicas(replicas, isJoiningCluster ? 1 : replicasMin)
     return headOf({ ...initialState(replicas), membership })
   }
@@ -103,7 +104,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     return segmentHeadOf(this.state)
   }
 
-  /** Returns a record that has no effect. It is the last record in the journal while the replica is idle. */
+  /** Returns a record that has no effect. An idle journal writes one, to show that the earlier records were synced. */
   mark(): Durable {
     return { type: 'mark' }
   }
@@ -151,11 +152,13 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   private resumeOrdering(): void {
     const { state } = this
 
-    // Within the range `voting`, the replica sends prepares before they are on disk. It may have forgotten some of
-    // those, so it must not accept any new pre-prepare in that range.
+    // `voting` is the range of sequence numbers for which the replica was allowed to send prepares before they were on
+    // disk. The restart may have lost some of those. Marking the range as `forgotten` keeps the replica from accepting
+    // a new pre-prepare there, which could contradict a prepare that it has sent.
     state.forgotten = state.voting
 
-    // Find the highest sequence number that has a pre-prepare in this view, in the new-view message or in a slot.
+    // `lastOrdered` is the highest sequence number that has a pre-prepare in this view. Start at the stable checkpoint.
+    // `proposeInherited` raises it for the pre-prepares of the new-view message, and the loop for those accepted since.
     state.lastOrdered = state.stable.sequence
     proposeInherited(this)
     for (const [sequence, { accepted }] of Object.entries(state.slots))
@@ -298,7 +301,10 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     // A replica that is under repair after a loss of data must not vote.
     if (state.repair !== undefined && typesThatCallForVote.has(type)) return false
 
+    // A voter may send anything to another voter, but no votes to a replica that only follows.
     if (isVoter(state, from)) return isVoter(state, env.self) || !voterOnlyTypes.has(type)
+
+    // Any other sender must be a follower, and is limited to `followerTypes`.
     return followerTypes.has(type) && followersOf(state).includes(from)
   }
 
@@ -344,8 +350,8 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   }
 
   /**
-   * Runs an event's handler, and then every step that the event may have made possible. A step that is not does
-   * nothing.
+   * Runs an event's handler, and then tries every step that the event may have made possible. Each step checks its own
+   * conditions, and does nothing if they are not met.
    */
   private runHandler(handle: () => void): void {
     const { view } = this.state

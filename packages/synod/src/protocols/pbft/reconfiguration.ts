@@ -25,6 +25,9 @@ import { stateDigest } from './statements.ts'
 // 1. `replaceVoters` schedules the change in `state.next`, for a later checkpoint.
 // 2. `enterNextConfiguration` completes it once a quorum has signed that checkpoint, which is then "stable". This
 //    begins a new "configuration", a numbered period with one set of voters.
+//
+// These functions run whenever a journal record is applied, also during a replay at startup. `Folding` is the part of
+// a replica that is needed for that: its state, its options and its hash function.
 
 /** Called after a request is executed. Makes any change that has become due, unless another is still scheduled. */
 export function considerChange(pbft: Folding, sequence: Sequence): void {
@@ -59,7 +62,8 @@ function isSameChange(a: MembershipChange, b: MembershipChange): boolean {
 
 /**
  * Returns the reason why this change cannot be made now, or undefined if it can. Consent to such a change stays in
- * place, but has no effect until the change becomes possible.
+ * place, but has no effect until the change becomes possible. The codes are shared with the other protocols and do not
+ * always fit, so the message has the exact reason.
  */
 export function changeProblem(
   { membership, lastExecuted }: Pick<PbftState, 'membership' | 'lastExecuted'>,
@@ -84,7 +88,7 @@ export function changeProblem(
   }
 }
 
-/** Why this node cannot be added. All reasons share the code `exists`, and only the message tells them apart. */
+/** Why this node cannot be added, or undefined if it can. */
 function additionProblem(
   members: readonly NodeId[],
   lastExecuted: PbftState['lastExecuted'],
@@ -122,9 +126,9 @@ function applyRemoval({ state, options }: Folding, id: NodeId, sequence: Sequenc
 function applyAdditionOrPromotion({ state, options }: Folding, change: MembershipChange, sequence: Sequence): void {
   const { id } = change
   const isNewMember = change.type !== 'promote'
-  const joining = change.type !== 'addLearner'
+  const willVote = change.type !== 'addLearner'
   const contact = isNewMember && 'contact' in change ? { contact: change.contact } : {}
-  state.membership = applyMembershipSteps(state.membership, [{ id, become: 'learner', joining, ...contact }])
+  state.membership = applyMembershipSteps(state.membership, [{ id, become: 'learner', joining: willVote, ...contact }])
 
   // A new member has no state, and needs a snapshot to start from.
   if (isNewMember) demandSnapshot(state, sequence, options)
@@ -149,9 +153,11 @@ function removeMembers(state: PbftState, ids: readonly NodeId[]): void {
 }
 
 /**
- * Schedules the new voters to take over at a checkpoint at least `window` sequence numbers ahead. No replica votes
- * further than that above its stable checkpoint, so none can have voted beyond the handover before the change was
- * agreed.
+ * Schedules the new voters to take over at a later checkpoint. `sequence` is where the change was agreed.
+ *
+ * The old voters may already have voted on later sequence numbers, and the handover must not come before any of those.
+ * A replica votes at most `window` numbers above its stable checkpoint. So the handover is at the first checkpoint from
+ * `sequence + window` on.
  */
 function replaceVoters(
   state: PbftState,
@@ -184,7 +190,8 @@ export function enterNextConfiguration(pbft: Folding): void {
   const { next, membership, stable } = state
   if (next === undefined || !hasConfigurationEnded(state) || stable.sequence < next.at) return
 
-  // The new configuration begins at this checkpoint. If that is also the stable one, their digests must agree.
+  // The new configuration begins at the checkpoint `next.at`. This replica has reached that state itself, so it needs
+  // no signatures (`votes`) as proof. If a quorum has signed the same checkpoint, the two digests must agree.
   const since = { sequence: next.at, digest: stateDigest(env, next.at, state), votes: [] }
   const isDigestConsistent = stable.sequence !== next.at || stable.digest === since.digest
   assert(isDigestConsistent, 'the state digest must match the checkpoint that starts the configuration')
@@ -200,7 +207,8 @@ export function enterNextConfiguration(pbft: Folding): void {
   // Keep the stable checkpoint as a "seal", with which we can prove the change to replicas that missed it.
   if (stable.sequence === since.sequence) state.seals = [...state.seals, stable]
 
-  // A replica that has lost its data refuses snapshots from earlier configurations, so take a new one.
+  // A replica that loses its data from now on will refuse snapshots of earlier configurations, which name voters that
+  // it no longer trusts. Take a new snapshot, so that there is one that it accepts.
   demandSnapshot(state, since.sequence, pbft.options)
   // Another change may have been waiting for this one to finish.
   considerChange(pbft, since.sequence)

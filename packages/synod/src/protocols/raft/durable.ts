@@ -22,20 +22,26 @@ import { initialState, type RaftState } from './state.ts'
 // record to `restore`, and calls `loseRecords` for each unreadable part of the journal, a _gap_. `connectLogToSnapshot`
 // comes last.
 //
-// The journal consists of segment files, and old ones are deleted. So each segment begins with a _head_: a checkpoint
-// record with all persistent state except the log. A head describes the state in memory when its segment is started.
-// Records that were still queued for the disk at that moment follow the head, although they are older.
+// The journal consists of segment files, and old ones are deleted. So each segment begins with a _head_: a record of
+// the type `checkpoint`, with all persistent state except the log. A head describes the state in memory when its
+// segment is started. Records that were still queued for the disk then follow the head, although they are older.
 //
 // A record _attaches_ if the log has the entry, by index and term, that the record continues from.
 //
-// A gap sets `state.repair`. Later records may show what was lost, or that nothing was, and repair.ts gets the rest
-// from the peers. These of its fields matter here:
+// A gap sets `state.repair`, which describes the loss. The records after the gap often tell more. Suppose that the log
+// has the entries 1 to 5 when the gap occurs:
+//
+// - If the next record continues from entry 5, it attaches. No entry was lost, and `state.repair` is cleared.
+// - If the next record has the entries 9 and 10, it does not attach. The log stays at entry 5, but the member now knows
+//   that the log had ended at entry 10. Once started, it gets the missing entries from its peers (repair.ts).
+//
+// Four fields of `state.repair` hold such findings. The others serve the later exchange with the peers.
 //
 // - `through`: the lost log reached at least this index.
 // - `bounded`: the lost log also reached no further.
-// - `hardState`: the latest term and vote are known.
-// - `noted`: an earlier startup has found the gap, and noted that in the journal. The records after that note were
-//   written without the lost data, so they say nothing about it.
+// - `hardState`: the latest term and vote, which Raft calls its hard state, are known.
+// - `noted`: an earlier startup has found the gap, and noted that in a `repairing` record. The records after that note
+//   were written without the lost data, so they say nothing about it.
 
 /** Applies a record to the state. The record must attach to the log, which `restore` checks during recovery. */
 export function applyRecord(state: RaftState, record: Durable): void {
@@ -98,14 +104,14 @@ function applySnapshot(state: RaftState, { snapshot, through }: SnapshotRecord):
   }
 }
 
-/** Only the first checkpoint is needed. Later ones repeat what the records before them have established. */
+/** Only the first head is needed. Later ones repeat what the records before them have established. */
 function applyCheckpoint(state: RaftState, record: CheckpointRecord): void {
   if (!isNothingRestored(state)) return
   beginAtCheckpoint(state, record)
   state.repair = record.repair
 }
 
-/** Starts an empty log at the point where the log ended when the checkpoint was written. */
+/** Starts an empty log at the point where the log ended when the head was written. */
 function beginAtCheckpoint(state: RaftState, { last, snapshot, memberships }: CheckpointRecord): void {
   state.log = []
   state.compacted = last
@@ -113,7 +119,7 @@ function beginAtCheckpoint(state: RaftState, { last, snapshot, memberships }: Ch
   state.memberships = [...memberships]
 }
 
-/** Every checkpoint has a membership, so a state without one has not seen its first checkpoint. */
+/** Every head has a membership, so a state without one has not seen its first head. */
 function isNothingRestored(state: RaftState): boolean {
   return state.memberships.length === 0
 }
@@ -146,7 +152,8 @@ export function restore(state: RaftState, written: Durable): void {
     case 'repairing':
       restoreRepairing(state, record.repair)
       applyHardState(state, record)
-      // This record was written after `connectLogToSnapshot`, so the following entries continue from the snapshot.
+      // The startup that wrote this record had called `connectLogToSnapshot`, which skips ahead to the snapshot if the
+      // log ends before it. The entries after this record rely on that, so do the same here.
       skipToSnapshot(state)
       break
     case 'repaired':
@@ -213,11 +220,11 @@ function restoreEntries(state: RaftState, record: EntriesRecord, isOlderThanHead
 /** A head needs more than `applyRecord` if it was written during a repair, or if it follows a gap. */
 function restoreCheckpoint(state: RaftState, record: CheckpointRecord): void {
   const { repair } = state
-  const wasFresh = isNothingRestored(state)
+  const isFirstHead = isNothingRestored(state)
   applyRecord(state, record)
 
   if (record.repair !== undefined) restoreHeadFromRepair(state, record, record.repair)
-  else if (!wasFresh && repair !== undefined) restoreHeadAfterGap(state, record, repair)
+  else if (!isFirstHead && repair !== undefined) restoreHeadAfterGap(state, record, repair)
 }
 
 /** The member had lost records when it wrote this head. So the head proves nothing, and that repair continues. */
@@ -235,10 +242,10 @@ function restoreHeadFromRepair(state: RaftState, record: CheckpointRecord, recor
 function restoreHeadAfterGap(state: RaftState, record: CheckpointRecord, repair: Repair): void {
   const { last } = record
   if (!attaches(state, last.index, last.term)) {
-    // Keep the head's members too, so that the repair knows whom to ask.
+    // Keep the members that the head names in `known`, so that the repair knows whom to ask.
     state.repair = { ...withKnownLength(repair, last.index), known: placedMembers(record.memberships) }
   } else if (!repair.noted) {
-    // A record in the gap may have truncated the log.
+    // The gap may have held a truncation of the log, so drop any entries beyond the end that the head shows.
     if (last.index >= state.compacted.index) truncateAfter(state, last.index)
     state.repair = undefined
   }
@@ -246,11 +253,11 @@ function restoreHeadAfterGap(state: RaftState, record: CheckpointRecord, repair:
 
 /** Combines the loss that an earlier startup has `recorded` with any further loss that this startup has found. */
 function restoreRepairing(state: RaftState, recorded: Repair): void {
-  const lost = state.repair
+  const foundNow = state.repair
   state.repair = {
     ...recorded,
-    through: Math.max(recorded.through, lost?.through ?? 0),
-    bounded: recorded.bounded && (lost?.bounded ?? true),
+    through: Math.max(recorded.through, foundNow?.through ?? 0),
+    bounded: recorded.bounded && (foundNow?.bounded ?? true),
   }
 }
 
@@ -329,8 +336,8 @@ export function connectLogToSnapshot(state: RaftState): void {
 }
 
 /**
- * Corrects the log's first membership, which may be a stand-in. If the membership does not change between the start of
- * the log and the snapshot, the snapshot has the right one.
+ * Corrects the membership at the start of the log, which `applyEntries` may have had to leave unknown. If the
+ * membership does not change between the start of the log and the snapshot, the snapshot has the right one.
  */
 function adoptSnapshotMembership({ snapshot, memberships }: RaftState): void {
   const [first, next] = memberships

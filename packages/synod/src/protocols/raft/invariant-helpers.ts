@@ -16,8 +16,8 @@ export function membershipText({ voters, outgoing, learners, learnersNext, joini
 type EntryCheck = (index: Index, entry: Entry) => string | undefined
 
 /**
- * Returns a function that calls `visit` for each entry that a node did not have at the previous call. That function
- * stops at the first violation, and returns it.
+ * Returns a function that is called with a node after each of its events. It calls `visit` for each entry that is new
+ * in the node's log, and returns the first violation that `visit` finds.
  */
 export function trackNewEntries(): (node: RaftNode, visit: EntryCheck) => string | undefined {
   /** The index and term of each node's last entry at the previous call. */

@@ -24,7 +24,8 @@ import type { RaftNode } from './watched-state.ts'
 // - `precondition` says whether a bug could violate the invariant in this state. It is used only for statistics.
 //
 // A node's `state` is its memory, and `durable` is what its disk would restore. `incarnation` counts its starts. In
-// either state, `repair` is set while the node has lost journal records that its peers have not restored yet.
+// either state, `repair` is set while the node has lost journal records that its peers have not restored yet. On a
+// leader, `termStart` is the index of the first entry of its term.
 
 /**
  * Compares entries of two nodes, which are different objects: each node has read its own from its disk or from a
@@ -251,50 +252,55 @@ export const monotonicity: Invariant<RaftNode> = {
   },
 }
 
+/** What `oneVoteATerm` remembers about one node's disk. */
+interface SeenVoter {
+  /** The vote that the node has cast in each term. */
+  readonly votes: Map<Term, NodeId>
+  // The disk at the previous check.
+  term: Term
+  wasUnderRepair: boolean
+  hadVote: boolean
+}
+
 /**
  * A node never changes a vote that is on its disk within the same term (§5.2). After disk damage, there are three cases
  * in which a forgotten vote is harmless, and no longer counts:
  *
  * 1. The node has lost a vote for itself. Its candidacy is lost with it, so that vote elects nobody.
- * 2. Its repair ends in a term before that of the vote, and that later term has no leader yet. The repair has then made
- *    sure that the candidate can no longer win.
- * 3. Its repair replaces the lost vote with one for the node that has already won the term.
+ * 2. The node has lost a vote in, say, term 7, and its repair ends in term 6, while term 7 has no leader. The repair
+ *    has then made sure that the candidate of term 7 can no longer win.
+ * 3. The repair replaces the lost vote with one for the node that has already won the term.
  */
 export const oneVoteATerm: Invariant<RaftNode> = {
   name: 'one vote a term',
   precondition: ({ durable }, nodes) => durable.votedFor !== undefined && nodes.length > 1,
   watch: () => {
-    /** For each member: the term on its disk at the previous check, and the vote that it has cast in each term. */
-    const seen = new Map<NodeId, { term: Term; readonly votes: Map<Term, NodeId> }>()
+    const seen = new Map<NodeId, SeenVoter>()
     const leaders = new Map<Term, NodeId>()
-    /** The nodes that were under repair at their previous check. */
-    const underRepair = new Set<NodeId>()
-    /** Those of them whose disks had no vote. */
-    const withoutVote = new Set<NodeId>()
     return ({ id, state, durable: { votedFor, currentTerm, repair } }) => {
       if (state.role === 'leader') leaders.set(state.currentTerm, id)
 
-      const hadLostVote = withoutVote.has(id)
-      const isRepairEnd = underRepair.has(id) && repair === undefined
-      if (repair !== undefined) underRepair.add(id)
-      else underRepair.delete(id)
-      if (repair !== undefined && votedFor === undefined) withoutVote.add(id)
-      else withoutVote.delete(id)
-
-      let before = seen.get(id)
-      if (before === undefined) {
-        before = { term: currentTerm, votes: new Map() }
-        seen.set(id, before)
+      let voter = seen.get(id)
+      if (voter === undefined) {
+        voter = { votes: new Map(), term: currentTerm, wasUnderRepair: false, hadVote: false }
+        seen.set(id, voter)
       }
-      const { votes } = before
+      const { votes } = voter
 
-      // Case 1: the disk's term went back, so forget the node's votes for itself in the lost terms.
-      if (currentTerm < before.term) {
+      // Compare the disk with the previous check, and remember it for the next one.
+      const hasTermGoneBack = currentTerm < voter.term
+      const isRepairEnd = voter.wasUnderRepair && repair === undefined
+      const hadLostVote = voter.wasUnderRepair && !voter.hadVote
+      voter.term = currentTerm
+      voter.wasUnderRepair = repair !== undefined
+      voter.hadVote = votedFor !== undefined
+
+      // Case 1: forget the node's votes for itself in the lost terms.
+      if (hasTermGoneBack) {
         for (const [term, vote] of votes) if (term > currentTerm && vote === id) votes.delete(term)
       }
-      before.term = currentTerm
 
-      // Case 2: the repair has ended, so forget the votes in later terms that have no leader.
+      // Case 2: forget the votes in later terms that have no leader.
       if (isRepairEnd) {
         for (const term of votes.keys()) if (term > currentTerm && !leaders.has(term)) votes.delete(term)
       }
@@ -322,16 +328,17 @@ export const durableQuorum: Invariant<RaftNode> = {
     /** The highest commit index that was checked. */
     let checkedThrough = 0
     /** Each node's membership at the previous check. */
-    const inForce = new Map<NodeId, PlacedMembership>()
+    const previousMemberships = new Map<NodeId, PlacedMembership>()
     /** How long the log on each disk was when that disk was last undamaged. */
     const intactLength = new Map<NodeId, Index>()
     return ({ id, state, durable }, nodes) => {
       const index = state.commitIndex
 
       if (durable.repair === undefined) intactLength.set(id, lastIndex(durable))
-      const now = newestMembership(state)
-      const before = inForce.get(id) ?? now
-      inForce.set(id, now)
+      // The node's membership after and before this event, each with the index of its entry.
+      const after = newestMembership(state)
+      const before = previousMemberships.get(id) ?? after
+      previousMemberships.set(id, after)
 
       if (index <= checkedThrough || state.role !== 'leader') return undefined
       checkedThrough = index
@@ -340,27 +347,33 @@ export const durableQuorum: Invariant<RaftNode> = {
         const term = termAt(state, committed)
         const holds = ({ durable: disk }: RaftNode): boolean =>
           committed < disk.compacted.index || termAt(disk, committed) === term
-        // The member may have acknowledged the entry before its disk was damaged. It does not vote until it is
-        // repaired, so a leader needs the votes of other members that have the entry (README, "Repair").
+        // A node under repair counts too, if it may have acknowledged the entry before its disk was damaged. It does
+        // not vote until it is repaired, so it cannot help to elect a leader that lacks the entry.
         const mayHaveLost = ({ id: other, durable: { repair } }: RaftNode): boolean =>
           repair !== undefined && committed <= (intactLength.get(other) ?? 0)
         const holders = nodes.filter((node) => holds(node) || mayHaveLost(node)).map((node) => node.id)
         return isQuorum(membership, holders)
       }
 
-      // Normally the membership from before this event counts. But in one event, a leader may commit that membership,
-      // append the next one, and commit further entries. Those entries then need a quorum of the new membership.
-      if (isOnQuorum(before, index) || (isOnQuorum(before, before.index) && isOnQuorum(now, index))) return undefined
+      // Normally the entry needs a quorum of the membership from before this event.
+      if (isOnQuorum(before, index)) return undefined
+
+      // But within one event, a leader may commit the entry of that membership, append the next membership, and commit
+      // further entries. The old membership then counts only for its own entry, and the new one for the rest.
+      if (isOnQuorum(before, before.index) && isOnQuorum(after, index)) return undefined
       return `${id} commits ${index}, which is not on the disks of a quorum of ${membershipText(before.membership)}`
     }
   },
 }
 
-/** Whether `ids` include a quorum. It does not use the protocol's own counting, whose bugs would then go unnoticed. */
+/**
+ * Whether `ids` include a majority of the voters, and during a change also a majority of the old (`outgoing`) voters.
+ * This does not use the protocol's own counting, whose bugs would then go unnoticed.
+ */
 function isQuorum({ voters, outgoing }: Electorate, ids: readonly NodeId[]): boolean {
-  const hasMajorityOf = (half: readonly NodeId[]): boolean => {
-    const count = half.filter((id) => ids.includes(id)).length
-    return half.length === 0 || 2 * count > half.length
+  const hasMajorityOf = (group: readonly NodeId[]): boolean => {
+    const count = group.filter((id) => ids.includes(id)).length
+    return group.length === 0 || 2 * count > group.length
   }
   return hasMajorityOf(voters) && hasMajorityOf(outgoing)
 }
@@ -374,37 +387,37 @@ export const electedByQuorum: Invariant<RaftNode> = {
   precondition: ({ state }) => state.role === 'leader',
   watch: () => {
     /** Who has voted for a candidate in a term. The key is "term candidate". */
-    const votes = new Map<string, NodeId[]>()
+    const supporters = new Map<string, NodeId[]>()
     /** The term and vote on each node's disk at its previous check. */
-    const last = new Map<NodeId, { readonly term: Term; readonly vote: NodeId | undefined }>()
+    const seen = new Map<NodeId, { readonly term: Term; readonly vote: NodeId | undefined }>()
     /** The last term in which each node's election was checked. */
     const elected = new Map<NodeId, Term>()
-    const count = (id: NodeId, term: Term, vote: NodeId): void => {
-      const ballot = `${term} ${vote}`
-      const cast = votes.get(ballot) ?? []
-      if (!cast.includes(id)) votes.set(ballot, [...cast, id])
+    const addVote = (voter: NodeId, term: Term, candidate: NodeId): void => {
+      const key = `${term} ${candidate}`
+      const soFar = supporters.get(key) ?? []
+      if (!soFar.includes(voter)) supporters.set(key, [...soFar, voter])
     }
     return ({ id, state, durable: { currentTerm: term, votedFor: vote }, durableVotes = [] }) => {
-      const before = last.get(id)
+      const before = seen.get(id)
       if (before?.term !== term || before.vote !== vote) {
-        last.set(id, { term, vote })
-        if (vote !== undefined) count(id, term, vote)
+        seen.set(id, { term, vote })
+        if (vote !== undefined) addVote(id, term, vote)
         // One sync may have saved several votes, of which the disk's state shows only the last.
-        for (const earlier of durableVotes) count(id, earlier.term, earlier.vote)
+        for (const earlier of durableVotes) addVote(id, earlier.term, earlier.vote)
       }
 
       // Check each leader once, when it is first seen to lead.
       if (state.role !== 'leader' || elected.get(id) === state.currentTerm) return undefined
       elected.set(id, state.currentTerm)
 
-      const voted = votes.get(`${state.currentTerm} ${id}`) ?? []
+      const voted = supporters.get(`${state.currentTerm} ${id}`) ?? []
       if (isQuorum(membershipOf(state), voted)) return undefined
       return `${id} leads term ${state.currentTerm} with votes from ${voted.join(', ')}, which is not a quorum of ${membershipText(membershipOf(state))}`
     }
   },
 }
 
-/** All properties of Figure 3 and Figure 2, and those that durability and membership changes add. */
+/** The properties in Figures 2 and 3 of the Raft paper, and those that durability and membership changes add. */
 export const raftInvariants: readonly Invariant<RaftNode>[] = [
   electionSafety,
   leaderAppendOnly,

@@ -32,7 +32,7 @@ export function lastIndex(state: Log): Index {
   return state.compacted.index + state.log.length
 }
 
-/** The term at an index; undefined if the log has no entry there, or has compacted it. */
+/** The term at an index. It is known for the entries in the log and the last compacted one, and otherwise undefined. */
 export function termAt(state: Log, index: Index): Term | undefined {
   const offset = index - state.compacted.index
   if (offset === 0) return state.compacted.term
@@ -197,5 +197,6 @@ export function quorumVotes(state: RaftState, votes: Readonly<Record<NodeId, boo
 
 /** The highest number, such as a log index, that a quorum of the current voters has reached. */
 export function quorumReached(state: RaftState, reached: (voter: NodeId) => number | undefined): number {
+  // Despite its name, `committedIndex` works for any number that only grows.
   return committedIndex(membershipOf(state), reached)
 }

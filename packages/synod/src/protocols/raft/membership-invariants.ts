@@ -14,6 +14,7 @@ import type { RaftNode, WatchedState } from './watched-state.ts'
 //
 // `state.memberships` lists a node's memberships in log order, each with the index of its entry. The last one is in
 // effect. While the voters change, a membership is _joint_: it has the new `voters`, and the old ones in `outgoing`.
+// On a leader, `state.termStart` is the index of the first entry of its term.
 
 /**
  * A node that is not a voter in the last committed membership, nor in any later one, does not campaign (Ongaro §4.2.2).
@@ -21,20 +22,20 @@ import type { RaftNode, WatchedState } from './watched-state.ts'
  */
 export const onlyVotersCampaign: Invariant<RaftNode> = {
   name: 'only voters campaign',
-  precondition: ({ id, state }) => state.commitIndex > 0 && !isAnyVoter(state, id),
+  precondition: ({ id, state }) => state.commitIndex > 0 && !isPossibleVoter(state, id),
   watch: () => {
     const roles = new Map<NodeId, Role>()
     return ({ id, state }) => {
       const before = roles.get(id)
       roles.set(id, state.role)
-      if (state.role === 'follower' || state.role === before || isAnyVoter(state, id)) return undefined
+      if (state.role === 'follower' || state.role === before || isPossibleVoter(state, id)) return undefined
       return `${id} becomes ${state.role}, but is not a voter in ${membershipText(membershipOf(state))}`
     }
   },
 }
 
 /** Whether the node votes in the last committed membership, or in a later one. */
-function isAnyVoter({ memberships, commitIndex }: WatchedState, id: NodeId): boolean {
+function isPossibleVoter({ memberships, commitIndex }: WatchedState, id: NodeId): boolean {
   const committed = memberships.findLastIndex(({ index }) => index <= commitIndex)
   return memberships.some(
     ({ membership: { voters, outgoing } }, i) => i >= committed && (voters.includes(id) || outgoing.includes(id)),
@@ -58,7 +59,8 @@ export const removedLeaderStepsDown: Invariant<RaftNode> = {
 }
 
 /**
- * Any quorum of a membership overlaps with any quorum of the next one. `isStep` has the changes that guarantee this.
+ * Any quorum of a membership overlaps with any quorum of the next one. The check allows only the kinds of change that
+ * guarantee this, which `isStep` lists.
  */
 export const stepByStep: Invariant<RaftNode> = {
   name: 'memberships change step by step',
@@ -122,8 +124,9 @@ export const oneChangeAtATime: Invariant<RaftNode> = {
 
       // Check only a membership that this leader has just appended. Entry 1 is exempt: it repeats the initial
       // membership.
-      if (state.role !== 'leader' || index === before || index <= Math.max(1, state.compacted.index)) return undefined
-      if (entryAt(state, index).term !== state.currentTerm) return undefined
+      if (state.role !== 'leader' || index === before || index <= 1) return undefined
+      const isOwnEntry = index > state.compacted.index && entryAt(state, index).term === state.currentTerm
+      if (!isOwnEntry) return undefined
 
       if (state.commitIndex < state.termStart)
         return `${id} changes the membership at ${index} before an entry of term ${state.currentTerm} is committed`
@@ -186,18 +189,20 @@ export const snapshotMembership: Invariant<RaftNode> = {
     const checked = new Map<NodeId, SnapshotId>()
     return ({ id, state }) => {
       for (const { index, membership } of state.memberships) {
-        // Count only memberships whose index is exact: those still in the log, and the cluster's initial one.
-        const isEntry = index > state.compacted.index || (index === 0 && membership.voters.length > 0)
-        if (isEntry && index <= state.commitIndex && !decided.has(index)) decided.set(index, fullText(membership))
+        // Collect the committed memberships. The one from before the start of the log may carry a snapshot's index
+        // instead of its entry's. So take only those that are still in the log, and the cluster's initial one.
+        const hasExactIndex = index > state.compacted.index || (index === 0 && membership.voters.length > 0)
+        const isNewlyCommitted = index <= state.commitIndex && !decided.has(index)
+        if (hasExactIndex && isNewlyCommitted) decided.set(index, fullText(membership))
       }
 
       const { snapshot } = state
       if (snapshot === undefined || checked.get(id) === snapshot) return undefined
       checked.set(id, snapshot)
 
-      const last = Math.max(...[...decided.keys()].filter((index) => index <= snapshot.index))
+      const lastChangeInSnapshot = Math.max(...[...decided.keys()].filter((index) => index <= snapshot.index))
       const actual = fullText(snapshot.membership)
-      const expected = decided.get(last)
+      const expected = decided.get(lastChangeInSnapshot)
       // A run may begin with a disk that already has a snapshot, whose membership was never seen in a log.
       if (expected === undefined || actual === expected) return undefined
       return `${id} has a snapshot at ${snapshot.index} with "${actual}"; decided was "${expected}"`

@@ -21,7 +21,7 @@ export type WatchedState = Pick<
   readonly progress: Readonly<Record<NodeId, Pick<Progress, 'mode' | 'removedPeer'>>>
 }
 
-/** One member as the invariants see it. */
+/** One member as the invariants see it. The simulator calls a member a node. */
 export interface RaftNode {
   readonly id: NodeId
   readonly state: WatchedState

@@ -2,12 +2,14 @@ import type { KeyTable } from './key-table.ts'
 import type { KeyId } from '../key.ts'
 
 /*
- * The hash table is an array of 32-bit words, divided into buckets that each fill one CPU cache line. The lowest bits
- * of a key's hash select its bucket. The highest five bits put the hash into one of 32 _classes_.
+ * The cache is an array of 32-bit words, divided into buckets that each fill one CPU cache line. The lowest bits of a
+ * key's hash select its bucket. The highest five bits put the hash into one of 32 _classes_. A bucket has these words:
  *
  *     words 0 to 13    seven slots of two words: a key's ID (0 if the slot is free), and then its hash
  *     word 14          one bit for each class, which is set once the bucket has evicted a key of that class
  *     word 15          the number of evictions, which selects the slot to evict next
+ *
+ * A variable named `bucket` or `slot` holds the array index of the first word of that bucket or slot.
  */
 const wordsPerBucket = 16
 const slotsPerBucket = 7
@@ -24,8 +26,8 @@ const keysPerBucket = 4
 const bucketsMovedPerInsertion = 8
 
 /**
- * A hash table from a key's bytes to its ID, which `KeyIndex` tries before the tree. It finds most keys in two memory
- * accesses, where the tree needs dozens.
+ * A hash table from a key's bytes to its ID. The store keeps all keys in a search tree, and tries this cache first. The
+ * cache finds most keys in two memory accesses, where the tree needs dozens.
  *
  * A full bucket evicts a key to make room, so a miss does not always mean that the store lacks the key. If the bucket
  * has ever evicted a key of the same class, `find` tells the caller to search the tree. Keys that were chosen to
@@ -132,7 +134,7 @@ export class KeyCache {
     if (this.bucketsMoved * wordsPerBucket === oldWords.length) this.oldWords = undefined
   }
 
-  /** The table that has the bucket for this hash: the old one, until that bucket has been migrated. */
+  /** The array that has the bucket for this hash: the old one, until that bucket has been moved. */
   private wordsFor(hash: number): Uint32Array {
     const { oldWords } = this
     return oldWords !== undefined && bucketOf(oldWords, hash) >= this.bucketsMoved * wordsPerBucket

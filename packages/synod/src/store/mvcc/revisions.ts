@@ -11,18 +11,21 @@ export const changeOverhead = 128
 const pagesPerStep = 32
 
 /**
- * The store's history: every _change_ (a put or deletion of a key), in order. A change is identified by its _place_,
- * which is its position in the log, counted from 1. The place 0 means "no change".
+ * The store's history: every _change_ (a put or deletion of a key), in order. The changes are numbered from 1, and a
+ * change's number is called its _place_. The place 0 means "no change".
  *
  * The `KeyTable` has the place of each key's newest change. Each change links to the previous change of its key
  * (`older`), and to one further back (`jump`). A read at a past revision follows these links.
  *
  * Changes are stored in pages of large arrays, because half a million objects or small arrays would slow down every
- * garbage collection.
+ * garbage collection. Each change is one _row_ of its page.
  *
- * New changes are only appended, so writes do not disturb a reader that stops at the revision at which it started. A
- * compaction makes old changes _obsolete_, and those are later _reclaimed_ (freed) in the background. Two things can
- * delay that: an open `LogReader` stops all reclaiming, and a `hold` stops the reclaiming for later compactions.
+ * New changes are only appended, so writes do not disturb a reader that stops at the revision at which it started.
+ *
+ * A compaction gives up the revisions before a given one, which is called `compacted` throughout. The revisions from
+ * `compacted` on remain _readable_. Changes that no read of those can return are _obsolete_, and are later _reclaimed_
+ * (freed) in the background. Two things can delay that: an open `LogReader` stops all reclaiming, and a `hold` stops
+ * the reclaiming for later compactions.
  */
 export class RevisionLog {
   private readonly table: KeyTable
@@ -34,7 +37,7 @@ export class RevisionLog {
   size = 0
   /** The number of changes. */
   count = 0
-  /** Each revision after this one keeps all its changes, even obsolete ones, because a watch may start there. */
+  /** Reclaiming spares even the obsolete changes of the revisions after this one, because a watch may start there. */
   wholeAfter = 0
   /** The size of the changes that were reclaimed. */
   private reclaimedSize = 0
@@ -143,16 +146,16 @@ export class RevisionLog {
   }
 
   /**
-   * Computes the `jump` link for a key's next change, given the key's `newest` change and its number of `changes` so
-   * far.
+   * Computes the `jump` link for a key's next change. `newest` is the place of the key's newest change so far, and
+   * `changeCount` is how many changes the key has had.
    *
    * If a key's changes are numbered from 1, change n jumps to the number that results from clearing the lowest set bit
    * of n. For example, change 12 (binary 1100) jumps to change 8 (1000). Any change is then about log² n steps away.
    * The target is found by starting at change n - 1, and following one jump for each of its trailing 1 bits: 11, 10, 8.
    */
-  private jumpFrom(newest: Place, changes: number): Place {
+  private jumpFrom(newest: Place, changeCount: number): Place {
     let place = newest
-    for (let bits = changes; bits % 2 === 1; bits = (bits - 1) / 2) {
+    for (let bits = changeCount; bits % 2 === 1; bits = (bits - 1) / 2) {
       const page = this.find(place)
       // If the chain has ended or was reclaimed, the link goes no further.
       if (page === undefined) return place
@@ -234,11 +237,11 @@ export class RevisionLog {
     let left = most
     for (let at = this.pages.length - 1; at >= 0; at--) {
       const page = present(this.pages[at], 'a page within its log')
-      for (let index = page.count - 1; index >= 0; index--) {
-        const key = page.keyAt(index)
+      for (let row = page.count - 1; row >= 0; row--) {
+        const key = page.keyAt(row)
         // The key 0 marks a reclaimed change.
         if (key === 0) continue
-        const place = page.placeAt(index)
+        const place = page.placeAt(row)
         if (page.modRevision(place) <= revision) return true
         if (left-- === 0) return false
         if (this.table.newest(key) === place) visit(key)
@@ -247,7 +250,10 @@ export class RevisionLog {
     return true
   }
 
-  /** The size without obsolete changes. Unlike `size`, it does not depend on reclaiming, so is equal on all members. */
+  /**
+   * The size of the changes that are not obsolete. Members reclaim at different times, so their `size` may differ, but
+   * this result is the same on all of them.
+   */
   readableSize(compacted: number): number {
     finish(this.measure(compacted))
     return this.size + this.reclaimedSize - this.measured.size
@@ -386,7 +392,7 @@ export class LogReader {
   }
 }
 
-/** The position of the first change after a revision. If `rowIndex` is past the page's end, it is on the next page. */
+/** Locates the first change after a revision. If `rowIndex` is past the page's end, the change is on the next page. */
 function positionAfter(log: RevisionLog, revision: number): { readonly pageIndex: number; readonly rowIndex: number } {
   const pageIndex = lastPageStartingBefore(log, revision + 1)
   const page = present(log.page(pageIndex), 'a log has a first page')
@@ -413,7 +419,7 @@ function lastPageStartingBefore(log: RevisionLog, from: number): number {
   return low
 }
 
-/** The index of the page's first change at revision `from` or later. */
+/** The row of the page's first change at revision `from` or later. */
 function firstRowFrom(page: Page, from: number): number {
   let low = 0
   let high = page.count

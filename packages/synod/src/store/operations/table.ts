@@ -27,12 +27,20 @@ import { readUsersChange, writeUsersChange } from './users-codec.ts'
 // - `level` is the cluster level that the operation needs. That level says which features all members support.
 // - `permission` checks the caller's rights, if authentication is enabled.
 // - `alarm` checks whether an active alarm (CORRUPT or NOSPACE) forbids the operation.
-// - `budget` limits what a malicious member can make the others do in Byzantine mode. Its `work` estimates the time,
-//   `leases` names the leases whose keys the permission check must visit, and `limit` caps the growth of the state.
+// - `budget` limits what a malicious member can make the others do in Byzantine mode. All its parts are optional:
+//   - `validate` rejects an operation whose cost cannot be estimated cheaply.
+//   - `work` estimates the time that the operation takes, counted in visits to keys.
+//   - `leases` names the leases whose keys the permission check must visit. Those visits count as work too.
+//   - `limit` caps the growth of the state.
+//   - `isOutsideQuota` marks state that the storage quota does not limit. Such a budget is checked in every mode.
+//   - `isOncePerCommand` allows only one such operation in an entry of the log.
+//   - `forbidsCaller` rejects the operation if it is sent on behalf of a user.
 //
-// A check returns an error, or undefined to allow the operation. Members of different releases may run side by side,
-// and a release skips an operation whose code it does not know. "Earlier releases" below are those that lack the
-// operation.
+// A check returns an error, or undefined to allow the operation.
+//
+// Members of different releases may run side by side, and a release skips an operation whose code it does not know.
+// All members must nevertheless count the same work, or they would reject different operations. So an operation that
+// some releases skip must not count as work.
 //
 // The helpers that follow are the values that many rows share.
 
@@ -89,9 +97,8 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     read: readDeleteRange,
     permission: refuseRequest,
     alarm: needsIntactData,
-    // The store deletes in steps, and each key only once, so a deletion counts as no work. One that returns the deleted
-    // pairs (`prevKv`) is the exception. Older releases count its keys, and all members must reject the same
-    // operations.
+    // A deletion counts as no work: the store carries it out in steps, and a deleted key cannot be deleted again.
+    // A deletion that returns the deleted pairs (`prevKv`) does count its keys, because earlier releases count them.
     budget: { work: (store, request) => (request.prevKv ? keysIn(store, request) : 0) },
   },
   txn: {
@@ -205,7 +212,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
   },
   leaseRenew: {
     code: [13],
-    // Earlier releases skip it, and it changes no replicated state.
+    // Earlier releases skip this operation. That does no harm, because it changes no replicated state.
     level: 0,
     write: (out, { id, question }) => {
       writeId(out, id)
@@ -289,8 +296,8 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     }),
     permission: membersOnly,
     alarm: despiteAlarms,
-    // A checkpoint may visit every lease. That cannot count as work, because earlier releases skip the operation, and
-    // all members must count the same. Instead, one entry of the log may contain only one checkpoint.
+    // A checkpoint may visit every lease, but cannot count as work, because earlier releases skip it. Its cost is
+    // limited by allowing only one in each entry of the log.
     budget: { isOncePerCommand: true },
   },
   hashRequest: {
@@ -301,7 +308,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     read: (input) => ({ type: 'hashRequest', check: readId(input) }),
     permission: membersOnly,
     alarm: despiteAlarms,
-    // For the same reason, it must not be sent on behalf of a user, whose permission check would count as work.
+    // Checking a user's permissions would count as work, which the releases that skip the operation would not count.
     budget: { forbidsCaller: true },
   },
   hashReport: {
@@ -347,8 +354,9 @@ export function rowOf({ type }: Pick<BareOperation, 'type'>): OperationRow<BareO
 }
 
 /**
- * Reads the level of a `raiseLevel`. Releases before 0.2.0 support the levels up to `lastLegacyLevel`, but skip this
- * operation. If it could raise the cluster to one of those levels, they would run on at a lower level than their peers.
+ * Reads the level of a `raiseLevel`, which must be above `lastLegacyLevel`. A member with a release before 0.2.0
+ * supports the levels up to that one, but skips `raiseLevel`. If the operation could raise the cluster to such a level,
+ * that member would keep running at a lower level than its peers.
  */
 function readRaisedLevel(input: Reader): number {
   const level = input.u32()

@@ -29,8 +29,8 @@ export interface WatchReader {
   take(events: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void
   /**
    * Encodes some events of a very large revision ahead of time, because a million event objects do not fit in V8's
-   * heap. `packed` has the results of the earlier calls, and the new result is appended to it. This does not deliver
-   * the events: the bytes are later passed to `take`, or discarded.
+   * heap. `packed` has the parts that earlier calls have returned, and this call returns only the new parts. It does
+   * not deliver the events: all parts are later passed to `take`, or discarded.
    */
   pack?(events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[]
   /** The watch has ended because its next revision is compacted. `oldest` is the first revision that can be watched. */
