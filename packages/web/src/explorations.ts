@@ -6,14 +6,15 @@ import { ExploredRecording } from './recording/explored.ts'
 import type { Recorded } from './recording/recording.ts'
 
 /**
- * Opens a replay file from `synod explore`, which holds a path that the model checker has found. Throws
- * `ArtefactUnreadable`.
+ * Opens a replay file from `synod explore`, which holds a path of events that the model checker has found. Returns the
+ * run in the form that the playground shows. Throws `ArtefactUnreadable` if the file cannot be used.
  */
 export async function recordExploration(text: string): Promise<Recorded> {
   const exploration = parseExploration(text)
   const { model: name, bounds } = exploration
 
-  // The page lacks the code of a user's own model, so such a file carries a recording of its steps.
+  // The page lacks the code of a user's own model, so such a file carries a recording of its steps, called a tape. The
+  // code that reads a tape is loaded only when it is needed. The file name 'run.json' appears in its error messages.
   if ('recording' in (JSON.parse(text) as object)) {
     const [{ stepTapeIn }, { TapedRecording }] = await Promise.all([
       import('./server.ts'),
@@ -23,13 +24,16 @@ export async function recordExploration(text: string): Promise<Recorded> {
     if (tape !== undefined) return new TapedRecording(text, name, tape)
   }
 
-  // A lens module may supply the model, and how to show it. Otherwise the registry and the generic lens are used.
-  const { explored, model, title = name } = await loadLens(name)
-  const explorable = model ?? (await import('./registered.ts')).modelNamed(name)
-  const space = explorable.space(bounds)
-  if (!isShown(space)) throw new ArtefactUnreadable(`the model ${name} cannot be shown`)
+  // A built-in model is run by the page itself. A lens translates the model's states and messages for display. If the
+  // model has its own lens module, that may also supply the model, which saves loading the registry of all models.
+  const { explored: ownLens, model: ownModel, title = name } = await loadLens(name)
+  const model = ownModel ?? (await import('./registered.ts')).modelNamed(name)
 
-  const lens = explored ?? genericModelLens(title)
+  // The bounds, such as the number of crashes, determine the space of states in which the path was found.
+  const space = model.space(bounds)
+  if (!canBeDrawn(space)) throw new ArtefactUnreadable(`the model ${name} cannot be shown`)
+
+  const lens = ownLens ?? genericModelLens(title)
   return new ExploredRecording(space, lens, exploration)
 }
 
@@ -42,6 +46,6 @@ function parseExploration(text: string): Exploration {
 }
 
 /** Whether a model can describe its states as members and messages, which the page needs to draw them. */
-function isShown(space: Space): space is Space & Shows {
+function canBeDrawn(space: Space): space is Space & Shows {
   return 'scene' in space
 }

@@ -14,15 +14,19 @@ async function fetchServedRun(): Promise<string> {
 // Adds each picture's style sheet to the page's.
 import.meta.glob('./pictures/**/*.css', { eager: true })
 
-// The student's moves (`work`) are kept in the browser's history entry, so that they survive a reload and Back.
+// The session holds what is open: a lesson (`reading`), a run (`player`), or neither. Whenever the student makes a
+// move, it passes all moves so far (`work`) to this callback. They go into the browser's history entry, so that they
+// survive a reload and the Back button.
 const session = new Session((work) => history.replaceState(work, ''))
-const holder = document.querySelector('#page')
+const pageElement = document.querySelector('#page')
 
 /**
- * `isStarting` is true for the first URL. Until that has opened, the page stays empty instead of listing the lessons.
+ * Opens the lesson or run that the URL names. The page is drawn twice: while that is loading, and afterwards. While
+ * nothing is open, the page normally lists the lessons. `isStarting` suppresses that list during the very first load.
  */
 async function openCurrentUrl(isStarting: boolean): Promise<void> {
-  const opening = session.open(location.hash, fetchServedRun, (history.state as Work | null) ?? undefined)
+  const savedWork = (history.state as Work | null) ?? undefined
+  const opening = session.open(location.hash, fetchServedRun, savedWork)
   draw(isStarting)
 
   await opening
@@ -34,8 +38,8 @@ async function openCurrentUrl(isStarting: boolean): Promise<void> {
 }
 
 function draw(isStarting: boolean): void {
-  if (holder !== null) render(<App session={session} isStarting={isStarting} />, holder)
+  if (pageElement !== null) render(<App session={session} isStarting={isStarting} />, pageElement)
 }
 
-addEventListener('hashchange', () => void openCurrentUrl(false))
-void openCurrentUrl(true)
+addEventListener('hashchange', () => void openCurrentUrl(/* isStarting */ false))
+void openCurrentUrl(/* isStarting */ true)

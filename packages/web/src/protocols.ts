@@ -3,20 +3,21 @@
 import type { Explorable } from 'synod/internal/explorer'
 import type { Plan } from 'synod/internal/simulator'
 import type { ExploredLens } from './recording/explored-lens.ts'
-import type { Record } from './recording/recorder.ts'
+import type { Record as RecordRun } from './recording/recorder.ts'
 
 /** The exports of `lenses/<name>.ts`, where the name is that of a simulated protocol or of a model checker's model. */
 interface LensModule {
-  /** Shows a simulated run. */
-  readonly record?: Record
-  /** Shows a model checker path. */
+  /** Simulates a run of the protocol, and records it for display. */
+  readonly record?: RecordRun
+  /** The lens for a path that the model checker has found. */
   readonly explored?: ExploredLens
-  /** The heading of a model checker path, if there is no `explored`. Default: the name. */
+  /** The heading of such a path, if the module has no `explored` lens. Default: the model's name. */
   readonly title?: string
   /** The model itself. Without it, the page finds the model in registered.ts, which loads every protocol. */
   readonly model?: Explorable
 }
 
+/** For the path of each lens module, a function that loads it. The bundler expands the pattern. */
 const lenses = import.meta.glob<LensModule>('./lenses/*.ts')
 
 /** Loads a lens together with its protocol. Returns an empty module if there is no such lens. */
@@ -25,7 +26,7 @@ export async function loadLens(name: string): Promise<LensModule> {
 }
 
 /** Returns the function that records runs of a plan's protocol. Throws `ArtefactUnreadable` for an unknown protocol. */
-export async function recordOf(plan: Plan): Promise<Record> {
+export async function recordOf(plan: Plan): Promise<RecordRun> {
   const { protocol } = plan
   const lens = await loadLens(protocol)
   const record = lens.record ?? (await import('./registered.ts')).genericRecord(protocol)

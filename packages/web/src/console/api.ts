@@ -20,20 +20,21 @@ export interface SeenMember {
   readonly sizeBytes?: number
 }
 
-/** An entry of the cluster's history: the state from `ago` milliseconds ago until the next entry. */
+/** An entry of the cluster's history: the state from `ago` milliseconds ago until the next entry begins. */
 export interface Moment {
   readonly ago: number
   /** When it began, by the member's wall clock, which its log also uses. */
   readonly time: number
   /** Undefined while this member knows no leader. */
+  /** The leader's term, or the engine's equivalent, such as a view. */
   readonly leader?: string
   readonly term: number
   readonly members: readonly string[]
   /** The members that this one cannot reach. */
   readonly silent: readonly string[]
-  /** The other members that are not healthy, each with a reason that follows its name in a sentence. */
+  /** The other members that are not healthy. Each name maps to the rest of a sentence that begins with that name. */
   readonly unhealthy: Readonly<Record<string, string>>
-  /** Whether it sees a quorum that can store writes. */
+  /** Whether this member sees a quorum that can store writes. */
   readonly hasQuorum: boolean
   readonly alarms: readonly string[]
 }
@@ -47,19 +48,22 @@ export interface Alarm {
 
 /** The cluster, as seen by the member that serves this page. */
 export interface Cluster {
+  /** The name of the member that serves this page. */
   readonly self: string
   /** Undefined if authentication is disabled. */
   readonly user?: string
+  /** The consensus protocol, such as Raft. */
   readonly engine: string
-  /** The cluster level that this member has applied. */
+  /** The cluster level that this member has applied. The level determines which features all members may use. */
   readonly level: number
+  /** Whether the console may offer to change keys. */
   readonly mayWrite: boolean
   readonly revision: number
   readonly sizeBytes: number
   readonly quotaBytes: number
   /** How many more voters can fail before writes stop. If negative, this many are missing from a quorum. */
   readonly spare: number
-  /** Whether this member cannot serve linearizable reads. */
+  /** Whether this member cannot serve linearizable reads, so that the page reads its local, possibly stale copy. */
   readonly readsLocally: boolean
   /** Why this member cannot apply new entries. */
   readonly problem?: string
@@ -68,7 +72,7 @@ export interface Cluster {
   readonly members: readonly SeenMember[]
   /** Oldest first. The last one is the present. */
   readonly history: readonly Moment[]
-  /** This member's requests, oldest first. */
+  /** The rate and mean latency of this member's requests, as samples taken `ago` milliseconds ago. Oldest first. */
   readonly rates: readonly { readonly ago: number; readonly perSecond: number; readonly latencyMs?: number }[]
 }
 
@@ -77,7 +81,7 @@ export function storeVersion({ revision, readsLocally }: Cluster): string {
   return `${revision} ${readsLocally}`
 }
 
-/** In the gateway's JSON, numbers are strings, and zero or empty fields are left out. */
+/** A key with its value, as in etcd's JSON API. There, numbers are strings, and zero or empty fields are left out. */
 export interface KeyValue {
   readonly key: Base64
   readonly value?: Base64
@@ -120,7 +124,7 @@ const clusterTimeoutMs = 5000
 
 /** The page's requests to its member, on behalf of the user who has logged in. */
 export class Api {
-  /** It is stored nowhere else, so a user who reloads the page logs in again. */
+  /** The token from the last login. It is stored nowhere else, so a user who reloads the page must log in again. */
   private token: string | undefined
   /** The member has reported that it cannot serve linearizable reads, so reads ask for its local copy. */
   private readsLocally = false
@@ -144,8 +148,9 @@ export class Api {
   }
 
   async logIn(name: string, password: string): Promise<void> {
-    // Without a quorum, a login must use the member's local copy. This request updates `readsLocally`, even if its
-    // response is 401.
+    // If the member has no quorum, it can check the password only against its local copy, and the login request must
+    // ask for that. So first find out: a request for the cluster's state sets `readsLocally`. It does so even though it
+    // is refused with 401, as it will be before the login.
     await this.cluster().catch((error: unknown) => {
       if (!(error instanceof Failed && error.status === 401)) throw error
     })
@@ -158,12 +163,12 @@ export class Api {
     this.token = undefined
   }
 
-  /** Posts a request to the route `api/NAME`, and returns the parsed response. Throws `Failed`. */
-  async ask<Answer>(name: string, request: object, cancel?: AbortSignal): Promise<Answer> {
+  /** Posts a request to `api/ROUTE`, and returns the parsed response. Throws `Failed`. */
+  async ask<Answer>(route: string, request: object, cancel?: AbortSignal): Promise<Answer> {
     const headers: Record<string, string> = {}
     if (this.token !== undefined) headers['authorization'] = this.token
     // A write always needs a quorum. Any other request may use the local copy.
-    if (this.readsLocally && name !== 'kv/txn') headers['grpc-metadata-synod-serializable'] = 'true'
+    if (this.readsLocally && route !== 'kv/txn') headers['grpc-metadata-synod-serializable'] = 'true'
 
     const timeout = AbortSignal.timeout(timeoutMs)
     const signal = AbortSignal.any(cancel === undefined ? [timeout] : [timeout, cancel])
@@ -171,21 +176,26 @@ export class Api {
     let response: Response
     let text: string
     try {
-      response = await fetch(`api/${name}`, { method: 'POST', headers, body: JSON.stringify(request), signal })
+      response = await fetch(`api/${route}`, { method: 'POST', headers, body: JSON.stringify(request), signal })
       text = await response.text()
     } catch {
-      throw new Failed('the member does not respond', 0, /* isUnknown */ true)
+      const noStatus = 0
+      throw new Failed('the member does not respond', noStatus, /* isUnknown */ true)
     }
 
     const isJson = response.headers.get('content-type')?.includes('json') === true
     const body = (isJson ? JSON.parse(text) : { message: text.trim() }) as { message?: string; readsLocally?: boolean }
+    // A response that says whether the member can serve linearizable reads, even an error, applies to later requests.
     this.readsLocally = body.readsLocally ?? this.readsLocally
     if (response.ok) return body as Answer
 
     // Remove etcd's prefixes from the message, as in `etcdserver: mvcc: …`.
     const message = (body.message ?? response.statusText).replace(/^(etcdserver|auth): (mvcc: )?/, '')
-    // A proxy's error page says nothing about the outcome.
-    const isUnknown = response.headers.get('synod-outcome') === 'unknown' || (!isJson && response.status >= 500)
+
+    // The member marks an unknown outcome with a header. A server error that is not JSON comes from a proxy instead,
+    // which cannot know whether the member has applied the request.
+    const isProxyError = !isJson && response.status >= 500
+    const isUnknown = response.headers.get('synod-outcome') === 'unknown' || isProxyError
     throw new Failed(message, response.status, isUnknown)
   }
 }

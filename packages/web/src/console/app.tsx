@@ -18,7 +18,7 @@ import { hrefOf, views, type Route } from './route.ts'
 import { useCluster } from './use-cluster.ts'
 import { UsersView } from './users-view.tsx'
 
-const components = {
+const componentByView = {
   cluster: ClusterView,
   keys: KeysView,
   leases: LeasesView,
@@ -30,9 +30,11 @@ const components = {
 
 /** The web console's root component: the tabs, the health banner, and the view that the URL selects. */
 export function App({ api }: { readonly api: Api }): JSX.Element {
-  // `cluster` is the member's last report. It stays when a later request fails, and `problem` then says why.
+  // `cluster` is the member's latest report, or undefined before the first. If a later request fails, the old report
+  // stays on the screen, and `problem` says what went wrong.
   const [{ cluster, needsLogIn = false, problem }, refresh] = useCluster(api)
   const route = useRoute()
+  // The user's unsaved edits are kept here at the root, so that they survive a change of tabs.
   const drafts = useDrafts(cluster?.user)
 
   const logOut = (): void => {
@@ -43,8 +45,8 @@ export function App({ api }: { readonly api: Api }): JSX.Element {
     void refresh()
   }
 
-  const health = problem === undefined ? cluster && healthOf(cluster) : disconnectedHealth(problem, cluster)
-  const View = components[route.view]
+  const health = bannerHealth(cluster, problem)
+  const View = componentByView[route.view]
   return (
     <>
       <header>
@@ -70,7 +72,10 @@ export function App({ api }: { readonly api: Api }): JSX.Element {
   )
 }
 
-function disconnectedHealth(problem: string, cluster: Cluster | undefined): Health {
+/** What the banner says. Undefined if there is nothing to report yet. */
+function bannerHealth(cluster: Cluster | undefined, problem: string | undefined): Health | undefined {
+  if (problem === undefined) return cluster === undefined ? undefined : healthOf(cluster)
+
   const stale = cluster === undefined ? '' : ' This page shows its last known state. Try another member.'
   return {
     level: 'outage',
@@ -98,9 +103,12 @@ function Tabs({ cluster, route }: { readonly cluster: Cluster; readonly route: R
 
 /** Links to the unsaved changes that are not on the screen. */
 function Unsaved({ drafts, route }: { readonly drafts: Drafts; readonly route: Route }): JSX.Element | null {
-  const isNewShown = route.view === 'keys' && route.isNew === true
-  const keys = drafts.unsaved.filter((key) => route.view !== 'keys' || isNewShown || key !== route.key)
-  const hasNewKey = drafts.newKey !== undefined && !isNewShown
+  // The Keys tab shows either the form for a new key, or the selected key.
+  const isNewKeyShown = route.view === 'keys' && route.isNew === true
+  const keyOnScreen = route.view === 'keys' && !isNewKeyShown ? route.key : undefined
+
+  const keys = drafts.unsaved.filter((key) => key !== keyOnScreen)
+  const hasNewKey = drafts.newKey !== undefined && !isNewKeyShown
   if (keys.length === 0 && !hasNewKey) return null
 
   return (

@@ -30,8 +30,10 @@ interface Schedule {
 
 /** The console's Backups tab: this member's backup schedule, its last result, and its files. */
 export function BackupsView({ api, cluster: { self } }: ViewProps): JSX.Element {
+  // `useQuery` repeats the request, and `Report` shows its result once there is one, or else its error.
   const read = async (): Promise<{ readonly schedule?: Schedule }> => api.ask('backups', {})
   const query = useQuery(read, { name: 'backups', intervalMs: 2000 })
+
   return (
     <div class="stack">
       <Report query={query}>

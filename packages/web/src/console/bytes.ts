@@ -30,6 +30,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** Writes a character as its code point, such as `\u{a}` for a line break. */
 function escaped(character: string): string {
   return `\\u{${character.codePointAt(0)?.toString(16) ?? ''}}`
 }
@@ -52,7 +53,8 @@ export function shownName(name: string): string {
 }
 
 /**
- * Returns the first key after all keys with this prefix. If there is none, returns `\0`, the API's "no upper bound".
+ * Returns the first key after all keys with this prefix, by incrementing its last byte: `ab` gives `ac`. Bytes of 0xff
+ * at the end cannot be incremented, and are dropped. If no byte is left, returns `\0`, the API's "no upper bound".
  */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   const last = prefix.findLastIndex((byte) => byte < 0xff)

@@ -11,7 +11,7 @@ import { stateIn, Timeline } from './timeline.tsx'
 /** The console's Cluster tab: the members, this member's request rate and latency, and the events of the last hour. */
 export function ClusterView({ cluster }: ViewProps): JSX.Element {
   const { rates, self, members, revision, level } = cluster
-  // The current state is the last entry of the member's history. In it, `silent` lists the unreachable members.
+  // `self` is the member that serves this page. The cluster's current state is the last entry of its history.
   const now = presentOf(cluster)
   const viewpoint = members.length > 1 ? `As seen from ${self}, at revision` : 'At revision'
 
@@ -49,12 +49,12 @@ export function ClusterView({ cluster }: ViewProps): JSX.Element {
 
 function columnsOf(cluster: Cluster): Column<SeenMember>[] {
   const { self, engine } = cluster
-  const { leader, silent, unhealthy } = presentOf(cluster)
+  const { leader, silent: unreachable, unhealthy } = presentOf(cluster)
   // The engine's own words for the roles, such as "primary" and "backup" in PBFT.
   const { terms } = reportedFaultModel(engine)
 
   const role = ({ name, isLearner }: SeenMember): string => {
-    if (silent.includes(name)) return 'unreachable'
+    if (unreachable.includes(name)) return 'unreachable'
     if (isLearner) return 'learner'
     if (leader === undefined) return `no ${terms.leader}`
     return name === leader ? terms.leader : terms.follower
@@ -63,8 +63,11 @@ function columnsOf(cluster: Cluster): Column<SeenMember>[] {
   const address = (member: SeenMember): JSX.Element => {
     const urls = member.clientUrls.join(', ')
     if (urls === '') return <Unknown />
+
+    // The address links to that member's console. The member that serves this page needs no link to itself.
+    const linkTarget = member.name === self ? undefined : member
     return (
-      <MemberLink member={member.name === self ? undefined : member} view="cluster">
+      <MemberLink member={linkTarget} view="cluster">
         {urls}
       </MemberLink>
     )
@@ -99,7 +102,7 @@ function columnsOf(cluster: Cluster): Column<SeenMember>[] {
       title: 'Round trip',
       isNumber: true,
       cell: ({ name, roundTripMs: ms }) =>
-        ms === undefined || silent.includes(name) ? <Unknown /> : `${rounded(ms)} ms`,
+        ms === undefined || unreachable.includes(name) ? <Unknown /> : `${rounded(ms)} ms`,
     },
     {
       title: 'Size',

@@ -14,7 +14,9 @@ export function Confirm({ label, confirmLabel, action, children }: ConfirmProps)
   const [state, setState] = useState<'closed' | 'open' | 'busy'>('closed')
   const isOpen = state !== 'closed'
 
-  // The button that had the focus disappears when the question opens or closes. The first render takes no focus.
+  // Opening or closing the question removes the button that had the focus, so the focus must be moved. It goes to the
+  // button that does no harm: "Cancel" while the question is open, and the original button afterwards. `wasOpen` keeps
+  // the first render from taking the focus.
   const harmlessButton = useRef<HTMLButtonElement>(null)
   const wasOpen = useRef(false)
   useLayoutEffect(() => {

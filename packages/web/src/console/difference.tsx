@@ -5,6 +5,7 @@ import { diffLines, type Run } from './diff.ts'
 import { counted } from './format.ts'
 import { hexRows, readable, valueText } from './value-text.ts'
 
+/** How many unchanged lines are shown on each side of a change. */
 const contextLines = 2
 const signs = { same: '  ', removed: '− ', added: '+ ' } as const
 
@@ -23,6 +24,8 @@ export function Difference({ before, after }: { readonly before: Base64; readonl
     if (before === after)
       return <p class="summary">{after === '' ? 'The value is empty.' : 'The value is the same.'}</p>
 
+    // A run is a sequence of lines that were all kept, all removed or all added. The first run has no change before it,
+    // and the last has none after it, so those ends need no context.
     const runs = diffLines(linesOf(before), linesOf(after))
     if (runs.every(({ kind }) => kind === 'same')) return <p class="summary">Only the formatting differs.</p>
 
@@ -38,8 +41,9 @@ export function Difference({ before, after }: { readonly before: Base64; readonl
 
 interface LinesProps {
   readonly run: Run
-  /** How many unchanged lines to show at the start and at the end. */
+  /** How many lines to keep at the start of a run that is collapsed. */
   readonly lead: number
+  /** How many lines to keep at its end. */
   readonly trail: number
 }
 

@@ -6,12 +6,12 @@ import type { EditableText } from './value-text.ts'
 
 /** An edit in progress. */
 export interface Draft {
-  /** The value when the edit began, as text, and the function that converts edited text back. */
-  readonly form: EditableText
+  /** The value when the edit began, as text, with the function that converts edited text back to a value. */
+  readonly original: EditableText
   /** The current content of the text area. */
   readonly text: string
-  /** The revision that saving will overwrite. */
-  readonly base: string
+  /** The key's revision when the edit began. Saving succeeds only if the key is still at this revision. */
+  readonly baseRevision: string
 }
 
 interface NewKeyDraft {
@@ -21,6 +21,7 @@ interface NewKeyDraft {
 
 /** Unsaved input. It outlives its editor, so that neither navigation nor an expired login discards it. */
 export interface Drafts {
+  /** The edit in progress for each key. */
   readonly edits: ReadonlyMap<Base64, Draft>
   /** The keys whose drafts differ from the value that was opened. */
   readonly unsaved: readonly Base64[]
@@ -36,7 +37,7 @@ export interface Drafts {
 export function useDrafts(user: string | undefined): Drafts {
   const [edits, setEdits] = useState<ReadonlyMap<Base64, Draft>>(new Map())
   const [newKey, setNewKey] = useState<NewKeyDraft>()
-  const unsaved = [...edits].filter(([, { form, text }]) => text !== form.text).map(([key]) => key)
+  const unsaved = [...edits].filter(([, draft]) => draft.text !== draft.original.text).map(([key]) => key)
   const hasInput = unsaved.length > 0 || newKey !== undefined
 
   // The browser asks before it leaves a page with unsaved input.
@@ -56,12 +57,15 @@ export function useDrafts(user: string | undefined): Drafts {
     setNewKey(undefined)
   }
 
-  // Drafts survive an expired login, but are discarded when a different user logs in: they contain values that this
-  // user may not be allowed to read.
-  const owner = useRef(user)
+  // Drafts survive an expired login, during which `user` is undefined. But they are discarded if a different user then
+  // logs in, because they contain values that the new user may not be allowed to read.
+  const lastUser = useRef(user)
   useLayoutEffect(() => {
-    if (user !== undefined && owner.current !== undefined && user !== owner.current) clear()
-    owner.current = user ?? owner.current
+    if (user === undefined) return
+
+    const isDifferentUser = lastUser.current !== undefined && user !== lastUser.current
+    if (isDifferentUser) clear()
+    lastUser.current = user
   }, [user])
 
   return { edits, unsaved, newKey, hasInput, setEdit, setNewKey, clear }

@@ -24,18 +24,21 @@ interface EditorProps {
  * draft is based on. If another client changes it meanwhile, the user must choose whose value to keep.
  */
 export function Editor({ api, name, kv, draft, change, finish }: EditorProps): JSX.Element {
-  // `form.text` is the value as it was opened, `text` is the edited one, and `base` is the revision that was opened.
-  const { form, text, base } = draft
+  const { original, text, baseRevision } = draft
   const [problem, setProblem] = useState('')
   const [isBusy, setBusy] = useState(false)
-  const field = useRef<HTMLTextAreaElement>(null)
-  useLayoutEffect(() => field.current?.focus(), [])
+  const textArea = useRef<HTMLTextAreaElement>(null)
+  useLayoutEffect(() => textArea.current?.focus(), [])
 
-  const value = base64OfText(form.restore(text))
+  // The text area may show the value reformatted, for example with its JSON indented. `restore` undoes that.
+  const value = base64OfText(original.restore(text))
+
   // If the store already has this very value, a newer revision is no conflict. It may be the user's own earlier save.
   const isStoredAlready = kv !== undefined && (kv.value ?? '') === value
-  const hasConflict = revisionOf(kv) !== base && !isStoredAlready
-  const wasJson = /^\s*[[{]/.test(form.text) && isJson(form.text)
+  const hasConflict = revisionOf(kv) !== baseRevision && !isStoredAlready
+
+  // Warn if the value was a JSON object or array, and the edit has made it invalid.
+  const wasJson = /^\s*[[{]/.test(original.text) && isJson(original.text)
   const hasBrokenJson = wasJson && !isJson(text)
 
   const submit = async (event: Event): Promise<void> => {
@@ -43,22 +46,23 @@ export function Editor({ api, name, kv, draft, change, finish }: EditorProps): J
     setBusy(true)
     setProblem('')
 
-    const outcome = await attempt('saved', async () => save(api, name, value, base))
+    const outcome = await attempt('saved', async () => save(api, name, value, baseRevision))
     if (outcome.isDone) return finish(outcome)
 
     setProblem(outcome.message)
     setBusy(false)
   }
 
+  // Basing the draft on the other client's revision ends the conflict, so that the next save overwrites their value.
   const keepMine = (): void => {
-    change({ ...draft, base: revisionOf(kv) })
+    change({ ...draft, baseRevision: revisionOf(kv) })
     setProblem('')
   }
 
   return (
     <form class="editor" onSubmit={(event) => void submit(event)}>
       <textarea
-        ref={field}
+        ref={textArea}
         aria-label="Value"
         spellcheck={false}
         readOnly={isBusy}
@@ -69,7 +73,7 @@ export function Editor({ api, name, kv, draft, change, finish }: EditorProps): J
       {hasConflict && <Conflict kv={kv} discard={() => void finish(undefined)} keep={keepMine} />}
       <p role="alert">{problem || (hasBrokenJson ? 'This is no longer valid JSON.' : '')}</p>
       <div class="actions">
-        <button type="submit" class="plain main" disabled={isBusy || hasConflict || text === form.text}>
+        <button type="submit" class="plain main" disabled={isBusy || hasConflict || text === original.text}>
           {hasBrokenJson ? 'Save anyway' : 'Save'}
         </button>
         <button type="button" class="plain" onClick={() => void finish(undefined)}>

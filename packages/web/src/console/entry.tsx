@@ -26,8 +26,9 @@ interface EntryProps {
  * The detail pane of the Keys tab. It shows one key's value, which the user may be allowed to change, and its history.
  */
 export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
-  // The key is read again whenever the store changes. `data` is undefined until the first response, and `kv` is also
-  // undefined if the key does not exist.
+  // `useQuery` reads the key again whenever `version` changes, which it does with every change of the store. `data` is
+  // undefined until the first response. `kv` is the key with its value, and is also undefined if the key does not
+  // exist.
   const version = storeVersion(cluster)
   const { data, error, refresh } = useQuery(async () => api.range({ key: name }), { name, version })
   const kv = data?.kvs?.[0]
@@ -37,30 +38,34 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
   useLayoutEffect(() => setLastSeen((before) => kv ?? before), [kv])
   const newest = kv ?? lastSeen
 
+  // The user's permission for this key is read again only when another user logs in. If it cannot be read, the user may
+  // try to write, because the member checks the permission in any case.
   const permission = useQuery(async () => mayChange(api, cluster.user, name), { name, version: cluster.user ?? '' })
-  // If the permission cannot be read, the user may try. The member checks it in any case.
-  const mayWrite = cluster.mayWrite && (permission.data ?? permission.error !== undefined)
+  const isPermissionUnreadable = permission.error !== undefined
+  const mayWrite = cluster.mayWrite && (permission.data ?? isPermissionUnreadable)
 
   const [outcome, setOutcome] = useState<Outcome>()
-  const finish = async (result: Outcome | undefined): Promise<void> => {
-    // Otherwise the old value would appear under "Saved".
+  const finishChange = async (result: Outcome | undefined): Promise<void> => {
+    // `result` is undefined if the user has cancelled. After a write, read the key first, or the message "Saved" would
+    // appear above the old value.
     if (result !== undefined) await refresh()
     drafts.setEdit(name, undefined)
     setOutcome(result)
   }
 
+  // A draft is an unsaved edit. While the key has one, the editor takes the place of the value and its history.
   const draft = drafts.edits.get(name)
-  const editButton = useFocusAfter(draft !== undefined)
-  const edit = (form: EditableText): void => {
+  const editButton = useFocusAfterEditing(draft !== undefined)
+  const startEditing = (original: EditableText): void => {
     setOutcome(undefined)
-    drafts.setEdit(name, { form, text: form.text, base: revisionOf(kv) })
+    drafts.setEdit(name, { original, text: original.text, baseRevision: revisionOf(kv) })
   }
   const editableValue = useMemo(() => editableTextOf(kv?.value ?? ''), [kv?.value])
 
   const restore = async ({ value = '' }: KeyValue): Promise<void> =>
-    finish(await attempt('restored', async () => save(api, name, value, revisionOf(kv))))
-  const erase = async (): Promise<void> =>
-    finish(await attempt('deleted', async () => remove(api, name, revisionOf(kv))))
+    finishChange(await attempt('restored', async () => save(api, name, value, revisionOf(kv))))
+  const deleteKey = async (): Promise<void> =>
+    finishChange(await attempt('deleted', async () => remove(api, name, revisionOf(kv))))
 
   return (
     <>
@@ -68,7 +73,7 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
       <p class="summary" role="status">
         {outcome !== undefined && <b class={outcome.isDone ? 'good' : 'bad'}>{outcome.message} </b>}
         {error !== undefined && <span class="bad">The key cannot be read: {error.message}. </span>}
-        {kv === undefined ? data !== undefined && 'This key does not exist.' : <Facts api={api} kv={kv} />}
+        {kv === undefined ? data !== undefined && 'This key does not exist.' : <KeyFacts api={api} kv={kv} />}
       </p>
       {draft !== undefined && data !== undefined && (
         <Editor
@@ -77,7 +82,7 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
           name={name}
           draft={draft}
           change={(next) => drafts.setEdit(name, next)}
-          finish={finish}
+          finish={finishChange}
         />
       )}
       {draft === undefined && kv !== undefined && (
@@ -88,11 +93,11 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
           )}
           <div class="actions">
             {mayWrite && editableValue !== undefined && (
-              <button type="button" class="plain" ref={editButton} onClick={() => edit(editableValue)}>
+              <button type="button" class="plain" ref={editButton} onClick={() => startEditing(editableValue)}>
                 Edit
               </button>
             )}
-            {mayWrite && <Confirm label="Delete" confirmLabel="Delete this key" action={erase} />}
+            {mayWrite && <Confirm label="Delete" confirmLabel="Delete this key" action={deleteKey} />}
             <ExportValue kv={kv} />
           </div>
         </>
@@ -111,8 +116,8 @@ function editableTextOf(value: Base64): EditableText | undefined {
   return text === undefined ? undefined : editable(text)
 }
 
-/** Focuses a button when the editor, which had the focus, closes. */
-function useFocusAfter(isEditing: boolean): { current: HTMLButtonElement | null } {
+/** Returns a ref for the button that gets the focus when the editor closes, since the editor had the focus. */
+function useFocusAfterEditing(isEditing: boolean): { current: HTMLButtonElement | null } {
   const button = useRef<HTMLButtonElement>(null)
   const wasEditing = useRef(false)
   useLayoutEffect(() => {
@@ -123,23 +128,28 @@ function useFocusAfter(isEditing: boolean): { current: HTMLButtonElement | null 
 }
 
 /** A key's version, revision and size, and its lease with the time that is left. */
-function Facts({ api, kv }: { readonly api: Api; readonly kv: KeyValue }): JSX.Element {
+function KeyFacts({ api, kv }: { readonly api: Api; readonly kv: KeyValue }): JSX.Element {
   const { lease } = kv
   const read = async (): Promise<number | undefined> => (lease === undefined ? undefined : api.timeLeft(lease))
   const { data: secondsLeft, error } = useQuery(read, { name: lease ?? '', intervalMs: 5000 })
-  // The API gives a lease ID as a signed decimal number. The command line shows it unsigned, in hexadecimal.
-  const id = BigInt.asUintN(64, BigInt(lease ?? 0)).toString(16)
+  // An expired lease has -1 seconds left.
+  const showsTimeLeft = secondsLeft !== undefined && secondsLeft >= 0 && error === undefined
+  const valueBytes = atob(kv.value ?? '').length
 
   return (
     <>
-      Version {number(kv.version)}, revision {number(kv.mod_revision)}, {size(atob(kv.value ?? '').length)}
-      {lease !== undefined && `, lease ${id.padStart(16, '0')}`}
-      {secondsLeft !== undefined &&
-        secondsLeft >= 0 &&
-        error === undefined &&
-        ` with ${duration(1000 * secondsLeft)} left`}
+      Version {number(kv.version)}, revision {number(kv.mod_revision)}, {size(valueBytes)}
+      {lease !== undefined && `, lease ${leaseIdText(lease)}`}
+      {showsTimeLeft && ` with ${duration(1000 * secondsLeft)} left`}
     </>
   )
+}
+
+/**
+ * The API gives a lease ID as a signed decimal number. This shows it like the command line: unsigned, in hexadecimal.
+ */
+function leaseIdText(lease: string): string {
+  return BigInt.asUintN(64, BigInt(lease)).toString(16).padStart(16, '0')
 }
 
 interface FindDeletedProps {
@@ -148,7 +158,10 @@ interface FindDeletedProps {
   readonly found: (kv: KeyValue) => void
 }
 
-/** The API cannot tell when a key was deleted, so the user gives the revision, for example from the audit log. */
+/**
+ * A form that finds the history of a deleted key. The API cannot tell when a key was deleted, so the user must enter a
+ * revision at which it existed, for example from the audit log.
+ */
 function FindDeleted({ api, name, found }: FindDeletedProps): JSX.Element {
   const [revision, setRevision] = useState('')
   const [problem, setProblem] = useState('')

@@ -1,10 +1,12 @@
 import { reportedFaultModel } from 'synod/internal/assembly/names'
 import type { Cluster, Moment } from './api.ts'
 
-/** A line in the console's list of events. A problem is shown in red, and an alarm is also listed in the Alarms tab. */
+/** A line in the console's list of events. It happened `ago` milliseconds ago, at `time` by the member's clock. */
 export interface ClusterEvent extends Pick<Moment, 'ago' | 'time'> {
   readonly text: string
+  /** A problem is shown in red. */
   readonly isProblem: boolean
+  /** An event about an alarm is also listed in the Alarms tab. */
   readonly isAlarm: boolean
 }
 
@@ -21,16 +23,27 @@ export function eventsOf({ history, self, engine }: Pick<Cluster, 'history' | 's
   const events = history.flatMap((moment, i) => {
     const { ago, time } = moment
     const before = history[i - 1]
-    // The first moment is the member's start, unless the history has been trimmed.
-    const started = ago > keptMs ? [] : [change(`${self} started`)]
-    const found = before === undefined ? started : changesBetween(before, moment, engine)
-    return found.map(({ text, isProblem, isAlarm }) => ({ ago, time, text, isProblem, isAlarm }))
+    const changes = before === undefined ? startOf(self, moment) : changesBetween(before, moment, engine)
+    return changes.map(({ text, isProblem, isAlarm }) => ({ ago, time, text, isProblem, isAlarm }))
   })
   return events.toReversed()
 }
 
-function change(text: string, isProblem = false, isAlarm = false): Change {
-  return { text, isProblem, isAlarm }
+/** The first moment is the member's start, unless it is so old that earlier moments may have been discarded. */
+function startOf(self: string, first: Moment): Change[] {
+  return first.ago > keptMs ? [] : [notice(`${self} started`)]
+}
+
+function notice(text: string): Change {
+  return { text, isProblem: false, isAlarm: false }
+}
+
+function problem(text: string): Change {
+  return { text, isProblem: true, isAlarm: false }
+}
+
+function aboutAlarm(change: Change): Change {
+  return { ...change, isAlarm: true }
 }
 
 function without(all: readonly string[], others: readonly string[]): string[] {
@@ -38,33 +51,35 @@ function without(all: readonly string[], others: readonly string[]): string[] {
 }
 
 function changesBetween(before: Moment, now: Moment, engine: string): Change[] {
+  // The engine's own words, such as "primary" and "view" in PBFT for "leader" and "term".
   const { terms } = reportedFaultModel(engine)
   const joined = without(now.members, before.members)
   const removed = without(before.members, now.members)
 
-  const leadership =
-    now.leader === undefined
-      ? change(`No ${terms.leader}`, /* isProblem */ true)
-      : change(`${now.leader} became the ${terms.leader} in ${terms.term} ${now.term}`)
-  const quorum = now.hasQuorum ? change('The quorum was restored') : change('The quorum was lost', true)
-  const unhealthy = Object.entries(now.unhealthy).filter(([name, reason]) => before.unhealthy[name] !== reason)
-  // `silent` lists the unreachable members. One that has left `unhealthy` for that list has not recovered.
+  // `silent` lists the unreachable members. A member that has just joined or left is not also reported here.
+  const lost = without(now.silent, [...before.silent, ...joined])
+  const regained = without(before.silent, [...now.silent, ...removed])
+
+  // A member also disappears from `unhealthy` when it becomes unreachable or is removed, but has then not recovered.
+  const newProblems = Object.entries(now.unhealthy).filter(([name, reason]) => before.unhealthy[name] !== reason)
   const recovered = without(Object.keys(before.unhealthy), [...Object.keys(now.unhealthy), ...now.silent, ...removed])
 
+  const quorum = now.hasQuorum ? notice('The quorum was restored') : problem('The quorum was lost')
+  const leadership =
+    now.leader === undefined
+      ? problem(`No ${terms.leader}`)
+      : notice(`${now.leader} became the ${terms.leader} in ${terms.term} ${now.term}`)
+
   return [
-    ...joined.map((name) => change(`${name} was added`)),
-    ...removed.map((name) => change(`${name} was removed`)),
-    ...without(now.silent, [...before.silent, ...joined]).map((name) => change(`${name} became unreachable`, true)),
-    ...without(before.silent, [...now.silent, ...removed]).map((name) => change(`${name} is reachable again`)),
-    ...unhealthy.map(([name, reason]) => change(`${name} ${reason}`, true)),
-    ...recovered.map((name) => change(`${name} is healthy again`)),
+    ...joined.map((name) => notice(`${name} was added`)),
+    ...removed.map((name) => notice(`${name} was removed`)),
+    ...lost.map((name) => problem(`${name} became unreachable`)),
+    ...regained.map((name) => notice(`${name} is reachable again`)),
+    ...newProblems.map(([name, reason]) => problem(`${name} ${reason}`)),
+    ...recovered.map((name) => notice(`${name} is healthy again`)),
     ...(now.hasQuorum === before.hasQuorum ? [] : [quorum]),
     ...(now.leader === before.leader && now.term === before.term ? [] : [leadership]),
-    ...without(now.alarms, before.alarms).map((name) =>
-      change(`The ${name} alarm was raised`, /* isProblem */ true, /* isAlarm */ true),
-    ),
-    ...without(before.alarms, now.alarms).map((name) =>
-      change(`The ${name} alarm was cleared`, /* isProblem */ false, /* isAlarm */ true),
-    ),
+    ...without(now.alarms, before.alarms).map((name) => aboutAlarm(problem(`The ${name} alarm was raised`))),
+    ...without(before.alarms, now.alarms).map((name) => aboutAlarm(notice(`The ${name} alarm was cleared`))),
   ]
 }

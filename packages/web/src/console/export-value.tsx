@@ -6,6 +6,7 @@ import { valueText } from './value-text.ts'
 
 /** Buttons that copy or download a value exactly as it is stored, also if the page formats or shortens it. */
 export function ExportValue({ kv: { key, value = '' } }: { readonly kv: KeyValue }): JSX.Element {
+  // Undefined for a binary value, which can be downloaded but not copied.
   const text = useMemo(() => valueText(bytesOf(value)), [value])
   const [outcome, setOutcome] = useState('')
   useLayoutEffect(() => setOutcome(''), [value])
@@ -43,7 +44,10 @@ export function ExportValue({ kv: { key, value = '' } }: { readonly kv: KeyValue
   )
 }
 
-/** Copies with the older `copy` command, whose event supplies the text. If that fails, tries the Clipboard API. */
+/**
+ * Copies text to the clipboard. The modern Clipboard API exists only on secure pages, and the console may be served
+ * over plain HTTP. So this first tries the older `copy` command, and supplies the text from that command's event.
+ */
 async function copy(text: string): Promise<void> {
   const fill = (event: ClipboardEvent): void => {
     event.clipboardData?.setData('text/plain', text)

@@ -1,8 +1,12 @@
 // Turns a member's report of the cluster into the headline and the advice of the console's banner.
 //
-// In the report, `self` is the member that serves the page, and `silent` lists the members that it cannot reach.
-// `spare` is how many more voters may fail. If it is negative, that many are missing from a quorum. `readsLocally` is
-// true if the member cannot serve linearizable reads.
+// The report (`Cluster`) is the view of one member, `self`, which serves the page. These of its fields matter most:
+// - `silent` lists the members that `self` cannot reach, and `unhealthy` gives the problem of each other unwell member.
+// - `spare` is how many more voters may fail before writes stop. If it is negative, that many are missing from a
+//   quorum.
+// - `readsLocally` is true if `self` cannot serve linearizable reads.
+// - `engine` is the consensus protocol. Each has its own `terms`: PBFT says "primary" and "view" for "leader" and
+//   "term".
 
 import { reportedFaultModel } from 'synod/internal/assembly/names'
 import type { Alarm, Cluster, Moment } from './api.ts'
@@ -16,9 +20,15 @@ export interface Health {
   readonly advice: string
 }
 
-const list = new Intl.ListFormat('en')
+/** What the banner says, apart from its color. */
+type BannerText = Omit<Health, 'level'>
 
-/** The cluster's current state: the last moment of its history. A member always reports one. */
+/** Joins names as in "a, b, and c". */
+const englishList = new Intl.ListFormat('en')
+
+/**
+ * The cluster's current state: the last moment of its history. The history is never empty, so the fallback is unused.
+ */
 export function presentOf({ history }: Pick<Cluster, 'history'>): Moment {
   return (
     history.at(-1) ?? { ago: 0, time: 0, term: 0, members: [], silent: [], unhealthy: {}, hasQuorum: false, alarms: [] }
@@ -26,16 +36,17 @@ export function presentOf({ history }: Pick<Cluster, 'history'>): Moment {
 }
 
 function unreachableText(names: readonly string[]): string {
-  return `${list.format(names)} ${names.length === 1 ? 'is' : 'are'} unreachable`
+  return `${englishList.format(names)} ${names.length === 1 ? 'is' : 'are'} unreachable`
 }
 
 /** One sentence for the unreachable members, and one for each other member that is not healthy. */
-function reasonsIn({ silent, unhealthy }: Moment): string[] {
+function memberProblemsIn({ silent, unhealthy }: Moment): string[] {
   const others = Object.entries(unhealthy).map(([name, reason]) => `${name} ${reason}`)
   return silent.length === 0 ? others : [unreachableText(silent), ...others]
 }
 
-export function adviceFor({ name, isManual }: Alarm): Omit<Health, 'level'> {
+/** There are two alarms: CORRUPT, and NOSPACE, which a member raises when its store is full, or a user by hand. */
+export function adviceFor({ name, isManual }: Alarm): BannerText {
   const headline = `The ${name} alarm is active: writes are refused`
   if (name === 'CORRUPT') {
     const compare = '"synod endpoint hashkv --cluster" shows whether a member has different data.'
@@ -69,15 +80,16 @@ export function healthOf(cluster: Cluster): Health {
 }
 
 /** Describes what stops writes. Undefined if nothing does. */
-function outageOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
+function outageOf(cluster: Cluster): BannerText | undefined {
   const { self, spare, problem, engine, alarms, readsLocally } = cluster
   const { leader, silent } = presentOf(cluster)
   const { terms, isByzantine } = reportedFaultModel(engine)
 
   if (spare < 0) return missingQuorum(cluster)
 
-  // Knowing no leader is an outage only if reads fail too. A PBFT replica that waits alone for a new view knows no
-  // primary, but the others may still serve it.
+  // If this member knows the leader, the question is whether it can reach it. If it knows none, that is usually an
+  // outage, and reads then fail too. The exception is a PBFT replica that has asked for a new view all alone: it knows
+  // no primary, but the others still order its requests. Its reads keep working, and it only gets a warning.
   const isLeaderMissing = leader === undefined ? readsLocally : silent.includes(leader)
   if (isLeaderMissing) {
     const change = isByzantine ? 'A view change' : 'An election'
@@ -89,25 +101,32 @@ function outageOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   }
 
   if (problem !== undefined) return { headline: `${self} cannot serve requests`, advice: `The reason: ${problem}.` }
+
+  // Either alarm stops writes. Corruption is the more serious one.
   const alarm = alarms.find(({ name }) => name === 'CORRUPT') ?? alarms[0]
-  return alarm && adviceFor(alarm)
+  return alarm === undefined ? undefined : adviceFor(alarm)
 }
 
-function missingQuorum(cluster: Cluster): Omit<Health, 'level'> {
+function missingQuorum(cluster: Cluster): BannerText {
   const headline = 'No quorum: writes fail'
   const present = presentOf(cluster)
   const { silent } = present
   const missing = -cluster.spare
 
-  // Restarting the unreachable members would not be enough.
+  // If fewer members are unreachable than are missing, restarting them would not be enough: some are up, but unhealthy.
   if (silent.length < missing)
-    return { headline, advice: `${reasonsIn(present).join('. ')}. Fix these members, and keep the others running.` }
+    return {
+      headline,
+      advice: `${memberProblemsIn(present).join('. ')}. Fix these members, and keep the others running.`,
+    }
 
   const { self } = cluster
   const pronoun = silent.length === 1 ? 'it' : 'them'
   const which = silent.length === missing ? pronoun : `${missing} of them`
   const advice = `${unreachableText(silent)} from ${self}. Restart ${which}, or check ${self}'s network.`
-  const others = reasonsIn({ ...present, silent: [] }).map((reason) => `${reason}.`)
+
+  // The advice has already named the unreachable members, so add only the problems of the others.
+  const others = memberProblemsIn({ ...present, silent: [] }).map((reason) => `${reason}.`)
   return { headline, advice: [advice, ...others].join(' ') }
 }
 
@@ -115,10 +134,10 @@ function missingQuorum(cluster: Cluster): Omit<Health, 'level'> {
 const nearlyFull = 0.9
 
 /** Describes the most serious problem that does not stop writes. Undefined if there is none. */
-function warningOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
+function warningOf(cluster: Cluster): BannerText | undefined {
   const { self, backups, sizeBytes, quotaBytes, engine } = cluster
   const { leader } = presentOf(cluster)
-  const [headline, ...others] = reasonsIn(presentOf(cluster))
+  const [headline, ...others] = memberProblemsIn(presentOf(cluster))
 
   if (headline !== undefined) {
     return {
@@ -127,6 +146,7 @@ function warningOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
     }
   }
 
+  // `outageOf` has found that requests still work without a known leader, so this is the lone PBFT replica.
   if (leader === undefined) {
     const { terms } = reportedFaultModel(engine)
     return {
@@ -148,12 +168,11 @@ function remedyText(cluster: Cluster): string {
   if (silent.length === 0) return 'Keep the other members running.'
 
   // A member publishes its client URLs when it first joins, so a learner without any has never been started.
-  const areNew = cluster.members.every(
-    ({ name, isLearner, clientUrls }) => !silent.includes(name) || (isLearner && clientUrls.length === 0),
-  )
+  const unreachable = cluster.members.filter(({ name }) => silent.includes(name))
+  const areNew = unreachable.every(({ isLearner, clientUrls }) => isLearner && clientUrls.length === 0)
   return areNew
     ? `Start the new ${silent.length === 1 ? 'member' : 'members'}.`
-    : `Restart or replace ${list.format(silent)}.`
+    : `Restart or replace ${englishList.format(silent)}.`
 }
 
 /** Says how many more failures the cluster survives. */
@@ -167,7 +186,8 @@ function toleranceText(cluster: Cluster): string {
   const fault = reportedFaultModel(engine).isByzantine ? 'faulty member' : 'failure'
   const faults = counted(spare, `${isDegraded ? 'more ' : ''}${fault}`)
 
+  // During a rolling upgrade, members of an older release do not report their health, so `spare` may be too high.
   const unknown = voters.filter(({ condition }) => condition === 'unknown').map(({ name }) => name)
   if (unknown.length === 0) return `The cluster tolerates ${faults}.`
-  return `The cluster tolerates at most ${faults}: the health of ${list.format(unknown)} is unknown until the upgrade is complete.`
+  return `The cluster tolerates at most ${faults}: the health of ${englishList.format(unknown)} is unknown until the upgrade is complete.`
 }

@@ -22,24 +22,28 @@ interface HistoryProps {
 
 /** A key's versions, each with its difference from the one before. */
 export function History({ api, newest, current, restore }: HistoryProps): JSX.Element | null {
-  const [count, setCount] = useState(pageVersions)
-  const { data, error } = useQuery(async () => versionsOf(api, newest, count + 1), {
+  const [shownCount, setCount] = useState(pageVersions)
+  // Each version is shown as a diff from the one before it, so one more is read than is shown. The query starts over if
+  // the key is deleted and created again (`name`), and is repeated after a write or a request for more (`version`).
+  const { data, error } = useQuery(async () => versionsOf(api, newest, shownCount + 1), {
     name: newest.create_revision,
-    version: `${newest.mod_revision} ${count}`,
+    version: `${newest.mod_revision} ${shownCount}`,
   })
   // A key that has been written only once has no history to show.
   if (current?.version === '1') return null
 
   const { versions = [], isCompacted = false } = data ?? {}
-  // One more version is read than is shown, as the base of the last diff. It is shown too if there is no older one.
+  // If the history goes on, the oldest version that was read serves only as the base of a diff. But if the history ends
+  // there, because it is version 1 or the older ones were compacted, that version is shown too.
   const hasMore = versions.length > 1 && !isCompacted && versions.at(-1)?.version !== '1'
+  const shownVersions = hasMore ? versions.slice(0, -1) : versions
 
   return (
     <section class="versions">
       <h3>History</h3>
       {error !== undefined && <p role="alert">The history cannot be read: {error.message}.</p>}
       <ol>
-        {versions.slice(0, hasMore ? -1 : undefined).map((kv, i) => (
+        {shownVersions.map((kv, i) => (
           <li key={kv.mod_revision}>
             <div class="version">
               <span>
@@ -47,7 +51,8 @@ export function History({ api, newest, current, restore }: HistoryProps): JSX.El
                 {kv.mod_revision === current?.mod_revision && ' (current)'}
               </span>
               {restore !== undefined && (current === undefined || kv.value !== current.value) && (
-                // A change by another client closes the question, because the user has not seen that value.
+                // If another client changes the value, the new `key` resets this component, which closes an open
+                // question. Otherwise the user could confirm overwriting a value that they have not seen.
                 <Confirm
                   key={current?.mod_revision}
                   label="Restore"
@@ -69,7 +74,7 @@ export function History({ api, newest, current, restore }: HistoryProps): JSX.El
       </ol>
       {isCompacted && <p class="summary">Older versions have been compacted.</p>}
       {hasMore && (
-        <button type="button" class="plain" onClick={() => setCount(count + pageVersions)}>
+        <button type="button" class="plain" onClick={() => setCount(shownCount + pageVersions)}>
           Show older versions
         </button>
       )}

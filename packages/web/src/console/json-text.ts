@@ -12,30 +12,32 @@ export function isJson(text: string): boolean {
   }
 }
 
-/** Indentation grows with the square of the depth, so a small value could otherwise exceed the maximum string length. */
+// Each level of nesting indents all lines inside it, so the output grows with the square of the depth. Without these
+// limits, a small but deeply nested value could exceed the maximum length of a string.
 const depthMax = 64
 const lengthMax = 8_000_000
 
 /** Pretty-prints JSON. Input that is too deep or too long is returned unchanged. */
 export function prettyJson(json: string): string {
   let depth = 0
-  let lines = ''
+  let output = ''
   let previous = ''
   for (const [token] of json.matchAll(tokens)) {
     const isClosing = token === '}' || token === ']'
     if (isClosing) depth--
 
-    // An empty object or array stays on one line.
+    // A new line starts after an opening bracket or a comma, and before a closing bracket. The exception is a closing
+    // bracket right after its opening one, so that `{}` and `[]` stay on one line.
     const followsOpening = previous === '{' || previous === '['
     const startsLine = isClosing ? !followsOpening : followsOpening || previous === ','
-    if (startsLine) lines += `\n${'  '.repeat(depth)}`
-    lines += token === ':' ? ': ' : token
+    if (startsLine) output += `\n${'  '.repeat(depth)}`
+    output += token === ':' ? ': ' : token
 
     if (token === '{' || token === '[') depth++
-    if (depth > depthMax || lines.length > lengthMax) return json
+    if (depth > depthMax || output.length > lengthMax) return json
     previous = token
   }
-  return lines
+  return output
 }
 
 /** JSON without white space. */

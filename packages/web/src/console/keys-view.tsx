@@ -13,22 +13,27 @@ import { readableRows } from './permissions.ts'
 import { hrefOf, parentOf, type Route } from './route.ts'
 import { useQuery, type Query } from './use-query.ts'
 
-interface Found extends Listing {
+/** The `rows` of the list, each a key or a folder. If there are more, `next` says where they begin. */
+interface ListedKeys extends Listing {
   /** For a search, the number of keys that were examined. */
   readonly searched?: number
   /** The user may not read this prefix. The rows are what the user may read instead. */
   readonly isForbidden?: boolean
 }
 
-/** The listed keys. All pages that are shown are read again when the store changes. */
-function useKeys({ api, cluster, route }: ViewProps): readonly [Query<Found>, showMore: () => void] {
+/**
+ * Loads the list of keys for the prefix and the search text in the URL. Returns the query, and a function that extends
+ * the list by a page. Whenever the store changes, all pages that are shown are read again.
+ */
+function useKeys({ api, cluster, route }: ViewProps): readonly [Query<ListedKeys>, showMore: () => void] {
   const { prefix = '', search = '' } = route
-  const name = `${prefix} ${search}`
-  // The number of pages belongs to one prefix and search (`name`), and returns to 1 when those change.
-  const [paging, setPaging] = useState({ name, pages: 1 })
-  const pages = paging.name === name ? paging.pages : 1
+  const listId = `${prefix} ${search}`
 
-  const read = async (signal: AbortSignal): Promise<Found> => {
+  // The number of pages is stored together with the list that it belongs to, so that another list starts at one page.
+  const [paging, setPaging] = useState({ listId, pages: 1 })
+  const pages = paging.listId === listId ? paging.pages : 1
+
+  const read = async (signal: AbortSignal): Promise<ListedKeys> => {
     const source = { range: async (request: object) => api.range(request, signal) }
     try {
       return await (search === '' ? listPages(source, prefix, pages) : searchKeys(source, prefix, search, pages))
@@ -38,11 +43,17 @@ function useKeys({ api, cluster, route }: ViewProps): readonly [Query<Found>, sh
     }
   }
 
-  const query = useQuery(read, { name, version: storeVersion(cluster), delayMs: search === '' ? 0 : 200 })
-  // "Show more" reads at once, instead of waiting for the store to change.
-  // oxlint-disable-next-line react-hooks/exhaustive-deps -- only a request for more must not wait
-  useEffect(() => void (paging.pages > 1 && query.refresh()), [paging])
-  return [query, () => setPaging({ name, pages: pages + 1 })]
+  // A search waits briefly before it starts, because the user may still be typing.
+  const query = useQuery(read, { name: listId, version: storeVersion(cluster), delayMs: search === '' ? 0 : 200 })
+
+  // By itself, the query would read again only after the store has changed. A further page must be read at once.
+  useEffect(() => {
+    if (paging.pages > 1) void query.refresh()
+    // oxlint-disable-next-line react-hooks/exhaustive-deps -- only a request for more must not wait
+  }, [paging])
+
+  const showMore = (): void => setPaging({ listId, pages: pages + 1 })
+  return [query, showMore]
 }
 
 /** The console's Keys tab: the list of keys under a prefix, beside the selected key or the form for a new one. */
@@ -54,20 +65,25 @@ export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.El
   const entryPane = useRef<HTMLElement>(null)
   const isOpen = key !== undefined || isNew
 
+  // On a small screen, the open key takes the place of the list, which had the focus. Move the focus and the view
+  // there.
   useEffect(() => {
-    // On a small screen the key takes the place of the list, which had the focus. A hidden list has no `offsetParent`.
-    if (!isOpen || listPane.current?.offsetParent !== null) return
-    if (entryPane.current?.contains(document.activeElement) === false) entryPane.current.focus({ preventScroll: true })
+    // An element that CSS has hidden has no `offsetParent`.
+    const isListHidden = listPane.current?.offsetParent === null
+    if (!isOpen || !isListHidden) return
+
+    const pane = entryPane.current
+    if (pane !== null && !pane.contains(document.activeElement)) pane.focus({ preventScroll: true })
     scrollTo(0, 0)
   }, [key, isOpen])
 
-  const closeNew = (created: Base64 | undefined): void =>
+  const closeNewKeyForm = (created: Base64 | undefined): void =>
     navigate({ ...route, key: created ?? key, isNew: false }, 'replace')
 
   return (
     <div class={isOpen ? 'store is-open' : 'store'}>
       <section class="key-list" aria-label="Keys" ref={listPane} onKeyDown={moveByArrows}>
-        <Finder route={route} mayWrite={cluster.mayWrite} />
+        <ListControls route={route} mayWrite={cluster.mayWrite} />
         <Summary query={query} cluster={cluster} />
         {query.data !== undefined && <Rows found={query.data} route={route} />}
         {query.data?.next !== undefined && (
@@ -82,20 +98,16 @@ export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.El
             Back to the list
           </a>
         )}
-        {isNew ? (
-          <NewKey api={api} drafts={drafts} prefix={textOf(bytesOf(prefix)) ?? ''} close={closeNew} />
-        ) : key === undefined ? (
-          <p class="nothing">Select a key to see its value and history.</p>
-        ) : (
-          <Entry key={key} api={api} cluster={cluster} drafts={drafts} name={key} />
-        )}
+        {isNew && <NewKey api={api} drafts={drafts} prefix={textOf(bytesOf(prefix)) ?? ''} close={closeNewKeyForm} />}
+        {!isNew && key !== undefined && <Entry key={key} api={api} cluster={cluster} drafts={drafts} name={key} />}
+        {!isOpen && <p class="nothing">Select a key to see its value and history.</p>}
       </section>
     </div>
   )
 }
 
 /** The controls above the list: the prefix, the search, and the button for a new key. */
-function Finder({ route, mayWrite }: { readonly route: Route; readonly mayWrite: boolean }): JSX.Element {
+function ListControls({ route, mayWrite }: { readonly route: Route; readonly mayWrite: boolean }): JSX.Element {
   const { prefix = '', search = '' } = route
   return (
     <div class="finder">
@@ -139,7 +151,8 @@ function moveByArrows(event: KeyboardEvent & { readonly currentTarget: HTMLEleme
   next.focus()
 }
 
-function Summary({ query, cluster }: { readonly query: Query<Found>; readonly cluster: Cluster }): JSX.Element {
+/** The line above the list, such as "120 keys" or "3 matches in the first 50,000 of 80,000 keys". */
+function Summary({ query, cluster }: { readonly query: Query<ListedKeys>; readonly cluster: Cluster }): JSX.Element {
   const { data, error } = query
   if (error !== undefined) return <p class="summary bad">The keys cannot be read: {error.message}.</p>
   if (data === undefined) return <p class="summary">Loading …</p>
@@ -156,9 +169,17 @@ function Summary({ query, cluster }: { readonly query: Query<Found>; readonly cl
   )
 }
 
-function Rows({ found: { rows, isForbidden }, route }: { readonly found: Found; readonly route: Route }): JSX.Element {
+function Rows({
+  found: { rows, isForbidden },
+  route,
+}: {
+  readonly found: ListedKeys
+  readonly route: Route
+}): JSX.Element {
+  // The Tab key reaches only one row: the selected one, or else the first.
   const tabStop = rows.find(({ key }) => key === route.key) ?? rows[0]
-  // A row shows its name without the listed folder.
+  // A row's name omits the listed folder. The suggestions for a forbidden prefix lie elsewhere, so they are shown
+  // whole.
   const folderLength = isForbidden === true ? 0 : atob(route.prefix ?? '').lastIndexOf('/') + 1
   const target = ({ key, isFolder }: Row): Route =>
     isFolder ? { ...route, prefix: key } : { ...route, key, isNew: false }
@@ -167,6 +188,8 @@ function Rows({ found: { rows, isForbidden }, route }: { readonly found: Found; 
     <ol class="rows">
       {rows.map((row) => {
         const key = bytesOf(row.key)
+        // A key that is named exactly like its folder would have an empty name, so it is shown whole.
+        const shownName = shownKey(key.subarray(folderLength)) || shownKey(key)
         return (
           <li key={row.key}>
             <a
@@ -175,7 +198,7 @@ function Rows({ found: { rows, isForbidden }, route }: { readonly found: Found; 
               class={row.isFolder ? 'folder' : ''}
               aria-current={!row.isFolder && row.key === route.key}
             >
-              {shownKey(key.subarray(folderLength)) || shownKey(key)}
+              {shownName}
             </a>
           </li>
         )

@@ -1,4 +1,5 @@
 import type { JSX } from 'preact'
+import type { Cluster } from './api.ts'
 import { bytesOf, shownKey, type Base64 } from './bytes.ts'
 import { counted, duration, number } from './format.ts'
 import { presentOf } from './health.ts'
@@ -12,20 +13,24 @@ interface Lease {
   /** In hexadecimal. */
   readonly id: string
   readonly ttlSeconds: number
-  /** Only the leader knows it. */
+  /** Only the leader tracks expiry, so this is undefined in the console of any other member. */
   readonly remainingSeconds?: number
   readonly keyCount: number
-  /** The first few. */
+  /** The first few of the lease's keys. */
   readonly keys: readonly Base64[]
 }
 
-/** A lock or an election: the keys under `name/` that have leases. The oldest holds it, and the others wait. */
+/**
+ * A lock or an election. Each client that wants it creates a key under `name/`, attached to the client's lease. The
+ * oldest of these keys is the `holder`, and `waiting` counts the others.
+ */
 interface Lock {
   readonly name: Base64
   readonly holder: { readonly key: Base64; readonly lease: string; readonly value: Base64; readonly revision: number }
   readonly waiting: number
 }
 
+/** The member's response. Its lists may be cut short, so the counts can be higher than their lengths. */
 interface Leases {
   readonly leaseCount: number
   /** How many leases match the search. Only the first ones are listed. */
@@ -38,6 +43,7 @@ interface Leases {
 }
 
 const lockColumns: readonly Column<Lock>[] = [
+  // The name links to the lock's folder. It is base64, so it must be decoded to append the slash.
   { title: 'Name', cell: ({ name }) => <KeyLink name={btoa(`${atob(name)}/`)} isPrefix /> },
   {
     title: 'Held by lease',
@@ -78,27 +84,14 @@ const leaseColumns: readonly Column<Lease>[] = [
 /** The console's Leases tab: the leases with their keys, and the locks and elections that they hold. */
 export function LeasesView({ api, cluster, route: { search = '' } }: ViewProps): JSX.Element {
   const read = async (): Promise<Leases> => api.ask(`leases?${new URLSearchParams({ search })}`, {})
+  // A search waits briefly before it starts, because the user may still be typing.
   const query = useQuery(read, { name: search, intervalMs: 2000, delayMs: search === '' ? 0 : 200 })
 
-  const leader = cluster.members.find(({ name }) => name === presentOf(cluster).leader)
-  // Both notes are false if there is nothing to say, which renders nothing.
-  const truncationNote = (shown: number, all: number): string | false =>
-    shown < all && `Showing ${number(shown)} of ${number(all)}. Search to find others. `
-  const leaderNote = (leases: readonly Lease[]): JSX.Element | false =>
-    leader !== undefined &&
-    leader.name !== cluster.self &&
-    leases.some(({ remainingSeconds }) => remainingSeconds === undefined) && (
-      <>
-        <MemberLink member={leader} view="leases">
-          {leader.name}'s console
-        </MemberLink>{' '}
-        shows the remaining time.
-      </>
-    )
+  const isForbidden = query.error?.status === 403
 
   return (
     <div class="stack">
-      {query.error?.status !== 403 && (
+      {!isForbidden && (
         <SearchField
           label="Lease ID or key"
           value={search}
@@ -117,12 +110,34 @@ export function LeasesView({ api, cluster, route: { search = '' } }: ViewProps):
             <Panel title="Locks and elections" note={truncationNote(locks.length, lockCount)}>
               <Table label="Locks" columns={lockColumns} rows={locks} empty="No locks found." />
             </Panel>
-            <Panel title="Leases" note={[truncationNote(leases.length, matches), leaderNote(leases)]}>
+            <Panel title="Leases" note={[truncationNote(leases.length, matches), leaderNote(cluster, leases)]}>
               <Table label="Leases" columns={leaseColumns} rows={leases} empty="No leases found." />
             </Panel>
           </>
         )}
       </Report>
     </div>
+  )
+}
+
+/** Says that a list was cut short. Returns false, which renders nothing, if it is complete. */
+function truncationNote(shown: number, all: number): string | false {
+  return shown < all && `Showing ${number(shown)} of ${number(all)}. Search to find others. `
+}
+
+/** If this member does not know the leases' remaining time, links to the leader's console, which does. */
+function leaderNote(cluster: Cluster, leases: readonly Lease[]): JSX.Element | false {
+  const leaderName = presentOf(cluster).leader
+  const leader = cluster.members.find(({ name }) => name === leaderName)
+  const lacksTimes = leases.some(({ remainingSeconds }) => remainingSeconds === undefined)
+  if (leader === undefined || leader.name === cluster.self || !lacksTimes) return false
+
+  return (
+    <>
+      <MemberLink member={leader} view="leases">
+        {leader.name}'s console
+      </MemberLink>{' '}
+      shows the remaining time.
+    </>
   )
 }

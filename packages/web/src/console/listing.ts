@@ -20,37 +20,41 @@ export interface Listing {
 /** The smallest possible key. The API does not accept an empty one, so an empty prefix starts here. */
 const firstKey = btoa('\0')
 const slash = 0x2f
-/** The limit of keys in one request. */
-const pageKeys = 200
-/** A page of the list ends once it has this many rows. */
+/** The most keys that one request of a listing returns. Many of them may collapse into a single row, their folder. */
+const listRequestKeys = 200
+/** A page of the list is built from several requests. It ends once it has this many rows. */
 const rowsWanted = 100
-/** Maximum number of requests per page. Each advances by at least one row. */
+/** A page also ends after this many requests. Each request adds at least one row, so a page is never empty. */
 const requestsMax = 25
 
 /**
- * Lists the keys and folders directly under `prefix`. If a response ends inside a folder, the next request skips the
- * rest of that folder, so even a million keys take only a few requests.
+ * Returns one page of the keys and folders directly under `prefix`, starting at the key `from`. If a response ends
+ * inside a folder, the next request skips the rest of that folder, so even a million keys take only a few requests.
  */
 export async function list(api: Pick<Api, 'range'>, prefix: Base64, from: Base64 = prefix): Promise<Listing> {
-  const start = bytesOf(prefix)
-  const end = base64Of(prefixEnd(start))
+  const prefixBytes = bytesOf(prefix)
+  const end = base64Of(prefixEnd(prefixBytes))
   const rows: Row[] = []
   let next: Base64 | undefined = from || firstKey
   let count = 0
 
   for (let requests = 0; next !== undefined && requests < requestsMax && rows.length < rowsWanted; requests++) {
-    const page = await api.range({ key: next, range_end: end, limit: pageKeys, keys_only: true })
-    if (requests === 0) count = Number(page.count ?? 0)
-    for (const { key } of page.kvs ?? []) {
-      const row = rowOf(bytesOf(key), start.length)
+    const response = await api.range({ key: next, range_end: end, limit: listRequestKeys, keys_only: true })
+    // A response counts all keys from its start to the end of the range, so only the first has the total.
+    if (requests === 0) count = Number(response.count ?? 0)
+
+    // The keys arrive in order, so those of one folder are adjacent, and give only one row.
+    for (const { key } of response.kvs ?? []) {
+      const row = rowOf(bytesOf(key), prefixBytes.length)
       if (row.key !== rows.at(-1)?.key) rows.push(row)
     }
-    next = page.more === true ? keyAfter(rows.at(-1)) : undefined
+    next = response.more === true ? keyAfter(rows.at(-1)) : undefined
   }
 
   const [only] = rows
   if (only?.isFolder === true && rows.length === 1 && next === undefined) {
-    // Collapse a chain of folders that each contain only one folder.
+    // Save the user from clicking through a chain of lone folders. If `a/` is the only row, and contains nothing but
+    // the folder `a/b/`, list `a/b/` in its place.
     const inner = await list(api, only.key)
     if (inner.rows.length === 1 && inner.rows[0]?.isFolder === true) return inner
   }
@@ -70,11 +74,16 @@ export async function listPages(api: Pick<Api, 'range'>, prefix: Base64, pages: 
   return { rows, next, count: first.count }
 }
 
+/** The most keys that one request of a search returns. */
 const searchRequestKeys = 2000
 /** A page of a search ends after this many matches, or this many keys. */
 const searchPage = { matches: 200, keys: 50_000 }
 
-/** The keys under `prefix` whose names contain `text`, in any case. The API has no such filter, so names are scanned. */
+/**
+ * Finds the keys under `prefix` whose names contain `text`, ignoring case. The API has no such filter, so the names are
+ * fetched and scanned here. `pages` multiplies the limits of `searchPage`. `searched` counts the keys that were
+ * scanned.
+ */
 export async function searchKeys(
   api: Pick<Api, 'range'>,
   prefix: Base64,
@@ -94,17 +103,19 @@ export async function searchKeys(
     if (searched === 0) count = Number(page.count ?? 0)
     const { kvs = [], more = false } = page
 
-    for (const [i, { key }] of kvs.entries()) {
-      const row = { key, isFolder: false }
-      searched++
-      if (shownKey(bytesOf(key)).toLowerCase().includes(wanted)) rows.push(row)
-
-      // The search resumes after the last key that it has examined.
-      const isLast = i === kvs.length - 1
-      if (isLast || isFull()) next = isLast && !more ? undefined : keyAfter(row)
+    let lastScanned: Row | undefined
+    let scannedInResponse = 0
+    for (const { key } of kvs) {
+      lastScanned = { key, isFolder: false }
+      scannedInResponse++
+      if (shownKey(bytesOf(key)).toLowerCase().includes(wanted)) rows.push(lastScanned)
       if (isFull()) break
     }
-    if (kvs.length === 0) next = undefined
+    searched += scannedInResponse
+
+    // Unless the whole range has been scanned, the search resumes after the last key that it has looked at.
+    const isRangeFinished = scannedInResponse === kvs.length && !more
+    next = isRangeFinished ? undefined : keyAfter(lastScanned)
   }
 
   return { rows, next, count, searched }
@@ -112,11 +123,13 @@ export async function searchKeys(
 
 /** The row that a key belongs to: its folder if a slash follows the prefix, and otherwise the key itself. */
 function rowOf(key: Uint8Array, prefixLength: number): Row {
-  const at = key.indexOf(slash, prefixLength)
-  return at < 0 ? { key: base64Of(key), isFolder: false } : { key: base64Of(key.subarray(0, at + 1)), isFolder: true }
+  const slashIndex = key.indexOf(slash, prefixLength)
+  return slashIndex < 0
+    ? { key: base64Of(key), isFolder: false }
+    : { key: base64Of(key.subarray(0, slashIndex + 1)), isFolder: true }
 }
 
-/** The first possible key after a row. For a folder, that is after all keys in it. */
+/** The first possible key after a row: after all keys in a folder, or a single key with a zero byte appended. */
 function keyAfter(row: Row | undefined): Base64 | undefined {
   if (row === undefined) return undefined
   return row.isFolder ? base64Of(prefixEnd(bytesOf(row.key))) : btoa(`${atob(row.key)}\0`)

@@ -6,8 +6,9 @@ import { KeyLink, Panel, Report, Table, type Column, type ViewProps } from './pa
 import { useQuery } from './use-query.ts'
 
 /**
- * One row of the member's load report: totals for the period, except `watches`, which are open now. Numbers are
- * strings, and zeros are left out.
+ * One row of the member's load report. The first four fields say whose requests it covers. The others are totals for
+ * the report's period, except `watches`, which counts those that are open now. Numbers are strings, and zeros are left
+ * out.
  */
 interface Row {
   readonly client?: string
@@ -29,7 +30,10 @@ interface Stored {
   readonly bytes?: string
 }
 
-/** The choices of "Group by". Each key names a list in the load report, and `labels` are that list's first columns. */
+/**
+ * The choices of "Group by". The report has one list of rows for each of them, under the same key. `labels` names the
+ * columns that identify a row in that list.
+ */
 const groups = {
   sources: { title: 'All', labels: ['client', 'user', 'method', 'prefix'] },
   clients: { title: 'Client', labels: ['client'] },
@@ -46,11 +50,13 @@ const orders = {
   watches: { title: 'Watches' },
 } as const
 
+/** The load report: a list of rows for each of the `groups`, and the following fields. */
 type Load = { readonly [Group in keyof typeof groups]?: readonly Row[] } & {
+  /** The length of the period that the report covers. */
   readonly milliseconds?: string
   readonly total?: Row
   readonly stored?: readonly Stored[]
-  /** Absent until the first count has finished. */
+  /** The revision at which the member counted the `stored` keys. Absent until its first count has finished. */
   readonly stored_revision?: string
 }
 
@@ -88,25 +94,26 @@ function heaviest<Field extends string, Item extends { readonly [Name in Field]?
 export function LoadView({ api, cluster: { self } }: ViewProps): JSX.Element {
   const [group, setGroup] = useState<keyof typeof groups>('sources')
   const [order, setOrder] = useState<keyof typeof orders>('microseconds')
+  // Ask for the last ten seconds of requests, and for the sizes of the stored prefixes.
   const read = async (): Promise<Load> => api.ask('maintenance/load', { seconds: 10, stored: true })
   const query = useQuery(read, { name: 'load', intervalMs: 2000 })
 
   const renderLoad = (load: Load): JSX.Element => {
-    const ms = Math.max(1, Number(load.milliseconds ?? 0))
-    const rate = (total = '0'): number => (1000 * Number(total)) / ms
+    const periodMs = Math.max(1, Number(load.milliseconds ?? 0))
+    const perSecond = (total = '0'): number => (1000 * Number(total)) / periodMs
     const columns: readonly Column<Row>[] = [
       ...groups[group].labels.map((label) => labelColumns[label]),
-      { title: 'Requests', isNumber: true, cell: ({ requests }) => `${rounded(rate(requests))}/s` },
-      { title: 'Bytes', isNumber: true, cell: ({ bytes }) => `${size(rate(bytes))}/s` },
-      { title: 'Time', isNumber: true, cell: ({ microseconds }) => `${rounded(rate(microseconds) / 1000)} ms/s` },
-      { title: 'Errors', isNumber: true, cell: ({ errors }) => `${rounded(rate(errors))}/s` },
+      { title: 'Requests', isNumber: true, cell: ({ requests }) => `${rounded(perSecond(requests))}/s` },
+      { title: 'Bytes', isNumber: true, cell: ({ bytes }) => `${size(perSecond(bytes))}/s` },
+      { title: 'Time', isNumber: true, cell: ({ microseconds }) => `${rounded(perSecond(microseconds) / 1000)} ms/s` },
+      { title: 'Errors', isNumber: true, cell: ({ errors }) => `${rounded(perSecond(errors))}/s` },
       { title: 'Watches', isNumber: true, cell: ({ watches = '0' }) => number(watches) },
     ]
 
     const note = (
       <>
-        {self} served {rounded(rate(load.total?.requests))} requests per second in the last {duration(ms)}. Time is the
-        sum of their response times. <code>synod top --cluster</code> covers all members.
+        {self} served {rounded(perSecond(load.total?.requests))} requests per second in the last {duration(periodMs)}.
+        Time is the sum of their response times. <code>synod top --cluster</code> covers all members.
       </>
     )
     const emptyText = load.stored_revision === undefined ? 'The keys are being counted …' : 'There are no keys.'

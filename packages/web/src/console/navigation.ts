@@ -5,15 +5,16 @@ import { hrefOf, routeOf, type Route } from './route.ts'
 export function useRoute(): Route {
   const [hash, setHash] = useState(location.hash)
   useEffect(() => {
-    const follow = (): void => setHash(location.hash)
-    addEventListener('hashchange', follow)
-    follow()
-    return () => removeEventListener('hashchange', follow)
+    const readHash = (): void => setHash(location.hash)
+    addEventListener('hashchange', readHash)
+    // The address may have changed between the first render and this effect.
+    readHash()
+    return () => removeEventListener('hashchange', readHash)
   }, [])
   return routeOf(hash)
 }
 
-/** Use `replace` for typing, so that the Back button does not undo each keystroke. */
+/** Opens a route. `replace` adds no entry to the browser's history, so that Back does not undo each typed letter. */
 export function navigate(route: Route, how: 'push' | 'replace' = 'push'): void {
   if (how === 'push') history.pushState(null, '', hrefOf(route))
   else history.replaceState(null, '', hrefOf(route))

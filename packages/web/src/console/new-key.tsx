@@ -16,11 +16,12 @@ interface NewKeyProps {
 
 /** The form that creates a key. It never overwrites an existing one. */
 export function NewKey({ api, drafts, prefix, close }: NewKeyProps): JSX.Element {
+  // The input is kept in `drafts`, outside this component, so that it survives a visit to another tab.
   const { name, value } = drafts.newKey ?? { name: prefix, value: '' }
   const [problem, setProblem] = useState('')
   const [isBusy, setBusy] = useState(false)
-  const field = useRef<HTMLInputElement>(null)
-  useLayoutEffect(() => field.current?.focus(), [])
+  const nameInput = useRef<HTMLInputElement>(null)
+  useLayoutEffect(() => nameInput.current?.focus(), [])
 
   const finish = (created: Base64 | undefined): void => {
     drafts.setNewKey(undefined)
@@ -33,7 +34,7 @@ export function NewKey({ api, drafts, prefix, close }: NewKeyProps): JSX.Element
     setProblem('')
 
     const key = base64OfText(name)
-    // A key that does not exist has revision 0.
+    // `save` writes only if the key is at the given revision. A key that does not exist has revision 0.
     const write = async (): Promise<boolean> => save(api, key, base64OfText(value), '0')
     const { isDone, message } = await attempt('saved', write, 'a key with this name already exists')
     if (isDone) return finish(key)
@@ -47,7 +48,7 @@ export function NewKey({ api, drafts, prefix, close }: NewKeyProps): JSX.Element
       <label>
         Key
         <input
-          ref={field}
+          ref={nameInput}
           value={name}
           spellcheck={false}
           autocapitalize="off"

@@ -30,7 +30,7 @@ interface TableProps<Row> {
   readonly rowClass?: (row: Row) => string
 }
 
-/** On a phone, each row becomes a block with its own labels. */
+/** A table of data. On a phone, the style sheet turns each row into a block, and labels each cell with `data-label`. */
 export function Table<Row>({ label, columns, rows, empty, rowClass }: TableProps<Row>): JSX.Element {
   if (rows.length === 0) return <p class="nothing">{empty}</p>
   const classOf = ({ isNumber }: Column<Row>): string => (isNumber === true ? 'number' : '')
@@ -81,7 +81,10 @@ interface ReportProps<Data> {
   readonly children: (data: Data) => ComponentChildren
 }
 
-/** Shows a query that requires the root role: its error, a loading text, or what `children` makes of its data. */
+/**
+ * Shows the state of a query: its error, a loading text, or what `children` makes of its data. It is used by the views
+ * that only the root role may see, so a refusal (403) gets that explanation.
+ */
 export function Report<Data>({ query: { data, error }, children }: ReportProps<Data>): JSX.Element {
   if (error?.status === 403) return <p class="nothing">This view requires the root role.</p>
   return (
@@ -91,11 +94,13 @@ export function Report<Data>({ query: { data, error }, children }: ReportProps<D
           {capitalized(error.message)}. {data !== undefined && 'The data below may be out of date.'}
         </p>
       )}
-      {data === undefined ? error === undefined && <p class="nothing">Loading …</p> : children(data)}
+      {data === undefined && error === undefined && <p class="nothing">Loading …</p>}
+      {data !== undefined && children(data)}
     </>
   )
 }
 
+/** Links to a key in the Keys tab, or with `isPrefix` to the list of the keys that begin with `name`. */
 export function KeyLink({ name, isPrefix }: { readonly name: Base64; readonly isPrefix?: boolean }): JSX.Element {
   const href = hrefOf(isPrefix === true ? { view: 'keys', prefix: name } : { view: 'keys', key: name })
   return (

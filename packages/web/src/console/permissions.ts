@@ -39,6 +39,7 @@ export async function readableRows(api: Api, user: string | undefined): Promise<
   if (user === undefined) return []
 
   const { permissions } = await grantsOf(api, user)
+  // READ and READWRITE both allow reading.
   return permissions
     .filter(({ permType }) => permType !== 'WRITE')
     .map((permission) => ({ key: permission.key ?? '', isFolder: scopeOf(permission) === 'prefix' }))
@@ -47,6 +48,7 @@ export async function readableRows(api: Api, user: string | undefined): Promise<
 /** Which keys a permission covers: one `key`, a `prefix`, `all` keys, all `from` a key on, or some other `range`. */
 export function scopeOf({ key = '', range_end: end = '' }: Permission): 'key' | 'prefix' | 'all' | 'from' | 'range' {
   if (end === '') return 'key'
+  // Without an upper bound, the range covers everything if it starts at the empty key or at `\0`, the lowest key.
   if (atob(end) === '\0') return key === '' || key === end ? 'all' : 'from'
   return end === base64Of(prefixEnd(bytesOf(key))) ? 'prefix' : 'range'
 }

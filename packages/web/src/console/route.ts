@@ -1,12 +1,17 @@
 import { base64Of, bytesOf, type Base64 } from './bytes.ts'
 
+// A key can be any bytes, which this file handles in two forms: base64, as in a `Route`, and a "binary string" with one
+// character for each byte, which can be searched and sliced. `atob` converts base64 to a binary string, and `btoa`
+// back.
+
 export const views = ['cluster', 'keys', 'leases', 'users', 'alarms', 'load', 'backups'] as const
 
 /** What the console shows. It is kept in the URL's fragment, so that it can be bookmarked and shared. */
 export interface Route {
   readonly view: (typeof views)[number]
-  /** The listed keys. The default is the folder of `key`, or all keys. */
+  /** The prefix of the keys that are listed. The default is the folder of `key`, or else all keys. */
   readonly prefix?: Base64 | undefined
+  /** The key that is open. */
   readonly key?: Base64 | undefined
   readonly search?: string | undefined
   /** Whether the form for a new key is open. */
@@ -17,21 +22,22 @@ export interface Route {
 export function hrefOf({ view, prefix, key, search = '', isNew = false }: Route): string {
   const fields: string[] = []
   // The prefix is left out if it is the default, which is the key's folder.
-  if (prefix !== undefined && prefix !== folderOf(key ?? '')) fields.push(`prefix=${escaped(atob(prefix))}`)
-  if (search !== '') fields.push(`search=${escaped(binaryOf(search))}`)
-  if (key !== undefined) fields.push(`key=${escaped(atob(key))}`)
+  if (prefix !== undefined && prefix !== folderOf(key ?? '')) fields.push(`prefix=${percentEncode(atob(prefix))}`)
+  if (search !== '') fields.push(`search=${percentEncode(binaryOf(search))}`)
+  if (key !== undefined) fields.push(`key=${percentEncode(atob(key))}`)
   if (isNew) fields.push('new')
 
   return fields.length === 0 ? `#/${view}` : `#/${view}?${fields.join('&')}`
 }
 
-/** An unknown fragment leads to the cluster view. */
+/** The inverse of `hrefOf`: parses `#/VIEW?LABEL=VALUE&…`. An unknown view leads to the cluster view. */
 export function routeOf(hash: string): Route {
   const [, name, query = ''] = /^#\/(\w*)\??(.*)$/s.exec(hash) ?? []
+  // Maps each label to its value in base64. `URLSearchParams` would damage the bytes that are not UTF-8.
   const fields = new Map(
     query.split('&').map((field) => {
       const [, label = '', value = ''] = /^([^=]*)=?(.*)$/s.exec(field) ?? []
-      return [label, btoa(unescaped(value))]
+      return [label, btoa(percentDecode(value))]
     }),
   )
 
@@ -56,17 +62,17 @@ export function parentOf(prefix: Base64): Base64 {
   return folderOf(btoa(atob(prefix).replace(/\/$/, '')))
 }
 
-/** One character for each UTF-8 byte. */
+/** Converts text to a binary string of its UTF-8 bytes. */
 function binaryOf(text: string): string {
   return atob(base64Of(new TextEncoder().encode(text)))
 }
 
 /** Unlike `encodeURIComponent`, this works on bytes, because a key need not be UTF-8. */
-function escaped(binary: string): string {
+function percentEncode(binary: string): string {
   return binary.replaceAll(/[^\w/.:@~-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)
 }
 
-/** The inverse of `escaped`. A `%` without two hexadecimal digits stays as it is. */
-function unescaped(text: string): string {
+/** The inverse of `percentEncode`. A `%` without two hexadecimal digits stays as it is. */
+function percentDecode(text: string): string {
   return binaryOf(text).replaceAll(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
 }

@@ -9,35 +9,41 @@ export interface Token {
   kind: 'key' | 'string' | 'literal' | 'comment' | undefined
 }
 
-const literal = /^(?:true|false|null|~|[-+]?\d+(?:\.\d+)?(?:e[-+]?\d+)?)$/i
+const literalPattern = /^(?:true|false|null|~|[-+]?\d+(?:\.\d+)?(?:e[-+]?\d+)?)$/i
 
-/** Almost any text is valid YAML, so only a mapping, a list or a marked document counts. */
+/**
+ * Almost any text is valid YAML, so this asks for more. The first line that is not blank or a comment must begin with a
+ * document marker (`%YAML` or `---`), a list item (`-`), or a key with a colon.
+ */
 function looksLikeYaml(text: string): boolean {
-  const first = text.split('\n').find((line) => !/^\s*(?:#|$)/.test(line)) ?? ''
-  return /^\s*(?:%YAML|---|-|(?:"[^"]*"|'[^']*'|[^\s:]+):)(?:\s|$)/.test(first)
+  const firstContentLine = text.split('\n').find((line) => !/^\s*(?:#|$)/.test(line)) ?? ''
+  return /^\s*(?:%YAML|---|-|(?:"[^"]*"|'[^']*'|[^\s:]+):)(?:\s|$)/.test(firstContentLine)
 }
 
 /** Each token becomes a node of the page, so the text after this many is not colored. */
 const tokensMax = 10_000
 
 /**
- * Splits the first `length` characters of JSON or YAML for coloring. YAML's lexer reads both. Joined, the tokens give
- * those characters again.
+ * Splits the first `length` characters of a value into tokens for coloring. Joined, the tokens give those characters
+ * again. JSON is a subset of YAML, so YAML's lexer reads both. Any other text becomes a single uncolored token.
  */
 export function tokensOf(whole: string, length = whole.length): Token[] {
   const text = whole.slice(0, length)
+  // JSON that has been cut off is no longer valid, so that test needs the whole value.
   if (!isJson(whole) && !looksLikeYaml(text)) return [{ text, kind: undefined }]
 
   const tokens: Token[] = []
+  // The previous token, ignoring spaces, if it was a scalar: a string, a number or the like.
   let lastScalar: Token | undefined
+  // Whether the lexer has announced that the next token is an unquoted scalar.
   let isUnquoted = false
+  // How much of the text the tokens cover.
   let offset = 0
 
   for (const source of new Lexer().lex(text)) {
     // The lexer inserts control characters as markers, which are not part of the text. They cannot be confused with
     // the value's own, because a value with control characters is shown as binary and never gets here.
     if (source === CST.DOCUMENT || source === CST.FLOW_END) continue
-    // This marker announces that the next token is an unquoted scalar.
     if (source === CST.SCALAR) {
       isUnquoted = true
       continue
@@ -49,7 +55,7 @@ export function tokensOf(whole: string, length = whole.length): Token[] {
     // A scalar turns out to be a key when a colon (`map-value-ind`) follows it.
     if (type === 'map-value-ind' && lastScalar !== undefined) lastScalar.kind = 'key'
     if (type?.endsWith('scalar') === true) {
-      token.kind = literal.test(source) ? 'literal' : 'string'
+      token.kind = literalPattern.test(source) ? 'literal' : 'string'
       lastScalar = token
     } else if (type !== 'space') lastScalar = undefined
 

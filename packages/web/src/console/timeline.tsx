@@ -3,6 +3,7 @@ import { reportedFaultModel } from 'synod/internal/assembly/names'
 import type { Cluster, Moment } from './api.ts'
 import { timeAgo } from './format.ts'
 
+/** The time axis covers the member's history, but at least 20 seconds and at most an hour. */
 const spanMinMs = 20_000
 const spanMaxMs = 3_600_000
 
@@ -19,10 +20,12 @@ export function stateIn(moment: Moment, name: string): State {
 
 /** A colored bar for each member, which shows its state during the last hour. */
 export function Timeline({ cluster: { history, members, engine } }: { readonly cluster: Cluster }): JSX.Element {
+  // The engine's own words for the roles, such as "primary" and "backup" in PBFT.
   const { terms } = reportedFaultModel(engine)
   const span = Math.min(spanMaxMs, Math.max(spanMinMs, history[0]?.ago ?? 0))
-  // Converts an age in milliseconds to a horizontal position. The present is at the right edge.
-  const place = (ago: number): string => `${100 * (1 - Math.min(1, ago / span))}%`
+  // Converts an age in milliseconds to a horizontal position, with the present at the right edge. Each moment of the
+  // history is drawn as a line from its own age to that of the next moment, or to the present.
+  const xOf = (ago: number): string => `${100 * (1 - Math.min(1, ago / span))}%`
   return (
     <div class="timeline">
       {members.map(({ name }) => (
@@ -32,8 +35,8 @@ export function Timeline({ cluster: { history, members, engine } }: { readonly c
             {history.map((moment, i) => (
               <line
                 class={stateIn(moment, name)}
-                x1={place(moment.ago)}
-                x2={place(history[i + 1]?.ago ?? 0)}
+                x1={xOf(moment.ago)}
+                x2={xOf(history[i + 1]?.ago ?? 0)}
                 y1="11"
                 y2="11"
               />

@@ -10,16 +10,20 @@ export interface Query<Data> {
 }
 
 interface QueryOptions {
-  /** What is read. A change discards the result and aborts the read in progress. */
+  /** Identifies what is read, such as a key. When it changes, the old result is discarded and its read is aborted. */
   readonly name: string
-  /** If given, the read is repeated only when this has changed, or after a failure. */
+  /**
+   * Identifies the state of the data, such as the store's revision. If it is given, the read is repeated only after it
+   * has changed, or after a failure. Without it, the read is repeated indefinitely.
+   */
   readonly version?: string
+  /** The shortest pause between two reads. */
   readonly intervalMs?: number
   /** How long to wait before the first read, while the user may still be typing. */
   readonly delayMs?: number
 }
 
-/** A read is followed by a pause this many times as long, so that an open page cannot overload its member. */
+/** After a read, the query pauses this many times as long as the read took, so that it cannot overload the member. */
 const restFactor = 5
 const restMaxMs = 30_000
 /** The pause after a failed read. */
@@ -35,58 +39,64 @@ export function useQuery<Data>(read: (signal: AbortSignal) => Promise<Data>, opt
   const { name, intervalMs = 0, delayMs = 0 } = options
   const [state, setState] = useState<{ name: string; data?: Data | undefined; error?: Failed }>({ name })
 
-  // The effect below outlives a render, so it takes the newest `read` and version from here.
+  // The effect below is set up once for each `name`, and would otherwise keep using that render's `read` and version.
   const latest = useRef({ read, version: options.version })
   useLayoutEffect(() => {
     latest.current = { read, version: options.version }
   })
+  // The effect puts its `readNow` here, so that the caller can trigger it.
   const refresh = useRef(async (): Promise<void> => {})
 
   useEffect(() => {
-    const closed = new AbortController()
-    // Reads are numbered from 1, in the order in which they start. These are the latest to start and to be shown.
+    const lifetime = new AbortController()
+    // `refresh` can start a read while another is in flight, so responses may arrive out of order. To detect that, the
+    // reads are numbered from 1.
     let lastStarted = 0
     let lastShown = 0
     let inFlight = 0
+    // The time at which the current pause ends.
     let notBefore = performance.now() + delayMs
-    // The version of the result that is shown. Undefined after a failure or without versions, so that reads repeat.
-    let readVersion: string | undefined
+    // The version for which the shown result was read. It is undefined after a failure, and if the query has no
+    // version. In both cases the result never counts as current, so the read is repeated.
+    let shownVersion: string | undefined
 
-    const run = async (): Promise<void> => {
+    const readNow = async (): Promise<void> => {
       const readNumber = ++lastStarted
       const began = performance.now()
       const { version } = latest.current
 
       inFlight++
-      const outcome = await latest.current.read(closed.signal).then(
+      const outcome = await latest.current.read(lifetime.signal).then(
         (data) => ({ data }),
         (error: unknown) => ({ error: error instanceof Failed ? error : new Failed(String(error), 0, false) }),
       )
       inFlight--
 
-      // A response that was overtaken is older than the one shown.
-      if (closed.signal.aborted || readNumber < lastShown) return
+      // Drop the response if the query has ended, or if a newer response is already shown.
+      if (lifetime.signal.aborted || readNumber < lastShown) return
       lastShown = readNumber
 
       const now = performance.now()
       const restMs = 'error' in outcome ? retryMs : Math.min(restMaxMs, restFactor * (now - began))
       notBefore = now + Math.max(intervalMs, restMs)
-      readVersion = 'error' in outcome ? undefined : version
+      shownVersion = 'error' in outcome ? undefined : version
+      // After a failure, the earlier data stays beside the error, unless it belongs to another `name`.
       setState((before) => ({ name, data: before.name === name ? before.data : undefined, ...outcome }))
     }
 
-    const check = (): void => {
-      const isCurrent = readVersion !== undefined && readVersion === latest.current.version
+    const readIfDue = (): void => {
+      const isCurrent = shownVersion !== undefined && shownVersion === latest.current.version
+      // The first read always happens. Later ones wait while the browser tab is hidden.
       const isWanted = lastStarted === 0 || (!isCurrent && !document.hidden)
-      if (isWanted && inFlight === 0 && performance.now() >= notBefore) void run()
+      if (isWanted && inFlight === 0 && performance.now() >= notBefore) void readNow()
     }
 
-    refresh.current = run
-    const timer = setInterval(check, checkMs)
-    check()
+    refresh.current = readNow
+    const timer = setInterval(readIfDue, checkMs)
+    readIfDue()
 
     return () => {
-      closed.abort()
+      lifetime.abort()
       clearInterval(timer)
     }
   }, [name, intervalMs, delayMs])

@@ -55,7 +55,8 @@ function Grant({ permission }: { readonly permission: Permission }): JSX.Element
   const scope = scopeOf(permission)
   const first = shownKey(bytesOf(key))
   const last = shownKey(bytesOf(end))
-  const keys = {
+  // A permission covers all keys, one key, a prefix, all keys from one on, or a range.
+  const wordingByScope = {
     all: 'all keys',
     key: ['key ', <KeyLink name={key} />],
     prefix: ['prefix ', <KeyLink name={key} isPrefix />],
@@ -65,7 +66,7 @@ function Grant({ permission }: { readonly permission: Permission }): JSX.Element
 
   return (
     <p class="grant">
-      {permType === 'READWRITE' ? 'read and write' : permType.toLowerCase()} {keys[scope]}
+      {permType === 'READWRITE' ? 'read and write' : permType.toLowerCase()} {wordingByScope[scope]}
     </p>
   )
 }

@@ -14,8 +14,10 @@ export function valueText(value: Uint8Array): string | undefined {
   const text = textOf(value)
   if (text === undefined) return undefined
 
-  // Tabs and line breaks are the only control characters that text may contain.
-  return /[^\P{Cc}\t\n\r]/u.test(text) ? undefined : text
+  // Tabs and line breaks are the only control characters that text may contain. The pattern matches any other: a
+  // character that is neither a non-control character (`\P{Cc}`) nor one of those three.
+  const hasControlCharacter = /[^\P{Cc}\t\n\r]/u.test(text)
+  return hasControlCharacter ? undefined : text
 }
 
 /**
@@ -27,8 +29,11 @@ function isCompactJson(text: string): boolean {
 }
 
 /**
- * Compact JSON is pretty-printed for editing, and saved compact again. A text area normalizes line endings to `\n`, so
- * this returns undefined if the original endings could not be restored.
+ * Prepares a value for editing in a text area, so that saving changes nothing but what the user has edited.
+ *
+ * Compact JSON is pretty-printed for editing, and made compact again when it is saved. Line endings need care too,
+ * because a text area turns them all into `\n`. If they are all CRLF, they are converted back. If they are mixed, they
+ * could not be restored, so this returns undefined, and the value cannot be edited.
  */
 export function editable(text: string): EditableText | undefined {
   if (isCompactJson(text)) {
@@ -44,7 +49,10 @@ export function editable(text: string): EditableText | undefined {
   return !shown.includes('\r') && restore(shown) === text ? { text: shown, restore } : undefined
 }
 
-/** Formats a value for display: compact JSON is pretty-printed, and bidirectional controls are escaped. */
+/**
+ * Formats a value for display. Compact JSON is pretty-printed. Unicode's bidirectional controls are escaped, because
+ * they would make the text appear in a different order than it is stored.
+ */
 export function readable(text: string): string {
   const shown = isCompactJson(text) ? prettyJson(text) : text
   return shown.replaceAll(/[\u202a-\u202e\u2066-\u2069]/g, (sign) => `\\u${sign.charCodeAt(0).toString(16)}`)

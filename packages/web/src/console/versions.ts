@@ -8,19 +8,22 @@ interface Versions {
 }
 
 /**
- * Up to `count` versions of a key, from `newest` back to the key's creation. Each is found by reading the key at the
- * revision before the next one was written.
+ * Returns up to `count` versions of a key, from `newest` back toward the key's creation. The API cannot list versions,
+ * so this walks back one at a time: if a version was written at revision 50, reading the key at revision 49 gives the
+ * version before it.
  */
 export async function versionsOf(api: Pick<Api, 'range'>, newest: KeyValue, count: number): Promise<Versions> {
   const versions = [newest]
+  let oldest = newest
+
   // A key's `version` counts its writes, so version 1 is its creation.
-  for (let last = newest; last.version !== '1' && versions.length < count;) {
+  while (oldest.version !== '1' && versions.length < count) {
     try {
-      const { kvs: [older] = [] } = await api.range({ key: last.key, revision: Number(last.mod_revision) - 1 })
+      const { kvs: [older] = [] } = await api.range({ key: oldest.key, revision: Number(oldest.mod_revision) - 1 })
       if (older === undefined) break
 
       versions.push(older)
-      last = older
+      oldest = older
     } catch (error) {
       if (error instanceof Failed && error.message.includes('compacted')) return { versions, isCompacted: true }
       throw error

@@ -27,7 +27,8 @@ export async function save(
   if (await saveOnce(api, key, value, revision)) return true
 
   const { kvs: [kv] = [] } = await api.range({ key })
-  // An earlier attempt may have succeeded although its response was lost.
+  // The key has changed, but perhaps by the user's own earlier attempt, whose response was lost. So if the key already
+  // has the wanted value, the save counts as a success.
   return kv !== undefined && (kv.value ?? '') === value
 }
 
@@ -38,8 +39,9 @@ export interface Outcome {
 }
 
 /**
- * Runs a conditional write, and says whether it was applied, was rejected, or has an unknown outcome. `write` returns
- * false if its condition failed. `done` and `conflict` are the words for the message.
+ * Runs a conditional write, and tells the user whether it was applied, was rejected, or has an unknown outcome. `write`
+ * returns false if its condition failed. `done` is the verb for the message, as in "Saved." or "Not saved: …", and
+ * `conflict` is the reason that is given for a failed condition.
  */
 export async function attempt(
   done: 'saved' | 'deleted' | 'restored',

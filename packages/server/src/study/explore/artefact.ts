@@ -7,7 +7,10 @@ import { checkWritable } from '../../terminal/check-writable.ts'
 // Reads and writes the replay files of `synod explore`, which hold a counterexample. The flag for such a file is
 // `--artefact`, and its parsed form is an `Exploration`.
 
-/** Throws `UsageError` unless the file is new or is a model checker replay file, of any version. */
+/**
+ * Checks that a counterexample may be saved in `file`, and throws `UsageError` if not. An existing file may be
+ * overwritten only if it is an earlier replay file of `synod explore`, in any version of the format.
+ */
 export function checkOutputPath(file: string): void {
   if (existsSync(file) && !isExploration(readText(file)))
     throw new UsageError(

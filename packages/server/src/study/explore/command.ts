@@ -1,12 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
-import {
-  collisionBound,
-  NamesMatter,
-  searching,
-  searchingWithSleepSets,
-  walking,
-  writeExploration,
-} from 'synod/internal/explorer'
+import { NamesMatter, searching, searchingWithSleepSets, walking, writeExploration } from 'synod/internal/explorer'
 import type {
   Chosen,
   Exploration,
@@ -17,39 +10,40 @@ import type {
   SearchReport,
   Space,
 } from 'synod/internal/explorer'
-import { counted, grouped, type AnyDescription } from 'synod/internal/simulator'
+import { grouped, type AnyDescription } from 'synod/internal/simulator'
 import { describedModel, DescribedSpace } from 'synod/internal/lab'
 import { explorableFlp } from 'synod/internal/lab/flp'
 import { exitCodes, UsageError } from '../../base/exit.ts'
 import { Interruption } from '../../terminal/interruption.ts'
-import { printJson, printLine } from '../../terminal/output.ts'
+import { printJson } from '../../terminal/output.ts'
 import { ProgressLine } from '../../terminal/progress-line.ts'
 import { quoted } from '../../base/shell.ts'
-import { goalText } from '../goal-text.ts'
 import { isFile } from '../simulate/protocol-file.ts'
-import { replayHint } from './replay-hint.ts'
 import { checkOutputPath, writeExplorationFile } from './artefact.ts'
 import { exploreFlp } from './flp.ts'
-import { listText } from './help.ts'
-import { chosenBy, modelNamed, spaceOf } from './models.ts'
-import { pathLines, readable } from './readable.ts'
+import { modelListText } from './help.ts'
+import { boundsFromOptions, modelNamed, spaceOf } from './models.ts'
 import { deterministically, recordPath, withDescription } from './own-protocol.ts'
 import { replayExploration } from './replay.ts'
+import { printReport, reportJson, type SearchResult } from './report.ts'
 import type { ExploreOptions } from './settings.ts'
 
-/**
- * The default `--max-states` for a user's own protocol. Nobody has tuned its bounds, and its states may be infinite.
- */
-const ownStatesMax = 1_000_000
-/** If that limit ends the search, these walks sample the runs that were too long for it. */
-const ownWalks = { walks: 10_000, steps: 100 }
+// `synod explore` is the model checker: it visits every state that a model of a protocol can reach.
+//
+// A model (`Explorable`) has bounds, such as the number of crashes, each of which is a flag of the command. The values
+// `chosen` for them determine the `Space` of states to search. The search checks two kinds of properties. An `always`
+// property is an invariant, and is reported if a state violates it. A `sometimes` property is a coverage goal, and is
+// reported if a state reaches it. Both reports are called findings. The path to a violation is a counterexample, which
+// is saved in a replay file (`--artefact`).
+
+/** The default `--max-states` for a user's protocol. Nobody has tuned its bounds, and its states may be infinite. */
+const userProtocolStatesMax = 1_000_000
+/** If that limit ends the search, these random walks sample the runs that were too long for it. */
+const fallbackWalks = { walks: 10_000, steps: 100 }
 
 /**
- * `synod explore`: runs the model checker on a built-in model or on a user's protocol, and prints the result. Without a
- * name, it replays a counterexample or lists the models. Returns the exit code.
- *
- * A model's bounds, such as the number of crashes, determine its `Space` of states. A search reports findings of two
- * kinds: `always` is an invariant that a state violates, and `sometimes` is a coverage goal that a state reaches.
+ * Runs `synod explore`, and returns the exit code. `name` is a built-in model, or the file of a user's protocol.
+ * Without a name, the command replays a counterexample or lists the models.
  */
 export async function explore(name: string | undefined, options: ExploreOptions): Promise<number> {
   if (name === undefined && options.artefact !== undefined) return replayExploration(options.artefact, options)
@@ -59,85 +53,78 @@ export async function explore(name: string | undefined, options: ExploreOptions)
     )
 
   if (name === undefined) {
-    process.stdout.write(listText())
+    process.stdout.write(modelListText())
     return exitCodes.ok
   }
 
   if (name.endsWith('.json'))
     throw new UsageError(`${name} is not a module. To replay it, run: synod explore --artefact ${quoted(name)}`)
-  if (isFile(name)) return withDescription(name, (description) => exploreOwn(name, description, options))
+  if (isFile(name)) return withDescription(name, (description) => exploreUserProtocol(name, description, options))
 
   const model = modelNamed(name)
-  if (model !== explorableFlp) return conclude(await searchModel(model, options), options)
+  if (model !== explorableFlp) return reportResult(await searchModel(model, options), options)
 
+  // The model `flp` does not look for a violation. It constructs the endless run of the FLP impossibility proof.
   if (options.sleepSets === true)
     throw new UsageError('--sleep-sets is not supported for flp, which has its own search')
-  return exploreFlp(chosenBy(model, options), outputPath(model, options), options)
+  return exploreFlp(boundsFromOptions(model, options), checkedOutputPath(model, options), options)
 }
 
 /**
- * Explores a user's protocol. An invariant that remembers earlier states can raise a false alarm in the model checker.
- * The search is then repeated, with that invariant among the `skipped` ones.
+ * Explores a user's protocol. The user may have written an invariant that remembers earlier states of a run. That works
+ * in the simulator, but the model checker shows it one state at a time, so such an invariant can raise a false alarm.
+ * In that case this function starts over, with the invariant's name added to `skipped`.
  */
-async function exploreOwn(
-  module: string,
+async function exploreUserProtocol(
+  protocolFile: string,
   description: AnyDescription,
   options: ExploreOptions,
   skipped: readonly string[] = [],
 ): Promise<number> {
-  const limited = options.order === 'random' ? options : { maxStates: ownStatesMax, ...options }
-  const first = await searchModel(describedModel(description, skipped), limited)
+  // Random walks end by themselves. A systematic search gets a limit, unless the user has given one.
+  const limitedOptions = options.order === 'random' ? options : { maxStates: userProtocolStatesMax, ...options }
+  const mainSearch = await searchModel(describedModel(description, skipped), limitedOptions)
+
   const hasDefaultLimits = options.order === undefined && options.maxStates === undefined
-  const searched = hasDefaultLimits ? await addRandomWalks(first, options) : first
+  const result = hasDefaultLimits ? await addRandomWalks(mainSearch, options) : mainSearch
 
-  const { space, violation } = searched
+  const { space, violation } = result
+  // `DescribedSpace` is the space of a user's protocol.
   if (violation !== undefined && space instanceof DescribedSpace && space.isFalseAlarm(violation))
-    return exploreOwn(module, description, options, [...skipped, violation.property])
+    return exploreUserProtocol(protocolFile, description, options, [...skipped, violation.property])
 
-  return conclude(searched, options, module)
+  return reportResult(result, options, protocolFile)
 }
 
-/** If only the limit of states has ended a search, samples longer runs, and adds their findings. */
-async function addRandomWalks(searched: Searched, { seed = 1 }: ExploreOptions): Promise<Searched> {
-  const { space, report, violation } = searched
-  if (violation !== undefined || report.complete || report.interrupted || report.outOfMemory) return searched
+/** If the search stopped only because of the limit on states, samples longer runs, and adds what they find. */
+async function addRandomWalks(result: SearchResult, { seed = 1 }: ExploreOptions): Promise<SearchResult> {
+  const { space, report, violation } = result
+  if (violation !== undefined || report.complete || report.interrupted || report.outOfMemory) return result
 
-  const { report: walked, interrupted } = await runSearch(walking(space, { ...ownWalks, seed }))
+  const { report: walked, interrupted } = await runSearch(walking(space, { ...fallbackWalks, seed }))
   const knownProperties = new Set(report.findings.map(({ property }) => property))
   const added = walked.findings.filter(({ property }) => !knownProperties.has(property))
 
   return {
-    ...searched,
+    ...result,
     report: { ...report, interrupted, outOfMemory: walked.outOfMemory, findings: [...report.findings, ...added] },
     violation: added.find(({ kind }) => kind === 'always'),
     walked,
   }
 }
 
-/** A search that has ended. */
-interface Searched {
-  readonly model: Explorable
-  /** The value of each bound. */
-  readonly chosen: Chosen
-  readonly space: Space
-  readonly report: SearchReport & { readonly interrupted: boolean }
-  readonly seconds: number
-  readonly violation: Finding | undefined
-  /** The random walks that followed an incomplete search. */
-  readonly walked?: SearchReport
-  /** Where a counterexample is saved. */
-  readonly artefact: string
-}
-
 /** Returns where a counterexample would be saved. Throws `UsageError` now, rather than after a long search. */
-function outputPath({ name }: Explorable, { artefact = `./synod-explore-${name}.json` }: ExploreOptions): string {
+function checkedOutputPath(
+  { name }: Explorable,
+  { artefact = `./synod-explore-${name}.json` }: ExploreOptions,
+): string {
   checkOutputPath(artefact)
   return artefact
 }
 
-async function searchModel(model: Explorable, options: ExploreOptions): Promise<Searched> {
-  const chosen = chosenBy(model, options)
-  const artefact = outputPath(model, options)
+async function searchModel(model: Explorable, options: ExploreOptions): Promise<SearchResult> {
+  const chosen = boundsFromOptions(model, options)
+  const artefact = checkedOutputPath(model, options)
   const space = spaceOf(model, chosen)
 
   const began = performance.now()
@@ -148,33 +135,39 @@ async function searchModel(model: Explorable, options: ExploreOptions): Promise<
   return { model, chosen, space, report: { ...report, interrupted }, seconds, violation, artefact }
 }
 
-/** Prints the result and saves a counterexample. Returns the exit code. `module` is the file of a user's protocol. */
-function conclude(searched: Searched, options: ExploreOptions, module?: string): number {
-  const { model, chosen, space, report, violation, artefact } = searched
+/** Prints the result, saves any counterexample, and returns the exit code. Only a user's protocol has a file. */
+function reportResult(result: SearchResult, options: ExploreOptions, protocolFile?: string): number {
+  const { model, chosen, space, report, violation, artefact } = result
   if (violation !== undefined) {
     const exploration = explorationOf(model.name, chosen, violation)
+    // For a user's protocol, the file also records each step, so that the playground can show it without the code.
     const text = space instanceof DescribedSpace ? recordPath(space, exploration) : writeExploration(exploration)
     writeExplorationFile(artefact, text)
   }
 
-  if (options.json === true) printJson(asJson(searched))
-  else printReport(searched, module)
+  if (options.json === true) printJson(reportJson(result))
+  else printReport(result, protocolFile)
 
   if (violation !== undefined) return exitCodes.failed
   if (report.outOfMemory) return exitCodes.unknown
   return report.interrupted ? exitCodes.interrupted : exitCodes.ok
 }
 
-/** Throws `UsageError` if the model cannot be explored with these options. */
+/**
+ * Chooses the search algorithm: depth first with sleep sets (which skip equivalent orders of independent events), a
+ * plain breadth-first or depth-first search, or random walks. Throws `UsageError` if the options do not fit together.
+ */
 function startSearch(model: string, space: Space, options: ExploreOptions): Searching {
   const { order, maxStates, seed, walks, all = false, sleepSets = false } = options
   const limits = { ...(maxStates !== undefined && { maxStates }), ...(seed !== undefined && { seed }) }
+  // With --all, the search goes on after a violation.
   const stop = all ? 'never' : 'violation'
 
   if (walks !== undefined && order !== 'random') throw new UsageError('--walks requires --order random')
   if (sleepSets) {
     if (order === 'breadth' || order === 'random')
       throw new UsageError(`--sleep-sets searches depth first, so it cannot be combined with --order ${order}`)
+    // `independence` says which of the model's events can be swapped without changing the result.
     if (space.independence === undefined) throw new UsageError(sleepSetsUnsupported(model))
     return searchingWithSleepSets(space, { ...limits, stop })
   }
@@ -192,7 +185,7 @@ function sleepSetsUnsupported(model: string): string {
   )
 }
 
-/** Runs until no state is left or the user stops it, and reports the progress. */
+/** Runs a search until it ends or the user presses Ctrl-C, and shows its progress meanwhile. */
 async function runSearch(search: Searching): Promise<{ readonly report: SearchReport; readonly interrupted: boolean }> {
   const began = performance.now()
   let progress: Progress = { states: 0, depth: 0 }
@@ -201,7 +194,9 @@ async function runSearch(search: Searching): Promise<{ readonly report: SearchRe
 
   try {
     for (;;) {
-      // The argument of `next` tells the search whether to go on. With false, it returns its report so far.
+      // The search is a generator that yields its progress after each batch of states. Passing false to `next` makes
+      // it stop early, and return its report so far. `deterministically` makes clocks and random numbers throw
+      // meanwhile, because a protocol that used them would have outcomes that the search never sees.
       const { done, value } = deterministically(() => search.next(!interruption.happened))
       if (done === true) return { report: value, interrupted: interruption.happened }
       progress = value
@@ -210,6 +205,7 @@ async function runSearch(search: Searching): Promise<{ readonly report: SearchRe
       await setImmediate()
     }
   } catch (error) {
+    // The search throws `NamesMatter` if --symmetry was given, but the protocol's nodes are not interchangeable.
     throw error instanceof NamesMatter ? new UsageError(error.message, { cause: error }) : error
   } finally {
     interruption.release()
@@ -220,118 +216,6 @@ async function runSearch(search: Searching): Promise<{ readonly report: SearchRe
 function progressText({ states, depth }: Progress, seconds: number): string {
   const rate = grouped(Math.round(states / seconds), 0)
   return `${grouped(states, 0)} states, depth ${depth}, ${rate} states/s`
-}
-
-function printReport(searched: Searched, module?: string): void {
-  const { model, chosen, space, report, seconds, violation, artefact, walked } = searched
-
-  printLine([model.name, ...boundFlags(model, chosen)].join(' '))
-  const depth = report.depth > 0 ? `, to a depth of ${report.depth},` : ''
-  printLine(`Checked ${counted(report.states, 'distinct state')}${depth} in ${seconds.toFixed(1)} s.`)
-  if (walked !== undefined)
-    printLine(`Random walks then sampled ${counted(walked.states, 'state')}, to a depth of ${walked.depth}.`)
-
-  // A counterexample is valid whatever the search has left out.
-  if (violation !== undefined) {
-    printViolation(violation)
-    printLine(replayHint(artefact, module))
-    return
-  }
-
-  const reached = report.findings.filter(({ kind }) => kind === 'sometimes').map(({ property }) => property)
-  const omitted = [...(report.complete ? [] : [remainder(report)]), ...space.leftOut()]
-  printList('Reached', reached.map(goalText))
-  printList('Never reached', unreachedGoals(space, report).map(goalText))
-  printList('Not explored', omitted.map(readable))
-
-  printLine('')
-  if (module !== undefined && report.pending > 0)
-    printLine('To finish the search, lower a bound or raise --max-states.')
-  printLine(verdict(report))
-}
-
-/** The flags that repeat a search. They omit the features that are off, unless the default is on. */
-function boundFlags({ parameters }: Explorable, chosen: Chosen): string[] {
-  const relevant = parameters.filter(({ name, fallback }) => chosen[name] !== 0 || fallback !== 0)
-  return relevant.map(({ name }) => `--${name} ${chosen[name]}`)
-}
-
-function printList(heading: string, items: readonly string[]): void {
-  if (items.length === 0) return
-
-  printLine(`\n${heading}:`)
-  for (const item of items) printLine(`  ${item}`)
-}
-
-/** Many readers take the last line for the whole result, so it must not claim more than was searched. */
-function verdict(report: Searched['report']): string {
-  if (report.complete) return 'No violation within these bounds.'
-  return `No violation so far, but the search is incomplete: ${whyIncomplete(report)}.`
-}
-
-function whyIncomplete({ interrupted, outOfMemory, pending }: Searched['report']): string {
-  if (interrupted) return 'interrupted'
-  if (outOfMemory) return 'out of memory'
-  // Only a systematic search leaves states pending. If there are none, the search was by random walks.
-  return pending === 0 ? 'random walks only sample the states' : 'stopped at --max-states'
-}
-
-/** Describes the states that an incomplete search has left out. */
-function remainder({ pending }: SearchReport): string {
-  // Random walks do not count the states that they miss.
-  return pending === 0 ? 'states that the walks did not reach' : `the successors of ${counted(pending, 'state')}`
-}
-
-function printViolation({ property, text, start, path }: Finding): void {
-  const from = start.number === 0 ? '' : `, from initial state ${start.number}`
-  printLine(`\nViolated: ${property}\n  ${readable(text)}\nCounterexample (${counted(path.length, 'event')}${from}):`)
-  if (start.number > 0) printLine(readable(start.state))
-  for (const line of pathLines(path)) printLine(line)
-}
-
-/** Returns the coverage goals that the search never reached. */
-function unreachedGoals(space: Space, { findings }: SearchReport): string[] {
-  const seen = new Set(findings.map(({ property }) => property))
-  return space.properties.filter(({ kind, name }) => kind === 'sometimes' && !seen.has(name)).map(({ name }) => name)
-}
-
-/** The `notExplored` list of the JSON output. Scripts read it, so its wording differs from that of the text report. */
-function notExplored(space: Space, { complete, pending, outOfMemory }: SearchReport): string[] {
-  if (complete) return [...space.leftOut()]
-
-  const what = pending === 0 ? 'whatever the walks did not come to' : `what follows ${pending} states`
-  if (outOfMemory) return [`${what}, for which memory ran out`, ...space.leftOut()]
-  return [pending === 0 ? what : `${what} that were found`, ...space.leftOut()]
-}
-
-function asJson({ model, chosen, space, report, seconds, violation, artefact, walked }: Searched): object {
-  const { states, generated, depth, ends, complete, outOfMemory, pending } = report
-  const findings = report.findings.map(({ property, kind, text, start, path }) => ({
-    property,
-    kind,
-    text,
-    start: start.number,
-    path: path.map(({ event }) => event),
-  }))
-
-  return {
-    model: model.name,
-    bounds: chosen,
-    states,
-    generated,
-    depth,
-    ends,
-    complete,
-    outOfMemory,
-    pending,
-    seconds,
-    findings,
-    statistics: space.statistics(),
-    collisionBound: collisionBound(states),
-    notExplored: notExplored(space, report),
-    ...(walked !== undefined && { randomWalks: { states: walked.states, depth: walked.depth } }),
-    artefact: violation === undefined ? null : artefact,
-  }
 }
 
 function explorationOf(model: string, bounds: Chosen, { property, text, start, path }: Finding): Exploration {

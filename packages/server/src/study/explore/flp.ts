@@ -8,9 +8,14 @@ import { pathLines, readable } from './readable.ts'
 import type { ExploreOptions } from './settings.ts'
 
 /**
- * `synod explore flp`: follows the proof of Fischer, Lynch and Paterson to build a Paxos run that never decides. It
- * prints the proof's steps, and saves the run in the replay file `artefact`. `chosen` has the values of the model's
- * bounds. A configuration is bivalent if it can still lead to both decisions, 0 and 1. See docs/learn/flp.md.
+ * `synod explore flp`: follows the impossibility proof of Fischer, Lynch and Paterson to build a Paxos run that never
+ * decides. Prints the steps of the proof, and saves the run in the replay file `artefact`. `chosen` has the values of
+ * the flags `--participants` and `--steps`.
+ *
+ * In the proof, each participant starts with an input bit, and a configuration is a state of the whole system. A
+ * configuration is bivalent if it can still lead to both decisions, 0 and 1. The run starts in a bivalent configuration
+ * and proceeds in stages. Each stage delivers the message that has waited longest, but first lets other events happen
+ * if that is necessary to stay bivalent. See docs/learn/flp.md.
  */
 export function exploreFlp(
   chosen: Readonly<Record<string, number>>,
@@ -19,11 +24,11 @@ export function exploreFlp(
 ): number {
   const { participants = 3, steps = 1000 } = chosen
   const began = performance.now()
-  const found = exhibitFlp(participants, steps)
+  const proof = exhibitFlp(participants, steps)
   const seconds = (performance.now() - began) / 1000
 
-  const { property, path, inputs } = found
-  // A bound is a number, so the participants' input bits are stored as its binary digits.
+  const { property, path, inputs } = proof
+  // A replay file stores the model's parameters (`bounds`) as numbers, so input bits such as "011" are stored as 3.
   const bounds = { ...chosen, inputs: Number.parseInt(inputs, 2) }
   writeExplorationFile(
     artefact,
@@ -37,27 +42,28 @@ export function exploreFlp(
     }),
   )
 
-  if (json) printJson({ ...found, seconds, artefact })
-  else printFound(found, seconds, artefact)
+  if (json) printJson({ ...proof, seconds, artefact })
+  else printProof(proof, seconds, artefact)
   return exitCodes.ok
 }
 
 /** How many steps of a long run are printed. */
 const stepsShown = 40
 
-function printFound(found: Exhibit, seconds: number, artefact: string): void {
-  const { initial, inputs, witnesses, kept, run, path } = found
+function printProof(proof: Exhibit, seconds: number, artefact: string): void {
+  const { initial, inputs, run, path } = proof
+  const { witnesses: schedulesByDecision, kept: bivalentSteps } = proof
 
   printLine("Lemma 2. The initial configurations, by the participants' input bits:")
   for (const configuration of initial) printLine(`  ${configuration.inputs}  ${configuration.valence}`)
 
   printLine(`\n${inputs} is bivalent. A schedule that decides 0:`)
-  for (const line of pathLines(witnesses['0'])) printLine(line)
+  for (const line of pathLines(schedulesByDecision['0'])) printLine(line)
   printLine('A schedule that decides 1:')
-  for (const line of pathLines(witnesses['1'])) printLine(line)
+  for (const line of pathLines(schedulesByDecision['1'])) printLine(line)
 
   printLine('\nLemma 3. Each pending event, after any events that must come first to keep the configuration bivalent:')
-  for (const { event, before } of kept) printLine(`  ${[...before, event].map(readable).join('; then ')}`)
+  for (const { event, before } of bivalentSteps) printLine(`  ${[...before, event].map(readable).join('; then ')}`)
 
   printLine('\nThe run (--- marks each delivery of the message that had waited longest):')
   // `run.stages` has the number of the step at which each stage ends.

@@ -3,7 +3,7 @@ import type { Explorable } from 'synod/internal/explorer'
 import { table } from '../../terminal/output.ts'
 import { addSettings, integerIn, type Setting } from '../../config/options.ts'
 import { isFile } from '../simulate/protocol-file.ts'
-import { anyFile, boundNames, models } from './models.ts'
+import { userFileModel, boundNames, models } from './models.ts'
 
 const exitCodesText = `Exit codes:
   0    no violation
@@ -28,9 +28,12 @@ which \`synod explore MODEL --help\` describes:`
 const listWidth = 78
 
 /**
- * Completes the command `synod explore` with the models' bounds, such as `--crashes`, and with its help text. The help
- * describes only the bounds of the model that `argv` names. A search accepts the bounds of all models, so that
- * `chosenBy` can explain that one belongs to another model.
+ * Completes the command `synod explore` with a flag for each bound, such as `--crashes`, and with its help text. A
+ * bound limits the search, and each model has its own set of them (its `parameters`). What is added depends on `argv`:
+ * - For a search, the flags of all models. A flag of the wrong model then gets a helpful error later, instead of being
+ *   rejected as unknown.
+ * - For the help of one model, only that model's flags, with their descriptions.
+ * - For the general help, a short list of the flags' names.
  */
 export function addModels(command: Command, argv: readonly string[]): void {
   // `argv` is `node synod explore …` or `node synod help explore …`.
@@ -38,8 +41,10 @@ export function addModels(command: Command, argv: readonly string[]): void {
   if (!wantsHelp) return addAllBounds(command)
 
   const words = argv.slice(3)
-  const model = models.find(({ name }) => words.includes(name)) ?? (words.some(isFile) ? anyFile : undefined)
-  if (model !== undefined) return addOneModel(command, model)
+  // A user's protocol is named by its file, and `userFileModel` has the bounds that all such protocols share.
+  const builtInModel = models.find(({ name }) => words.includes(name))
+  const model = builtInModel ?? (words.some(isFile) ? userFileModel : undefined)
+  if (model !== undefined) return addHelpForModel(command, model)
 
   const sections = [`${modelsHint}\n${boundsText(command)}`, exitCodesText, examplesText(examples)]
   command.addHelpText('after', `\n${sections.join('\n\n')}`)
@@ -54,14 +59,16 @@ function boundsText(command: Command): string {
 
 function addAllBounds(command: Command): void {
   const settings = [...boundNames].map((bound) => {
-    const withBound = [...models, anyFile].filter(({ parameters }) => parameters.some(({ name }) => name === bound))
+    const withBound = [...models, userFileModel].filter(({ parameters }) =>
+      parameters.some(({ name }) => name === bound),
+    )
     // Shell completion shows this description.
     return boundSetting(bound, `Bound for ${withBound.map(({ name }) => name).join(', ')}`)
   })
   addSettings(command, settings)
 }
 
-function addOneModel(command: Command, { name, description, parameters }: Explorable): void {
+function addHelpForModel(command: Command, { name, description, parameters }: Explorable): void {
   const settings = parameters.map((bound) =>
     boundSetting(
       bound.name,
@@ -76,6 +83,7 @@ function addOneModel(command: Command, { name, description, parameters }: Explor
     .addHelpText('after', `\n${exitCodesText}\n\n${examplesText([name, ...modelExamples])}`)
 }
 
+/** The flag for a bound. It accepts a wide range, because the model's own range is checked once the model is known. */
 function boundSetting(name: string, description: string): Setting {
   return { flag: `--${name}`, argument: 'number', parse: integerIn(0, 9999), description, environment: false }
 }
@@ -85,7 +93,7 @@ function examplesText(lines: readonly string[]): string {
 }
 
 /** Lists the models, one per line. */
-export function listText(): string {
-  const rows = [...models, anyFile].map(({ name, description }) => [name, description])
+export function modelListText(): string {
+  const rows = [...models, userFileModel].map(({ name, description }) => [name, description])
   return `${table(rows)}\n\nRun \`synod explore MODEL\` to check one, and add --help to see its bounds.\n`
 }

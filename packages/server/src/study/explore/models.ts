@@ -6,14 +6,18 @@ import { UsageError } from '../../base/exit.ts'
 import { closest } from '../../base/suggestions.ts'
 import type { ExploreOptions } from './settings.ts'
 
-// The models that `synod explore` can check. A model's parameters are its bounds, such as the number of crashes, and
-// each of them is a flag. Given a value for each, the model creates the space of states to search.
+// The models that `synod explore` can check. A model (`Explorable`) has `parameters`, also called bounds, such as the
+// number of crashes. Each bound is a flag of the command. Given a value for each bound (`Chosen`), the model creates
+// the `Space` of states to search.
 
 /** All models that can be checked, with Synod's own protocols first. */
 export const models: readonly Explorable[] = [...ownModels, explorableFlp, ...catalogue]
 
-/** Stands for any user's protocol in the help and in the list of flags. */
-export const anyFile: Explorable = describedModel({
+/**
+ * A placeholder for a user's protocol. All such protocols have the same bounds, so the help can list their flags
+ * without loading a file. The placeholder is never searched, so it never has to `make` a node.
+ */
+export const userFileModel: Explorable = describedModel({
   name: 'FILE',
   make: () => {
     throw new TypeError('FILE is only a placeholder')
@@ -22,15 +26,16 @@ export const anyFile: Explorable = describedModel({
 
 /** The names of all models' bounds. */
 export const boundNames: ReadonlySet<string> = new Set(
-  [...models, anyFile].flatMap(({ parameters }) => parameters.map(({ name }) => name)),
+  [...models, userFileModel].flatMap(({ parameters }) => parameters.map(({ name }) => name)),
 )
 
-/** Throws `UsageError` if these bounds do not fit together. */
+/** Creates a model's space of states. Throws `UsageError` if these bounds do not fit together. */
 export function spaceOf(model: Explorable, bounds: Chosen): Space {
   try {
-    // Some bounds conflict only when the initial states are built, so build them once. That changes a space, so the
-    // search gets a new one.
-    model.space(bounds).starts(() => {})
+    // Some conflicts between bounds show only when the initial states are built, so build them once as a trial. That
+    // modifies the space, so the caller gets a fresh one.
+    const trialSpace = model.space(bounds)
+    trialSpace.starts(() => {})
     return model.space(bounds)
   } catch (error) {
     if (!(error instanceof AssertionFailed)) throw error
@@ -49,8 +54,11 @@ export function modelNamed(name: string): Explorable {
   throw new UsageError(`unknown model ${name}: ${hint}`)
 }
 
-/** The given bounds, and the defaults of all others. Throws `UsageError` for bounds that the model does not have. */
-export function chosenBy(model: Explorable, options: ExploreOptions): Chosen {
+/**
+ * Returns the value of each of the model's bounds: the flag's value if it was given, and otherwise the default
+ * (`fallback`). Throws `UsageError` for a value out of range, and for a flag that belongs to another model.
+ */
+export function boundsFromOptions(model: Explorable, options: ExploreOptions): Chosen {
   const given = [...boundNames].filter((name) => options[camelCased(name)] !== undefined)
   const modelFlags = model.parameters.map(({ name }) => `--${name}`)
   const unknown = given.find((name) => !modelFlags.includes(`--${name}`))
@@ -66,7 +74,7 @@ export function chosenBy(model: Explorable, options: ExploreOptions): Chosen {
   )
 }
 
-/** The key under which commander stores an option. */
+/** Converts `max-term` to `maxTerm`, the key under which the command line parser stores that option. */
 function camelCased(name: string): string {
   return name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
 }

@@ -8,27 +8,34 @@ import { StepTape } from '../play/step-tape.ts'
 import { subjectOfFile } from '../simulate/protocol-file.ts'
 import { readable } from './readable.ts'
 
-// Lets `synod explore` and `synod play` run a protocol from a user's file, whose `subject` is the result of
-// `describeProtocol`.
+// Lets `synod explore` and `synod play` run a protocol from a user's file. The user passes a description of the
+// protocol to `describeProtocol`, and exports the result as `subject`. The model checker builds its model from that
+// description.
 
-/** Loads a user's protocol and passes it to `use`. Throws `UsageError` if the model checker cannot run it. */
+/**
+ * Loads the description of a user's protocol, and passes it to `use`. If the protocol turns out to be unfit for the
+ * model checker, also while `use` runs, this throws a `UsageError` that names the file.
+ */
 export async function withDescription<Result>(
-  module: string,
+  protocolFile: string,
   use: (description: AnyDescription) => Result | Promise<Result>,
 ): Promise<Result> {
-  const description = descriptionOf(await subjectOfFile(module))
+  const description = descriptionOf(await subjectOfFile(protocolFile))
   if (description === undefined)
-    throw new UsageError(`${module} cannot be explored: \`subject\` must be the unchanged result of describeProtocol`)
+    throw new UsageError(
+      `${protocolFile} cannot be explored: \`subject\` must be the unchanged result of describeProtocol`,
+    )
 
   try {
     return await use(description)
   } catch (cause) {
     if (cause instanceof CommandError) throw cause
 
-    // Any other error comes from the user's code outside the handlers, so its stack says where.
+    // `NotExplorable` is the model checker's own refusal, and its message says enough. Any other error was thrown by
+    // the user's code, so add the first frame of the stack, which shows the user where.
     const isFromUserCode = isError(cause) && !(cause instanceof NotExplorable)
     const messageAndFrame = isFromUserCode ? cause.stack?.split('\n', 2).join('\n') : undefined
-    throw new UsageError(`${module} cannot be explored: ${messageAndFrame ?? messageOf(cause)}`, { cause })
+    throw new UsageError(`${protocolFile} cannot be explored: ${messageAndFrame ?? messageOf(cause)}`, { cause })
   }
 }
 
@@ -45,8 +52,16 @@ export function deterministically<Result>(run: () => Result): Result {
   }
 }
 
-/** The model in which a counterexample can be replayed. Throws `UsageError` if it comes from another model. */
-export function modelFor(file: string, { model: name, bounds }: Exploration, description: AnyDescription): Explorable {
+/**
+ * Returns the model in which the counterexample from the replay file `file` can be replayed. Throws `UsageError` unless
+ * the file's model name and bounds (the limits of the search) fit the user's protocol.
+ */
+export function modelForReplay(
+  file: string,
+  { model: name, bounds }: Exploration,
+  description: AnyDescription,
+): Explorable {
+  // `synod exercise` saves its scripted runs in the same format, but without bounds.
   if (Object.keys(bounds).length === 0)
     throw new UsageError(`${file} records a scripted run, which can only be viewed: pass it alone to synod play`)
   if (name !== description.name)
@@ -70,36 +85,46 @@ export function recordPath(space: DescribedSpace, exploration: Exploration): str
   const { model, start, path, property } = exploration
   const tape = new StepTape(model)
 
-  // Each message in flight, with the function that records its arrival.
-  let inFlight = new Map<Envelope<unknown>, () => void>()
+  // Maps each message in flight to the function that records its arrival on the tape.
+  let arrivalRecorders = new Map<Envelope<unknown>, () => void>()
 
+  // Records each node of a state, and the messages that are new in it. The model checker encodes a state as integers.
   const recordState = (state: Int32Array): void => {
     for (const node of space.participants(state)) tape.node(node.id, node.up ? node : undefined)
 
-    const earlier = inFlight
-    inFlight = new Map()
+    const previousRecorders = arrivalRecorders
+    arrivalRecorders = new Map()
     for (const envelope of space.scene(state).messages) {
       const { from, to, message } = envelope
-      if (from !== to) inFlight.set(envelope, earlier.get(envelope) ?? tape.sent(from, to, message))
+      // A node's messages to itself are not recorded.
+      if (from === to) continue
+
+      const recordArrival = previousRecorders.get(envelope) ?? tape.sent(from, to, message)
+      arrivalRecorders.set(envelope, recordArrival)
     }
   }
 
-  // An empty path gives the initial state.
+  // Replaying an empty path gives the initial state.
   const { state: initial } = replay(space, start, [])
   if (initial === undefined) throw new UsageError(`${model} no longer has initial state ${start}`)
   recordState(initial)
 
-  const { state: final = initial, at: stoppedAt } = replay(space, start, path, (next, event) => {
+  const { state: final = initial, at: stoppedAt } = replay(space, start, path, (nextState, event) => {
     const { text, delivery } = space.happening(event)
     tape.step(readable(text))
-    if (delivery !== undefined) inFlight.get(delivery.envelope)?.()
-    recordState(next)
+    if (delivery !== undefined) {
+      const recordArrival = arrivalRecorders.get(delivery.envelope)
+      recordArrival?.()
+    }
+    recordState(nextState)
   })
+
+  // If the protocol has changed since the path was found, the replay may stop early, at this index of the path.
   if (typeof stoppedAt === 'number')
     tape.step(`This event is no longer possible: ${readable(path[stoppedAt]?.event ?? '')}`)
 
-  // `judge` takes a set of properties, with one bit for each, and returns those that the state violates.
-  const index = space.properties.findIndex(({ name }) => name === property)
-  const isViolated = index >= 0 && space.judge(final, 1 << index) !== 0
+  // `judge` takes a bit mask of the properties to check, and returns the mask of those that the state violates.
+  const propertyIndex = space.properties.findIndex(({ name }) => name === property)
+  const isViolated = propertyIndex >= 0 && space.judge(final, 1 << propertyIndex) !== 0
   return tape.file(exploration, isViolated)
 }

@@ -1,10 +1,10 @@
 import { isInstance } from 'synod/internal/core'
 import { valueText } from 'synod/internal/simulator'
 
-/**
- * Phrases of the model checker, with their wording for people. Replay files identify events by their text, and scripts
- * read `--json`, so both keep the original.
- */
+// Rewrites the model checker's descriptions of events, states and search limits for people to read. The model checker's
+// own wording cannot change, because replay files identify events by their text, and scripts read it from `--json`.
+
+/** Each phrase of the model checker, with its replacement. They are applied in this order. */
 const phrases: readonly (readonly [RegExp, string])[] = [
   [/, and not for the last time$/, ', and a duplicate stays in flight'],
   [/: what was written is durable$/, ': the disk sync completes'],
@@ -31,11 +31,15 @@ const phrases: readonly (readonly [RegExp, string])[] = [
   [/ or 1 rounds\b/, ' or 1 round'],
 ]
 
+// The model checker prints objects in an encoding that is almost JSON. The two patterns below find tokens in it. Both
+// also match whole strings, so that a character inside a string is never mistaken for a token.
 const stringToken = /"(?:[^"\\]|\\.)*"/.source
-/** Matches strings too, so that the braces inside them are skipped. */
-const brackets = new RegExp(`${stringToken}|[{}]`, 'g')
-/** The model checker's encoding is JSON, except for byte arrays (`<1 2>`), `-` for undefined, and non-finite numbers. */
-const notJson = new RegExp(`${stringToken}|<([\\d ]*)>|Infinity|NaN|-(?![\\dI])`, 'g')
+const stringOrBrace = new RegExp(`${stringToken}|[{}]`, 'g')
+/**
+ * The tokens that JSON lacks: a byte array such as `<1 2>`, `Infinity`, `NaN`, and `-` for undefined. A minus sign that
+ * is followed by a digit or by `Infinity` belongs to a number, and is not matched.
+ */
+const stringOrNonJson = new RegExp(`${stringToken}|<([\\d ]*)>|Infinity|NaN|-(?![\\dI])`, 'g')
 
 /** Rewrites the text of an event, a state or a limit for people. Encoded objects become `name=value` pairs. */
 export function readable(text: string): string {
@@ -52,32 +56,36 @@ export function pathLines(path: readonly { readonly event: string }[]): string[]
 /** Replaces each outermost `{…}` in a line with `name=value` pairs. */
 function rewriteObjects(line: string): string {
   let result = ''
-  // The position in `line` up to which `result` is complete.
-  let copied = 0
+  // The part of `line` before this position has been added to `result`.
+  let position = 0
   let depth = 0
 
-  for (const { 0: token, index } of line.matchAll(brackets)) {
+  for (const match of line.matchAll(stringOrBrace)) {
+    const [token] = match
     if (token === '{') {
+      if (depth === 0) {
+        // An outermost object begins. Copy the plain text before it.
+        result += line.slice(position, match.index)
+        position = match.index
+      }
       depth++
-      if (depth > 1) continue
-
-      result += line.slice(copied, index)
-      copied = index
     } else if (token === '}' && depth > 0) {
       depth--
-      if (depth > 0) continue
-
-      result += objectText(line.slice(copied, index + 1))
-      copied = index + 1
+      if (depth === 0) {
+        // That object ends here.
+        result += objectText(line.slice(position, match.index + 1))
+        position = match.index + 1
+      }
     }
   }
 
-  return result + line.slice(copied)
+  return result + line.slice(position)
 }
 
-/** Formats one encoded object, by turning it into JSON first. `reviveBytes` then restores its byte arrays. */
+/** Formats one encoded object as `name=value` pairs. To parse it, the tokens that JSON lacks are replaced first. */
 function objectText(encoded: string): string {
-  const json = encoded.replaceAll(notJson, (token, bytes: string | undefined) => {
+  const json = encoded.replaceAll(stringOrNonJson, (token, bytes: string | undefined) => {
+    // A byte array is wrapped in a marker object, which `reviveBytes` turns into a Uint8Array.
     if (bytes !== undefined) return `{"<bytes>":[${bytes.replaceAll(' ', ',')}]}`
     if (token === '-') return 'null'
     // JSON has no infinity, but this number is parsed as one.

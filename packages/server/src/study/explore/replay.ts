@@ -5,7 +5,7 @@ import { invocation, quoted } from '../../base/shell.ts'
 import { readText } from '../../base/input.ts'
 import { stepTapeIn } from '../play/tape-format.ts'
 import { explorationIn } from './artefact.ts'
-import { modelFor, withDescription } from './own-protocol.ts'
+import { modelForReplay, withDescription } from './own-protocol.ts'
 import { modelNamed, spaceOf } from './models.ts'
 import { pathLines, readable } from './readable.ts'
 
@@ -17,15 +17,19 @@ interface ReplayOutput {
 }
 
 /** How a replay ended: in a final state, or at the first step that is no longer possible. */
-interface Ending {
+interface ReplayResult {
   /** The index of that step, or `start` if the initial state no longer exists. Undefined if all steps were possible. */
   readonly stopsAt?: number | 'start'
   readonly state?: string
   /** Describes the violation, if the final state still has it. */
-  readonly broken?: string
+  readonly violation?: string
 }
 
-/** `synod explore --artefact`: replays a counterexample against the current code. Returns the exit code. */
+/**
+ * `synod explore --artefact`: replays a counterexample against the current code, and returns the exit code. The replay
+ * file holds an `Exploration`: the name of a model, the bounds of the search, the violated property, and the path of
+ * events that led to the violation. `options.protocol` is the source file of a user's protocol, if the model is one.
+ */
 export async function replayExploration(
   file: string,
   options: ReplayOutput & { readonly protocol?: string | undefined },
@@ -35,47 +39,51 @@ export async function replayExploration(
   const { protocol } = options
   if (protocol !== undefined)
     return withDescription(protocol, (description) =>
-      replayIn(modelFor(file, exploration, description), exploration, options),
+      replayAndPrint(modelForReplay(file, exploration, description), exploration, options),
     )
 
-  // Only the runs of a user's protocol have a recording, which `stepTapeIn` looks for.
+  // The replay file of a user's protocol includes a recording of the steps (a tape). That of a built-in model does not.
   const isBuiltIn = stepTapeIn(file, text) === undefined
-  if (isBuiltIn) return replayIn(modelNamed(exploration.model), exploration, options)
+  if (isBuiltIn) return replayAndPrint(modelNamed(exploration.model), exploration, options)
 
   throw new UsageError(
     `${file} is a run of your own protocol. Pass its file: ${invocation()} explore --artefact ${quoted(file)} --protocol ./protocol.ts`,
   )
 }
 
-function replayIn(model: Explorable, exploration: Exploration, { json = false, quiet = false }: ReplayOutput): number {
-  const ending = replayPath(model, exploration)
-  if (json) printJson(asJson(exploration, ending))
-  else printReplay(exploration, ending, quiet)
-  return ending.broken === undefined ? exitCodes.ok : exitCodes.failed
+function replayAndPrint(
+  model: Explorable,
+  exploration: Exploration,
+  { json = false, quiet = false }: ReplayOutput,
+): number {
+  const result = replayPath(model, exploration)
+  if (json) printJson(asJson(exploration, result))
+  else printReplay(exploration, result, quiet)
+  return result.violation === undefined ? exitCodes.ok : exitCodes.failed
 }
 
-function replayPath(explorable: Explorable, { model, bounds, property, start, path }: Exploration): Ending {
+function replayPath(explorable: Explorable, { model, bounds, property, start, path }: Exploration): ReplayResult {
   const space = spaceOf(explorable, bounds)
-  const index = space.properties.findIndex(({ name }) => name === property)
-  if (index < 0) throw new UsageError(`${model} has no property "${property}"`)
+  const propertyIndex = space.properties.findIndex(({ name }) => name === property)
+  if (propertyIndex < 0) throw new UsageError(`${model} has no property "${property}"`)
 
   const { state, at } = replay(space, start, path)
   if (at !== undefined) return { stopsAt: at }
 
-  // `judge` takes a set of properties, with one bit for each, and returns those that the state violates.
-  const isBroken = space.judge(state, 1 << index) !== 0
+  // `judge` takes a bit mask of the properties to check, and returns the mask of those that the state violates.
+  const isViolated = space.judge(state, 1 << propertyIndex) !== 0
   const stateText = space.stateText(state)
-  return isBroken ? { state: stateText, broken: space.finding(state, index) } : { state: stateText }
+  return isViolated ? { state: stateText, violation: space.finding(state, propertyIndex) } : { state: stateText }
 }
 
-function asJson({ model, bounds, property, start, path }: Exploration, { stopsAt, state, broken }: Ending): object {
+function asJson({ model, bounds, property, start, path }: Exploration, result: ReplayResult): object {
   const events = path.map(({ event }) => event)
-  const ending = { stopsAt: stopsAt ?? null, state: state ?? null, broken: broken ?? null }
-  return { model, bounds, property, start, path: events, ...ending }
+  const { stopsAt = null, state = null, violation = null } = result
+  return { model, bounds, property, start, path: events, stopsAt, state, broken: violation }
 }
 
-function printReplay({ model, property, start, path }: Exploration, ending: Ending, quiet: boolean): void {
-  const { stopsAt, state, broken } = ending
+function printReplay({ model, property, start, path }: Exploration, result: ReplayResult, quiet: boolean): void {
+  const { stopsAt, state, violation } = result
   if (stopsAt === 'start') {
     printLine(`${model} no longer has initial state ${start}`)
     return
@@ -91,5 +99,7 @@ function printReplay({ model, property, start, path }: Exploration, ending: Endi
   }
 
   printLine(`\nFinal state:\n${readable(state ?? '')}\n`)
-  printLine(broken === undefined ? `No longer violated: ${property}` : `Violated: ${property}\n  ${readable(broken)}`)
+  printLine(
+    violation === undefined ? `No longer violated: ${property}` : `Violated: ${property}\n  ${readable(violation)}`,
+  )
 }

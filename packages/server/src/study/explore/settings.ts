@@ -18,7 +18,10 @@ export interface ExploreOptions {
 
 const integerMax = 2 ** 31 - 1
 
-/** The flags common to all models. `help.ts` adds each model's bounds. None of them has an environment variable. */
+/**
+ * The flags that all models have in common. `help.ts` adds the flags for each model's own bounds. Unlike the settings
+ * of other commands, none of these is read from an environment variable (`environment: false`, at the end).
+ */
 export const exploreSettings: readonly Setting[] = [
   {
     flag: '--order',

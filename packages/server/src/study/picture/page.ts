@@ -1,21 +1,27 @@
 /**
- * The script of the timeline that `synod check --html` writes. It runs inside the page and imports nothing. Its input
- * is JSON embedded in the page. Text from a history is always inserted as text nodes, never as markup.
+ * The script of the interactive timeline that `synod check --html` writes. It runs inside the page, imports nothing,
+ * and reads its input from JSON that is embedded in the page. Text from a history is always inserted as text nodes,
+ * never as markup.
  *
- * Each client has a lane, and each operation ("call") is a box from its start to its end. A partial linearization is a
- * valid order of some of the operations. Pointing at a box draws the longest one that contains it, as a line (the
- * "route"), and a click pins it.
+ * A history lists the operations ("calls") that clients made. It is linearizable if the calls can be put in one valid
+ * order. The history is divided into partitions that are checked separately, such as one for each key. If the check
+ * fails, one call has the mark `blocked`, because it cannot be placed in any order, and the calls that prove this have
+ * the mark `window`.
  *
- * A partition is a part of the history that is checked on its own, such as one key. If the history is not linearizable,
- * one call has the mark `blocked`, because it cannot be placed in any order. Calls with the mark `window` prove that.
+ * The timeline gives each client a horizontal lane, and draws each call as a box from its start to its end. When the
+ * user points at a box, a line (the "route") shows the longest partial linearization that contains the call: a valid
+ * order of some of the calls. A click pins the call, so that its route stays while the pointer moves on.
+ *
+ * Throughout, a call is identified by its index in `drawing.calls`.
  */
-import type { Drawing, DrawnCall, Partial } from 'synod/internal/history'
+import type { Drawing, DrawnCall, Partial as PartialLinearization } from 'synod/internal/history'
 
 /** One history of the page. */
 export interface Picture {
   readonly heading: string
   /** The verdict as text. */
   readonly text: string
+  /** The verdict as a code, such as `not-linearizable`. It is also used as a CSS class. */
   readonly outcome: string
   readonly drawing: Drawing
 }
@@ -28,15 +34,15 @@ const overscan = 400
 /** The width of a column in pixels, at each zoom level. */
 const columnWidths = [6, 10, 16, 26, 42, 68]
 
-/** Symbols, so that color is not the only cue. */
+/** The symbols for a call's mark or outcome, so that color is not the only cue. */
 const signs: Readonly<Record<string, string>> = { blocked: '✗', window: '!', unknown: '?', rejected: '∅' }
 
 /** Where an operation is drawn. */
 interface Box {
   /** The index in `drawing.calls`. */
   readonly call: number
-  /** The row among the lanes that are shown. */
-  readonly lane: number
+  /** The row on the screen, from 0. Lanes without a call in the shown partition get no row. */
+  readonly row: number
   readonly left: number
   readonly right: number
 }
@@ -45,263 +51,282 @@ interface Box {
 class Chart {
   private readonly drawing: Drawing
   private readonly scroller: HTMLElement
-  private readonly names: HTMLElement
+  private readonly clientNames: HTMLElement
   private readonly svg: SVGSVGElement
   private readonly backdrop: SVGGElement
   private readonly boxLayer: SVGGElement
   private readonly route: SVGGElement
   /** The panel with the details of an operation. */
-  private readonly tip: HTMLElement
+  private readonly detailsPanel: HTMLElement
   /** The boxes that are currently drawn, by call. */
-  private readonly elements = new Map<number, SVGGElement>()
+  private readonly drawnBoxes = new Map<number, SVGGElement>()
+  /** The position of every call in the shown partition, whether it is in view or not. */
   private boxes: Box[] = []
+  /** The lane that each row shows, as an index into `drawing.lanes`. */
   private shownLanes: number[] = []
   /** The partition that is shown, or undefined for all of them. */
   private partition: string | undefined
   /** An index into `columnWidths`. */
   private zoom: number
   /** The call with the keyboard focus. */
-  private current: number | undefined
+  private focusedCall: number | undefined
   /** The call whose details stay on display while the pointer moves. */
-  private pinned: number | undefined
+  private pinnedCall: number | undefined
   /** The call whose details are on display. */
-  private pointed: number | undefined
+  private detailedCall: number | undefined
   /** The calls of the displayed partial linearization. */
-  private placed: ReadonlySet<number> = new Set()
+  private callsOnRoute: ReadonlySet<number> = new Set()
 
   constructor(section: HTMLElement, drawing: Drawing) {
     this.drawing = drawing
+    // A long history starts with narrower columns.
     this.zoom = drawing.calls.length > 200 ? 2 : 3
 
-    this.scroller = child(section, 'div', 'chart')
-    this.names = child(this.scroller, 'div', 'names')
-    this.svg = svgChild(this.scroller, 'svg')
+    this.scroller = appendElement(section, 'div', 'chart')
+    this.clientNames = appendElement(this.scroller, 'div', 'names')
+    this.svg = appendSvg(this.scroller, 'svg')
     this.svg.setAttribute('role', 'group')
     this.svg.setAttribute('aria-label', 'Operations, one lane per client. Arrow keys move, Enter pins, Escape unpins.')
 
-    this.backdrop = svgChild(this.svg, 'g')
-    this.boxLayer = svgChild(this.svg, 'g')
-    this.route = svgChild(this.svg, 'g', { class: 'route', 'aria-hidden': 'true' })
+    this.backdrop = appendSvg(this.svg, 'g')
+    this.boxLayer = appendSvg(this.svg, 'g')
+    this.route = appendSvg(this.svg, 'g', { class: 'route', 'aria-hidden': 'true' })
 
-    this.tip = child(section, 'div', 'tip')
-    this.tip.setAttribute('role', 'status')
+    this.detailsPanel = appendElement(section, 'div', 'tip')
+    this.detailsPanel.setAttribute('role', 'status')
 
-    this.scroller.addEventListener('scroll', () => requestAnimationFrame(() => this.render()))
+    this.scroller.addEventListener('scroll', () => requestAnimationFrame(() => this.drawVisibleBoxes()))
     this.svg.addEventListener('keydown', (event) => this.onKey(event))
-    new ResizeObserver(() => this.render()).observe(this.scroller)
+    new ResizeObserver(() => this.drawVisibleBoxes()).observe(this.scroller)
   }
 
   /** Lays out one partition, or all of them. */
   show(partition: string | undefined): void {
     this.partition = partition
-    this.pinned = undefined
+    this.pinnedCall = undefined
     this.layOut()
 
-    const blocked = this.boxes.find(({ call }) => this.call(call).mark === 'blocked')
-    this.current = (blocked ?? this.boxes[0])?.call
-    this.point(blocked?.call)
+    const blocked = this.boxes.find(({ call }) => this.callById(call).mark === 'blocked')
+    this.focusedCall = (blocked ?? this.boxes[0])?.call
+    this.showDetails(blocked?.call)
 
     if (blocked !== undefined) {
       this.scroller.scrollLeft = blocked.left - this.visibleWidth / 2
-      this.scroller.scrollTop = middleOf(blocked.lane) - this.scroller.clientHeight / 2
+      this.scroller.scrollTop = centerYOf(blocked.row) - this.scroller.clientHeight / 2
     }
-    this.render()
+    this.drawVisibleBoxes()
   }
 
   /** Scrolls the focused operation to where nothing covers it. */
   reveal(): void {
-    this.elements.get(this.current ?? -1)?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
+    this.focusedElement?.scrollIntoView({ block: 'nearest', inline: 'nearest' })
   }
 
   zoomBy(steps: number): void {
     this.zoom = Math.min(columnWidths.length - 1, Math.max(0, this.zoom + steps))
 
-    const middle = (this.scroller.scrollLeft + this.visibleWidth / 2) / Math.max(1, this.width)
+    // Keep the same part of the history in the middle of the view.
+    const centerShare = (this.scroller.scrollLeft + this.visibleWidth / 2) / Math.max(1, this.width)
     this.layOut()
-    this.scroller.scrollLeft = middle * this.width - this.visibleWidth / 2
-    this.point(this.pinned)
-    this.render()
+    this.scroller.scrollLeft = centerShare * this.width - this.visibleWidth / 2
+    this.showDetails(this.pinnedCall)
+    this.drawVisibleBoxes()
+  }
+
+  private get focusedElement(): SVGGElement | undefined {
+    return this.focusedCall === undefined ? undefined : this.drawnBoxes.get(this.focusedCall)
   }
 
   /** The chart's visible width, excluding the client names. */
   private get visibleWidth(): number {
-    return Math.max(40, this.scroller.clientWidth - this.names.offsetWidth)
+    return Math.max(40, this.scroller.clientWidth - this.clientNames.offsetWidth)
   }
 
   private get width(): number {
     return Number(this.svg.getAttribute('width'))
   }
 
-  private call(id: number): DrawnCall {
+  private callById(id: number): DrawnCall {
     const call = this.drawing.calls[id]
     if (call === undefined) throw new RangeError(`there is no operation ${id}`)
     return call
   }
 
   /**
-   * Computes the boxes. The horizontal axis shows only the order of the instants at which operations begin or end. Each
-   * instant has one column, or several if operations of one client meet there.
+   * Computes the position of every box. The horizontal axis is not to scale: it shows only the order of the instants at
+   * which calls begin or end. An instant normally gets one column. But if one call of a client ends at the instant at
+   * which its next call begins, the two boxes would overlap, so that instant gets a column for each of them.
    */
   private layOut(): void {
-    const shown = this.drawing.calls.flatMap((call, id) =>
+    const shownCalls = this.drawing.calls.flatMap((call, id) =>
       this.partition === undefined || call.partition === this.partition ? [id] : [],
     )
     const columnWidth = columnWidths[this.zoom] ?? 16
-    const meetings = this.meetings(shown)
+    const callsAt = this.callsByInstantAndLane(shownCalls)
 
-    // Give each instant as many columns as its busiest lane needs.
-    const places = new Map<number, { readonly left: number; readonly columns: number }>()
-    let end = marginLeft
-    for (const [instant, lanes] of [...meetings].toSorted(([a], [b]) => a - b)) {
-      const columns = Math.max(...[...lanes.values()].map(({ length }) => length))
-      places.set(instant, { left: end, columns })
-      end += columnWidth * columns
+    // From left to right, give each instant as many columns as its busiest lane needs.
+    const slots = new Map<number, { readonly left: number; readonly columns: number }>()
+    let nextLeft = marginLeft
+    for (const [instant, callsByLane] of [...callsAt].toSorted(([a], [b]) => a - b)) {
+      const columns = Math.max(...[...callsByLane.values()].map(({ length }) => length))
+      slots.set(instant, { left: nextLeft, columns })
+      nextLeft += columnWidth * columns
     }
-    end += columnWidth + 24
 
-    this.shownLanes = [...new Set(shown.map((id) => this.call(id).lane))].toSorted((a, b) => this.compareLanes(a, b))
-    const rows = new Map(this.shownLanes.map((lane, row) => [lane, row]))
+    // A call with an unknown outcome never ends, so its box extends beyond the last instant, up to here.
+    const openEnd = nextLeft + columnWidth + 24
 
-    this.boxes = shown.map((id) => {
-      const { from, to, lane } = this.call(id)
+    const lanes = new Set(shownCalls.map((id) => this.callById(id).lane))
+    this.shownLanes = [...lanes].toSorted((a, b) => this.compareLanes(a, b))
+    const rowOfLane = new Map(this.shownLanes.map((lane, row) => [lane, row]))
 
-      /** The first or the last column of this operation at an instant. */
-      const edge = (instant: number, side: 'first' | 'last'): number => {
-        const { left, columns } = places.get(instant) ?? { left: marginLeft, columns: 1 }
-        const neighbors = meetings.get(instant)?.get(lane) ?? []
-        const fillsRest = side === 'last' && neighbors.at(-1) === id
-        return left + columnWidth * (fillsRest ? columns - 1 : neighbors.indexOf(id))
+    this.boxes = shownCalls.map((id) => {
+      const { from, to, lane } = this.callById(id)
+
+      // Returns the x coordinate of the column in which this call starts or ends. The calls of one lane take an
+      // instant's columns in order. If the last of them ends there, it stretches over any columns that are left.
+      const columnLeft = (instant: number, edge: 'start' | 'end'): number => {
+        const { left, columns } = slots.get(instant) ?? { left: marginLeft, columns: 1 }
+        const callsInLane = callsAt.get(instant)?.get(lane) ?? []
+        const stretches = edge === 'end' && callsInLane.at(-1) === id
+        const column = stretches ? columns - 1 : callsInLane.indexOf(id)
+        return left + columnWidth * column
       }
 
-      const left = edge(from, 'first')
-      const right = to === undefined ? end : edge(to, 'last') + columnWidth * 0.7
-      return { call: id, lane: rows.get(lane) ?? 0, left, right }
+      // A box fills only part of its last column, which leaves a gap before the next box.
+      const left = columnLeft(from, 'start')
+      const right = to === undefined ? openEnd : columnLeft(to, 'end') + columnWidth * 0.7
+      return { call: id, row: rowOfLane.get(lane) ?? 0, left, right }
     })
 
-    this.drawLanes(end + 12)
+    this.drawLanes(openEnd + 12)
   }
 
-  /** Replaces everything that is drawn with empty lanes. `render` adds the boxes. */
+  /** Replaces everything that is drawn with empty lanes. `drawVisibleBoxes` then fills them. */
   private drawLanes(width: number): void {
     const height = Math.max(1, this.shownLanes.length) * laneHeight
-    setAll(this.svg, { width: String(width), height: String(height) })
+    setAttributes(this.svg, { width: String(width), height: String(height) })
 
-    this.names.replaceChildren()
+    this.clientNames.replaceChildren()
     this.backdrop.replaceChildren()
     for (const [row, lane] of this.shownLanes.entries()) {
-      child(this.names, 'div', 'name').textContent = this.drawing.lanes[lane] ?? ''
-      const line = { x1: '0', x2: String(width), y1: String(middleOf(row)), y2: String(middleOf(row)) }
-      svgChild(this.backdrop, 'line', { ...line, class: 'lane' })
+      appendElement(this.clientNames, 'div', 'name').textContent = this.drawing.lanes[lane] ?? ''
+      const line = { x1: '0', x2: String(width), y1: String(centerYOf(row)), y2: String(centerYOf(row)) }
+      appendSvg(this.backdrop, 'line', { ...line, class: 'lane' })
     }
 
-    for (const element of this.elements.values()) element.remove()
-    this.elements.clear()
+    for (const element of this.drawnBoxes.values()) element.remove()
+    this.drawnBoxes.clear()
 
-    // The names stay visible, and cover what is behind them.
-    this.scroller.style.scrollPaddingLeft = `${this.names.offsetWidth}px`
+    // The client names stay fixed at the left edge. This padding keeps the browser from scrolling a box behind them.
+    this.scroller.style.scrollPaddingLeft = `${this.clientNames.offsetWidth}px`
   }
 
-  /** For each instant and lane, the operations that begin or end there, in their order. */
-  private meetings(calls: readonly number[]): Map<number, Map<number, number[]>> {
-    const found = new Map<number, Map<number, number[]>>()
-    for (const id of calls.toSorted((a, b) => this.call(a).from - this.call(b).from || a - b)) {
-      const { from, to, lane } = this.call(id)
+  /** For each instant and each lane, lists the calls that begin or end there, in the order in which they began. */
+  private callsByInstantAndLane(calls: readonly number[]): Map<number, Map<number, number[]>> {
+    const byInstant = new Map<number, Map<number, number[]>>()
+    for (const id of calls.toSorted((a, b) => this.callById(a).from - this.callById(b).from || a - b)) {
+      const { from, to, lane } = this.callById(id)
+      // The set lists a call only once if it has no end, or ends at the instant at which it begins.
       for (const instant of new Set([from, to ?? from])) {
-        const lanes = found.get(instant) ?? new Map<number, number[]>()
-        lanes.set(lane, [...(lanes.get(lane) ?? []), id])
-        found.set(instant, lanes)
+        const byLane = byInstant.get(instant) ?? new Map<number, number[]>()
+        byLane.set(lane, [...(byLane.get(lane) ?? []), id])
+        byInstant.set(instant, byLane)
       }
     }
-    return found
+    return byInstant
   }
 
-  /** Numbered clients by number, others in the order of their first operation. */
+  /** Orders two lanes by their clients' names if both are numbers, and otherwise by the clients' first operations. */
   private compareLanes(a: number, b: number): number {
     const difference = Number(this.drawing.lanes[a]) - Number(this.drawing.lanes[b])
     return Number.isNaN(difference) ? a - b : difference
   }
 
-  /** Only the visible part has elements: a history may have ten thousand operations. */
-  private render(): void {
+  /**
+   * Creates the elements for the boxes in view, and removes the others, because a history may have ten thousand calls.
+   * The focused box always keeps its element, or the keyboard focus would be lost.
+   */
+  private drawVisibleBoxes(): void {
     const from = this.scroller.scrollLeft - overscan
     const to = this.scroller.scrollLeft + this.visibleWidth + overscan
     for (const box of this.boxes) {
-      const isVisible = (box.left <= to && box.right >= from) || box.call === this.current
-      const element = this.elements.get(box.call)
-      if (isVisible && element === undefined) this.elements.set(box.call, this.draw(box))
+      const isVisible = (box.left <= to && box.right >= from) || box.call === this.focusedCall
+      const element = this.drawnBoxes.get(box.call)
+      if (isVisible && element === undefined) this.drawnBoxes.set(box.call, this.drawBox(box))
       else if (!isVisible && element !== undefined) {
         element.remove()
-        this.elements.delete(box.call)
+        this.drawnBoxes.delete(box.call)
       }
     }
   }
 
-  private draw(box: Box): SVGGElement {
-    const call = this.call(box.call)
-    const group = svgChild(this.boxLayer, 'g', {
+  private drawBox(box: Box): SVGGElement {
+    const call = this.callById(box.call)
+    const group = appendSvg(this.boxLayer, 'g', {
       class: this.classOf(box.call),
       role: 'button',
-      tabindex: box.call === this.current ? '0' : '-1',
+      tabindex: box.call === this.focusedCall ? '0' : '-1',
       'aria-label': labelOf(call, this.drawing),
-      'aria-pressed': String(box.call === this.pinned),
+      'aria-pressed': String(box.call === this.pinnedCall),
     })
 
-    const top = middleOf(box.lane) - boxHeight / 2
+    const top = centerYOf(box.row) - boxHeight / 2
     const bottom = top + boxHeight
     const { left, right } = box
-    // An unknown outcome is open to the right.
+    // If the call's outcome is unknown, the outline is not closed (Z), so the box stays open on the right.
     const closing = call.to === undefined ? '' : ' Z'
-    svgChild(group, 'path', {
+    appendSvg(group, 'path', {
       class: 'box',
       d: `M ${right} ${top} H ${left} V ${bottom} H ${right}${closing}`,
     })
 
-    const text = svgChild(group, 'text', { x: String(left + 4), y: String(top + 16) })
+    const text = appendSvg(group, 'text', { x: String(left + 4), y: String(top + 16) })
     text.textContent = captionOf(call, right - left)
 
     group.addEventListener('pointerenter', () => {
-      if (this.pinned === undefined) this.point(box.call)
+      if (this.pinnedCall === undefined) this.showDetails(box.call)
     })
     group.addEventListener('pointerleave', () => {
-      if (this.pinned === undefined) this.point(undefined)
+      if (this.pinnedCall === undefined) this.showDetails(undefined)
     })
     group.addEventListener('click', () => this.togglePin(box.call))
     group.addEventListener('focus', () => {
-      if (this.pinned === undefined) this.point(box.call)
+      if (this.pinnedCall === undefined) this.showDetails(box.call)
     })
     return group
   }
 
   private classOf(id: number): string {
-    const { outcome, mark = '' } = this.call(id)
-    const placed = this.placed.has(id) ? ' placed' : ''
-    const pointed = id === this.pointed ? ' pointed' : ''
-    return `call ${outcome} ${mark}${placed}${pointed}`
+    const { outcome, mark = '' } = this.callById(id)
+    const routeClass = this.callsOnRoute.has(id) ? ' placed' : ''
+    const detailsClass = id === this.detailedCall ? ' pointed' : ''
+    return `call ${outcome} ${mark}${routeClass}${detailsClass}`
   }
 
   private togglePin(id: number): void {
-    this.setPinned(this.pinned === id ? undefined : id)
-    this.moveTo(id)
-    this.point(id)
+    this.setPinned(this.pinnedCall === id ? undefined : id)
+    this.focusCall(id)
+    this.showDetails(id)
   }
 
   private setPinned(id: number | undefined): void {
-    this.pinned = id
-    for (const [call, element] of this.elements) element.setAttribute('aria-pressed', String(call === id))
+    this.pinnedCall = id
+    for (const [call, element] of this.drawnBoxes) element.setAttribute('aria-pressed', String(call === id))
   }
 
   private onKey(event: KeyboardEvent): void {
-    const { current } = this
+    const current = this.focusedCall
     if (current === undefined) return
 
-    const target = this.targetOf(event.key, current)
+    const target = this.focusTargetOf(event.key, current)
     if (target !== undefined) {
-      this.moveTo(target)
+      this.focusCall(target)
     } else if (event.key === 'Enter' || event.key === ' ') {
       this.togglePin(current)
     } else if (event.key === 'Escape') {
       this.setPinned(undefined)
-      this.point(current)
+      this.showDetails(current)
     } else {
       return
     }
@@ -313,28 +338,30 @@ class Chart {
    * The call to which a key moves the focus, or undefined for any other key. Left and right follow the time in one
    * lane. Up and down go to the nearest operation of the next lane.
    */
-  private targetOf(key: string, current: number): number | undefined {
-    const at = this.boxes.find(({ call }) => call === current)
-    if (at === undefined) return undefined
+  private focusTargetOf(key: string, current: number): number | undefined {
+    const focusedBox = this.boxes.find(({ call }) => call === current)
+    if (focusedBox === undefined) return undefined
 
-    const inLane = (lane: number): Box[] => this.boxes.filter((box) => box.lane === lane)
-    const sameLane = inLane(at.lane)
-    const place = sameLane.indexOf(at)
+    const boxesInRow = (row: number): Box[] => this.boxes.filter((box) => box.row === row)
+    const sameRow = boxesInRow(focusedBox.row)
+    const position = sameRow.indexOf(focusedBox)
 
+    // At the edge of the chart, the focus stays where it is.
     switch (key) {
       case 'ArrowLeft':
-        return (sameLane[place - 1] ?? at).call
+        return (sameRow[position - 1] ?? focusedBox).call
       case 'ArrowRight':
-        return (sameLane[place + 1] ?? at).call
+        return (sameRow[position + 1] ?? focusedBox).call
       case 'Home':
-        return (sameLane[0] ?? at).call
+        return (sameRow[0] ?? focusedBox).call
       case 'End':
-        return (sameLane.at(-1) ?? at).call
+        return (sameRow.at(-1) ?? focusedBox).call
       case 'ArrowUp':
       case 'ArrowDown': {
-        const lane = inLane(at.lane + (key === 'ArrowUp' ? -1 : 1))
-        const distance = (box: Box): number => Math.abs(box.left - at.left)
-        return lane.toSorted((a, b) => distance(a) - distance(b))[0]?.call ?? at.call
+        const nextRow = boxesInRow(focusedBox.row + (key === 'ArrowUp' ? -1 : 1))
+        const distance = (box: Box): number => Math.abs(box.left - focusedBox.left)
+        const [nearest] = nextRow.toSorted((a, b) => distance(a) - distance(b))
+        return (nearest ?? focusedBox).call
       }
       default:
         return undefined
@@ -342,17 +369,19 @@ class Chart {
   }
 
   /** Gives a call the keyboard focus, and scrolls to it. */
-  private moveTo(id: number): void {
-    this.elements.get(this.current ?? -1)?.setAttribute('tabindex', '-1')
-    this.current = id
+  private focusCall(id: number): void {
+    // Only the focused box can be reached with the Tab key.
+    this.focusedElement?.setAttribute('tabindex', '-1')
+    this.focusedCall = id
 
     const box = this.boxes.find(({ call }) => call === id)
     const { scrollLeft } = this.scroller
+    // A box that begins in the last 40 pixels is too close to the edge to be read.
     const isOutOfView = box !== undefined && (box.left < scrollLeft || box.left > scrollLeft + this.visibleWidth - 40)
     if (isOutOfView) this.scroller.scrollLeft = box.left - this.visibleWidth / 3
 
-    this.render()
-    const element = this.elements.get(id)
+    this.drawVisibleBoxes()
+    const element = this.drawnBoxes.get(id)
     element?.setAttribute('tabindex', '0')
     element?.focus({ preventScroll: true })
     this.reveal()
@@ -362,79 +391,95 @@ class Chart {
    * Shows the details of a call: the best partial linearization that contains it, and the states around it. With
    * undefined, it shows the instructions instead.
    */
-  private point(id: number | undefined): void {
+  private showDetails(id: number | undefined): void {
     this.route.replaceChildren()
-    this.tip.replaceChildren()
-    const partial = id === undefined ? undefined : this.partialFor(this.call(id))
+    this.detailsPanel.replaceChildren()
+    const partial = id === undefined ? undefined : this.partialFor(this.callById(id))
 
-    this.pointed = id
-    this.placed = new Set(partial?.order)
-    for (const [call, element] of this.elements) element.setAttribute('class', this.classOf(call))
+    this.detailedCall = id
+    this.callsOnRoute = new Set(partial?.order)
+    for (const [call, element] of this.drawnBoxes) element.setAttribute('class', this.classOf(call))
 
     if (id === undefined) {
-      this.tip.textContent =
+      this.detailsPanel.textContent =
         'Point at an operation to see the best partial linearization through it; click or Enter pins it.'
       return
     }
 
-    const call = this.call(id)
     if (partial !== undefined) this.drawRoute(partial)
-    const title = child(this.tip, 'p', 'title')
-    title.textContent = `${signs[call.mark ?? call.outcome] ?? ''} ${labelOf(call, this.drawing)}`.trim()
+    this.fillDetailsPanel(id, partial)
+  }
+
+  /** Describes a call, and its place in the partial linearization that is drawn for it. */
+  private fillDetailsPanel(id: number, partial: PartialLinearization | undefined): void {
+    const call = this.callById(id)
+    const title = appendElement(this.detailsPanel, 'p', 'title')
+    title.textContent = `${signOf(call) ?? ''} ${labelOf(call, this.drawing)}`.trim()
 
     const place = partial?.order.indexOf(id) ?? -1
-    const list = child(this.tip, 'dl')
+    const list = appendElement(this.detailsPanel, 'dl')
     if (partial === undefined || place < 0) {
       const longest =
         partial === undefined
           ? 'none was found'
           : `the line shows the longest one in its partition, with ${partial.order.length} operations`
-      describe(list, 'placed', `in no partial linearization: ${longest}`)
+      appendDefinition(list, 'placed', `in no partial linearization: ${longest}`)
       return
     }
 
-    describe(
+    appendDefinition(
       list,
       'placed',
       `${place + 1}. of ${partial.order.length} in the longest partial linearization that contains it`,
     )
-    describe(list, 'before', this.stateText(partial, place))
-    describe(list, 'after', this.stateText(partial, place + 1))
+    appendDefinition(list, 'before', this.stateText(partial, place))
+    appendDefinition(list, 'after', this.stateText(partial, place + 1))
   }
 
   /** The longest partial linearization that contains the call, or else the longest one in its partition. */
-  private partialFor(call: DrawnCall): Partial | undefined {
+  private partialFor(call: DrawnCall): PartialLinearization | undefined {
     if (call.partial !== undefined) return this.drawing.partials[call.partial]
 
-    // The partials of a partition are sorted with the longest first, so the lowest index is that of the longest.
+    // A call's `partial` is an index into `drawing.partials`. Those of one partition are sorted with the longest first,
+    // so the lowest index among the partition's calls is that of the longest.
     const candidates = this.drawing.calls.flatMap(({ partition, partial }) =>
       partition === call.partition && partial !== undefined ? [partial] : [],
     )
     return candidates.length === 0 ? undefined : this.drawing.partials[Math.min(...candidates)]
   }
 
-  private stateText(partial: Partial, place: number): string {
-    return this.drawing.states[partial.states[place] ?? -1] ?? ''
+  /** Describes the system's state after the first `place` calls of a partial linearization. */
+  private stateText(partial: PartialLinearization, place: number): string {
+    const stateIndex = partial.states[place]
+    return stateIndex === undefined ? '' : (this.drawing.states[stateIndex] ?? '')
   }
 
-  private drawRoute({ order }: Partial): void {
+  private drawRoute({ order }: PartialLinearization): void {
     const boxes = new Map(this.boxes.map((box) => [box.call, box]))
 
     // Each point lies to the right of the one before it, so that the line shows the order.
-    let x = 0
+    let previousX = 0
     const points = order.flatMap((call, i) => {
       const box = boxes.get(call)
       if (box === undefined) return []
-      x = Math.max(x + 1, Math.min(box.left + 6, box.right))
-      return [{ x, y: middleOf(box.lane) + boxHeight / 2 - 2, number: i + 1 }]
+
+      const nearStartOfBox = Math.min(box.left + 6, box.right)
+      const x = Math.max(previousX + 1, nearStartOfBox)
+      previousX = x
+      return [{ x, y: centerYOf(box.row) + boxHeight / 2 - 2, number: i + 1 }]
     })
 
-    svgChild(this.route, 'polyline', { points: points.map(({ x: left, y }) => `${left},${y}`).join(' ') })
-    for (const { x: left, y, number } of points) {
-      const circle = svgChild(this.route, 'circle', { cx: String(left), cy: String(y), r: '3' })
-      svgChild(circle, 'title').textContent = String(number)
+    appendSvg(this.route, 'polyline', { points: points.map(({ x, y }) => `${x},${y}`).join(' ') })
+    for (const { x, y, number } of points) {
+      const circle = appendSvg(this.route, 'circle', { cx: String(x), cy: String(y), r: '3' })
+      appendSvg(circle, 'title').textContent = String(number)
     }
   }
+}
+
+/** The symbol for a call's mark, or else for its outcome. A plain successful call has none. */
+function signOf(call: DrawnCall): string | undefined {
+  return signs[call.mark ?? call.outcome]
 }
 
 /** The text inside a box of this width in pixels. It is cut off if it does not fit. */
@@ -443,7 +488,7 @@ function captionOf(call: DrawnCall, width: number): string {
   const characterWidth = 7
   const fitting = Math.floor((width - padding) / characterWidth)
 
-  const sign = signs[call.mark ?? call.outcome]
+  const sign = signOf(call)
   const caption = sign === undefined ? call.text : `${sign} ${call.text}`
   if (caption.length <= fitting) return caption
   if (fitting < 1) return sign ?? ''
@@ -454,22 +499,22 @@ function captionOf(call: DrawnCall, width: number): string {
 /** The full description of a call, for screen readers and for the panel. */
 function labelOf(call: DrawnCall, { lanes }: Drawing): string {
   const until = call.to === undefined ? 'and its outcome is unknown' : `to ${call.to}`
-  const mark = { blocked: ': cannot be placed', window: ': part of the proof' }
+  const markTexts = { blocked: ': cannot be placed', window: ': part of the proof' }
   const reason = call.reason === undefined ? '' : `, ${call.outcome}: ${call.reason}`
-  const what = call.mark === undefined ? '' : mark[call.mark]
-  return `client ${lanes[call.lane] ?? ''}, ${call.text}, from ${call.from} ${until}${reason}${what}`
+  const markText = call.mark === undefined ? '' : markTexts[call.mark]
+  return `client ${lanes[call.lane] ?? ''}, ${call.text}, from ${call.from} ${until}${reason}${markText}`
 }
 
-function middleOf(row: number): number {
+function centerYOf(row: number): number {
   return row * laneHeight + laneHeight / 2
 }
 
-function describe(list: HTMLElement, term: string, description: string): void {
-  child(list, 'dt').textContent = term
-  child(list, 'dd').textContent = description
+function appendDefinition(list: HTMLElement, term: string, description: string): void {
+  appendElement(list, 'dt').textContent = term
+  appendElement(list, 'dd').textContent = description
 }
 
-function child<Name extends keyof HTMLElementTagNameMap>(
+function appendElement<Name extends keyof HTMLElementTagNameMap>(
   parent: HTMLElement,
   name: Name,
   className = '',
@@ -480,66 +525,70 @@ function child<Name extends keyof HTMLElementTagNameMap>(
   return element
 }
 
-function svgChild<Name extends keyof SVGElementTagNameMap>(
+function appendSvg<Name extends keyof SVGElementTagNameMap>(
   parent: Element,
   name: Name,
   attributes: Readonly<Record<string, string>> = {},
 ): SVGElementTagNameMap[Name] {
   const element = document.createElementNS('http://www.w3.org/2000/svg', name)
-  setAll(element, attributes)
+  setAttributes(element, attributes)
   parent.append(element)
   return element
 }
 
-function setAll(element: Element, attributes: Readonly<Record<string, string>>): void {
+function setAttributes(element: Element, attributes: Readonly<Record<string, string>>): void {
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value)
 }
 
 /** Adds one history to the page: its verdict, its controls and its chart. */
 function mount(main: HTMLElement, { heading, text, outcome, drawing }: Picture): Chart {
-  const section = child(main, 'section', outcome)
-  child(section, 'h2').textContent = heading
-  child(section, 'pre').textContent = text
+  const section = appendElement(main, 'section', outcome)
+  appendElement(section, 'h2').textContent = heading
+  appendElement(section, 'pre').textContent = text
 
   const { calls, operations } = drawing
   if (operations > calls.length)
-    child(section, 'p').textContent =
+    appendElement(section, 'p').textContent =
       `${calls.length} of ${operations} operations are drawn: those around the violation.`
 
-  const tools = child(section, 'div', 'tools')
+  const tools = appendElement(section, 'div', 'tools')
   const chart = new Chart(section, drawing)
   const partitions = [...new Set(calls.map(({ partition }) => partition))]
-  const blamed = calls.find(({ mark }) => mark === 'blocked')?.partition
-  if (partitions.length > 1) {
-    const label = child(tools, 'label')
-    label.textContent = 'Partition '
-    const select = child(label, 'select')
-    child(select, 'option').textContent = 'all'
-    for (const partition of partitions) {
-      const wrong = partition === blamed ? ' ✗' : ''
-      child(select, 'option').textContent = `${JSON.stringify(partition)}${wrong}`
-    }
-    select.selectedIndex = blamed === undefined ? 0 : 1 + partitions.indexOf(blamed)
-    select.addEventListener('change', () => {
-      // The first option, "all", gives undefined.
-      chart.show(partitions[select.selectedIndex - 1])
-      chart.reveal()
-    })
-  }
+  const failingPartition = calls.find(({ mark }) => mark === 'blocked')?.partition
+  const hasSeveralPartitions = partitions.length > 1
+  if (hasSeveralPartitions) addPartitionMenu(tools, chart, partitions, failingPartition)
+  addZoomButton(tools, '−', 'Narrower', () => chart.zoomBy(-1))
+  addZoomButton(tools, '+', 'Wider', () => chart.zoomBy(1))
 
-  for (const [sign, name, steps] of [
-    ['−', 'Narrower', -1],
-    ['+', 'Wider', 1],
-  ] as const) {
-    const button = child(tools, 'button')
-    button.type = 'button'
-    button.textContent = sign
-    button.setAttribute('aria-label', name)
-    button.addEventListener('click', () => chart.zoomBy(steps))
-  }
-
-  chart.show(partitions.length > 1 ? blamed : undefined)
+  chart.show(hasSeveralPartitions ? failingPartition : undefined)
   return chart
+}
+
+/** Adds the menu that chooses a partition. Its first option is "all", so option i shows `partitions[i - 1]`. */
+function addPartitionMenu(tools: HTMLElement, chart: Chart, partitions: string[], failing: string | undefined): void {
+  const label = appendElement(tools, 'label')
+  label.textContent = 'Partition '
+
+  const select = appendElement(label, 'select')
+  appendElement(select, 'option').textContent = 'all'
+  for (const partition of partitions) {
+    const sign = partition === failing ? ' ✗' : ''
+    appendElement(select, 'option').textContent = `${JSON.stringify(partition)}${sign}`
+  }
+
+  select.selectedIndex = failing === undefined ? 0 : 1 + partitions.indexOf(failing)
+  select.addEventListener('change', () => {
+    chart.show(select.selectedIndex === 0 ? undefined : partitions[select.selectedIndex - 1])
+    chart.reveal()
+  })
+}
+
+function addZoomButton(tools: HTMLElement, sign: string, name: string, onClick: () => void): void {
+  const button = appendElement(tools, 'button')
+  button.type = 'button'
+  button.textContent = sign
+  button.setAttribute('aria-label', name)
+  button.addEventListener('click', onClick)
 }
 
 const main = document.querySelector('main')
@@ -547,6 +596,8 @@ const data = document.querySelector('#pictures')?.textContent
 if (main !== null && data !== null && data !== undefined) {
   const pictures = JSON.parse(data) as Picture[]
   const charts = pictures.map((picture) => mount(main, picture))
-  // Shows the first operation that cannot be placed.
-  charts[pictures.findIndex(({ outcome }) => outcome === 'not-linearizable')]?.reveal()
+
+  // Scroll to the blocked call of the first history that has failed, if any has.
+  const firstFailure = pictures.findIndex(({ outcome }) => outcome === 'not-linearizable')
+  charts[firstFailure]?.reveal()
 }

@@ -5,25 +5,29 @@ import { UsageError } from '../../base/exit.ts'
 import { checkPlan } from '../simulate/plan-shape.ts'
 import { checkTape } from './tape-format.ts'
 
-// Validates a replay file from the simulator before the playground shows it. Such a file (an `Artefact`) has a plan,
-// which lists a run's faults and requests. For a user's own protocol it also has a recording of the run. The page
-// imports this module too, so that it rejects a file with the same message as `synod play`.
+// Validates a replay file from the simulator before the playground shows it. The page imports this module too, so that
+// it rejects a file with the same message as `synod play`.
+//
+// Every such file (an `Artefact`) has a plan, which lists the faults and requests of one run. The page can simulate the
+// plan of a built-in protocol by itself. It lacks the code of a user's protocol, so such a file also has a `recording`
+// of the run, which is null if the run was too long to record.
 
 /** Throws `UsageError` unless the text is a valid replay file that has a recording or a built-in protocol. */
 export function checkRun(file: string, text: string): void {
-  const { plan: fullPlan, recording } = contentsOf(file, text)
-  // The playground adds `without`: the protocol's rules that were switched off. Only the page can validate their names.
+  const { plan: fullPlan, recording } = parseReplayFile(file, text)
+  // A file that the playground has saved may have an extra field, `without`, which names the protocol's rules that the
+  // user switched off. Only the page knows the valid names, so the field is left out of the validation here.
   const { without: _, ...plan } = fullPlan
 
   const command = `npx synod play ${quoted(file)} --protocol ./protocol.ts`
   if (recording === null)
     throw new UsageError(`${file} has no recording, because its run is too long. Pass the protocol's file: ${command}`)
   if (recording !== undefined) {
-    checkRecorded(file, fullPlan, recording)
+    checkRecordedRun(file, fullPlan, recording)
     return
   }
 
-  // Without a recording, the page simulates the plan itself, which needs a built-in protocol.
+  // There is no recording, so the protocol must be a built-in one. The simulator calls a protocol a `subject`.
   const found = ownSubjects.find(({ subject }) => subject.name === plan.protocol)
   if (found === undefined)
     throw new UsageError(
@@ -31,6 +35,8 @@ export function checkRun(file: string, text: string): void {
         `Pass the protocol's file: ${command}`,
     )
 
+  // `checkPlan` needs a sample of the protocol's settings, and the functions that describe its operations. It takes an
+  // operation for valid if describing it does not throw.
   const { subject, settings, describe = valueText } = found
   const { name, administration } = subject
   const describeAdminOperation = (operation: unknown): string =>
@@ -49,13 +55,14 @@ export function checkRun(file: string, text: string): void {
   }
 }
 
-function checkRecorded(file: string, plan: Plan, recording: unknown): void {
+/** Without the protocol's code, its settings and operations cannot be validated, so any value is accepted for them. */
+function checkRecordedRun(file: string, plan: Plan, recording: unknown): void {
   const protocol = { name: plan.protocol, settings: undefined, describe: valueText, describeAdminOperation: valueText }
   checkPlan(`${file}: plan`, plan, protocol)
   checkTape(`${file}: recording`, recording, plan)
 }
 
-function contentsOf(
+function parseReplayFile(
   file: string,
   text: string,
 ): Artefact & { readonly plan: { readonly without?: unknown }; readonly recording?: unknown } {

@@ -13,7 +13,7 @@ import { readText } from '../../base/input.ts'
 import { builtSite, type Site } from '../../http/site.ts'
 import { explorationIn } from '../explore/artefact.ts'
 import { modelNamed, spaceOf } from '../explore/models.ts'
-import { modelFor, recordPath, withDescription } from '../explore/own-protocol.ts'
+import { modelForReplay, recordPath, withDescription } from '../explore/own-protocol.ts'
 import { Interruption } from '../../terminal/interruption.ts'
 import { serveSite } from './site.ts'
 import { artefactIn } from '../simulate/artefact-file.ts'
@@ -33,10 +33,13 @@ export interface PlayOptions {
   readonly protocol?: string
 }
 
-/** `synod play`: serves the playground on this machine until Ctrl-C. Throws a `CommandError`. */
+/**
+ * `synod play`: serves the playground, a web page that shows runs of protocols, on this machine until Ctrl-C. The
+ * argument is a lesson or a replay file to open. Throws a `CommandError`.
+ */
 export async function play(argument: string | undefined, { port, open, protocol }: PlayOptions): Promise<number> {
   const { fragment, run } = await pageFor(argument, protocol)
-  const site = new Map(playground())
+  const site = new Map(playgroundFiles())
   if (run !== undefined) site.set('/run.json', { type: 'application/json', bytes: Buffer.from(run) })
 
   const server = serveSite(site)
@@ -45,6 +48,7 @@ export async function play(argument: string | undefined, { port, open, protocol 
   printLine(`The playground is at ${address}\nPress Ctrl-C to stop.`)
   if (open ?? process.stdout.isTTY) showInBrowser(address)
 
+  // Ctrl-C closes the server, which ends the wait below.
   const interruption = new Interruption()
   interruption.endBy(() => {
     server.close()
@@ -56,23 +60,24 @@ export async function play(argument: string | undefined, { port, open, protocol 
 }
 
 /** Returns the files of the page, which packages/web builds. */
-function playground(): Site {
+function playgroundFiles(): Site {
   const site = builtSite('site')
   if (site === undefined) throw new CommandError('the page is not built yet: run npm run build:pages')
   return site
 }
 
 /**
- * Returns the URL fragment to open, and the text of the replay file to serve beside the page, if any. `#file` makes the
- * page load that file, and `#s=NAME` opens a lesson. `module` is `--protocol`. Throws `UsageError`.
+ * Decides what the page opens first. Returns the URL's `fragment`: `#s=NAME` opens a lesson, and `#file` makes the page
+ * load a replay file from this server. In the latter case, `run` is the text of that file. Throws `UsageError`.
  */
 async function pageFor(
   argument: string | undefined,
-  module: string | undefined,
+  protocolFile: string | undefined,
 ): Promise<{ fragment: string; run?: string }> {
-  if (module !== undefined) return { fragment: '#file', run: await recordOwnRun(argument, module) }
+  if (protocolFile !== undefined)
+    return { fragment: '#file', run: await recordWithUserProtocol(argument, protocolFile) }
   if (argument === undefined) return { fragment: '' }
-  if (namesLesson(argument)) return { fragment: `#s=${findLesson(argument, lessons())}` }
+  if (namesLesson(argument)) return { fragment: `#s=${findLesson(argument, listLessons())}` }
   return { fragment: '#file', run: readReplayFile(argument) }
 }
 
@@ -87,8 +92,8 @@ function namesLesson(argument: string): boolean {
   return stats === undefined || stats.isDirectory()
 }
 
-function lessons(): readonly ListedLesson[] {
-  const listing = playground().get('/lessons.json')
+function listLessons(): readonly ListedLesson[] {
+  const listing = playgroundFiles().get('/lessons.json')
   return JSON.parse(new TextDecoder().decode(listing?.bytes)) as ListedLesson[]
 }
 
@@ -101,8 +106,10 @@ function readReplayFile(file: string): string {
   // A file comes either from the model checker (an exploration) or from the simulator.
   if (isExploration(text)) {
     const { model, bounds } = explorationIn(file, text)
-    // Without a recording, the page builds the model itself. This throws if the model or its bounds are invalid.
-    if (stepTapeIn(file, text) === undefined) spaceOf(modelNamed(model), bounds)
+    // A user's protocol comes with a recording of the steps (a tape), which `stepTapeIn` validates. For a built-in
+    // model, the page builds the model itself. Build it here too, only to report an invalid name or bounds now.
+    const isBuiltIn = stepTapeIn(file, text) === undefined
+    if (isBuiltIn) spaceOf(modelNamed(model), bounds)
   } else {
     checkRun(file, text)
   }
@@ -110,27 +117,33 @@ function readReplayFile(file: string): string {
 }
 
 /** Repeats a replay file's run with the user's protocol, and returns the file's text with a new recording. */
-async function recordOwnRun(file: string | undefined, module: string): Promise<string> {
+async function recordWithUserProtocol(file: string | undefined, protocolFile: string): Promise<string> {
   if (file === undefined)
     throw new UsageError('--protocol needs a replay file, which `synod simulate` writes when a run fails')
 
   const text = readText(file)
+  // A file from the model checker holds a path of events, which is followed in a model of the user's protocol.
   if (isExploration(text)) {
     const exploration = explorationIn(file, text)
-    return withDescription(module, (description) => {
-      const model = modelFor(file, exploration, description)
+    return withDescription(protocolFile, (description) => {
+      const model = modelForReplay(file, exploration, description)
       return recordPath(model.space(exploration.bounds) as DescribedSpace, exploration)
     })
   }
 
+  // A file from the simulator holds a plan of faults and requests, which is simulated with the user's protocol.
   const artefact = artefactIn(file, text)
-  const subject = await subjectOfFile(module)
+  const subject = await subjectOfFile(protocolFile)
   const { plan } = artefact
   if (plan.protocol !== subject.name)
     throw new UsageError(`${file} is a replay file for ${plan.protocol}, not for ${subject.name}`)
 
-  checkPlan(`${file}: plan`, plan, protocolOf(subject, { argument: module, settings: undefined, describe: valueText }))
-  return withTape(writeArtefact(artefact), recordTape(subject, plan, Infinity))
+  // The valid settings of a user's protocol are not known, so `checkPlan` accepts any.
+  const protocol = protocolOf(subject, { argument: protocolFile, settings: undefined, describe: valueText })
+  checkPlan(`${file}: plan`, plan, protocol)
+
+  const recordingBytesMax = Infinity
+  return withTape(writeArtefact(artefact), recordTape(subject, plan, recordingBytesMax))
 }
 
 /** Returns the port that was bound, which the system chooses if `port` is 0. */

@@ -45,19 +45,25 @@ export function withTape(text: string, tape: Tape | null): string {
   return `${withoutClosingBrace},\n"recording":${JSON.stringify(tape)}}\n`
 }
 
-/** Validates the recording of a valid plan. Throws `UsageError` with the path of the invalid value. */
-export function checkTape(where: string, tape: unknown, { nodes, errands }: Plan): void {
-  // `errands` are the plan's admin operations, which may add members.
-  const joining = errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))
+/**
+ * Validates a recording from the simulator. The plan, which describes the run, must already be valid, because it says
+ * which members exist. Throws `UsageError` with the path of the invalid value, beginning with `where`.
+ */
+export function checkTape(where: string, tape: unknown, { nodes, errands: adminOperations }: Plan): void {
+  const joining = adminOperations.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))
   parseTape(where, tape, [...nodes, ...joining])
 }
 
-/** Returns the recording in a valid model checker replay file, if it has one. Throws like `checkTape`. */
+/**
+ * Returns the recording in a replay file from the model checker, or undefined if the file has none. `text` must be
+ * valid apart from the recording. Throws `UsageError` if the recording is invalid.
+ */
 export function stepTapeIn(file: string, text: string): Tape | undefined {
   const { recording } = JSON.parse(text) as { readonly recording?: unknown }
   if (recording === undefined) return undefined
 
-  // Such a file has no plan that lists the members, so they are taken from the changes.
+  // Such a file has no plan that lists the members. So first read just the members' names from the changes, and then
+  // validate the whole recording against them.
   const where = `${file}: recording`
   const changesShape = v.pipe(
     list(v.object({ id: v.string('a string') }, 'an object')),
@@ -69,6 +75,7 @@ export function stepTapeIn(file: string, text: string): Tape | undefined {
   return parseTape(where, recording, [...members])
 }
 
+/** In these validators, a string argument such as 'a time' names the expected value in the error message. */
 function parseTape(where: string, tape: unknown, members: readonly NodeId[]): Tape {
   const member = oneOf(members)
   const time = number(0, Number.MAX_SAFE_INTEGER, 'a time')

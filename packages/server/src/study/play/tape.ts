@@ -3,29 +3,35 @@ import { beginRun, jsonCodec, jsonOf, type Decision, type Plan, type Subject } f
 import type { Tape, TapedMessage, TapedNode } from './tape-format.ts'
 
 /**
- * Simulates a plan of a protocol (`subject`), and records every message and change of state. With this recording, or
- * tape, the playground can show the run without the protocol's code. Returns null if it would take more than
- * `bytesMax`.
+ * Simulates one run of a protocol (`subject`), as its `plan` describes it, and records every message and every change
+ * of state. With this recording, or tape, the playground can show the run without the protocol's code. Returns null if
+ * the recording would be larger than `bytesMax`.
  */
 export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape | null {
   const changes: Tape['changes'][number][] = []
   const messages: TapedMessage[] = []
   // Each node's last recorded state as JSON, or undefined if the node is down.
-  const latest = new Map<NodeId, string | undefined>()
-  const incarnations = new Map<NodeId, number | undefined>()
+  const lastStateJson = new Map<NodeId, string | undefined>()
+  // An incarnation is one life of a node, between a start and a crash. This is the last one seen for each node.
+  const lastIncarnation = new Map<NodeId, number | undefined>()
+  // Once this is negative, the run still goes on to its end, but nothing more is recorded.
   let bytesLeft = bytesMax
 
-  // The run is the clock. Its first events happen before `beginRun` returns it, at time 0.
+  // The callbacks below read the simulated time from the run. But they are first called before `beginRun` has returned
+  // the run, so until then a stand-in supplies the time 0.
   let clock: { readonly now: number } = { now: 0 }
-  const run = beginRun(subject, plan, undefined, {
+  const runOptions = {}
+  const run = beginRun(subject, plan, runOptions, {
     sent({ from, to, bytes, arrivals: [arrives], fate }) {
       if (bytesLeft < 0) return
 
+      // A lost message has no time of arrival. A corrupted one is shown as lost too, because its receiver discards it.
       const content = contentOf(bytes) ?? null
       const message = { from, to, sent: clock.now, arrives: fate === 'damaged' ? undefined : arrives, content }
       bytesLeft -= JSON.stringify(message).length
       messages.push(message)
     },
+    // `node` is undefined if the node has gone down.
     changed(id, node) {
       if (bytesLeft < 0) return
 
@@ -33,17 +39,17 @@ export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape
         // While a restarted node reads its disk, the simulator still reports its state from before the crash. Show the
         // node as down until its new incarnation reports.
         const { incarnation } = node as { readonly incarnation?: number }
-        const isDown = latest.get(id) === undefined
-        const isOldIncarnation = incarnation !== undefined && incarnation === incarnations.get(id)
+        const isDown = lastStateJson.get(id) === undefined
+        const isOldIncarnation = incarnation !== undefined && incarnation === lastIncarnation.get(id)
         if (isDown && isOldIncarnation) return
 
-        incarnations.set(id, incarnation)
+        lastIncarnation.set(id, incarnation)
       }
 
       const text = node === undefined ? undefined : nodeText(node as VisibleNode)
-      if (latest.get(id) === text) return
+      if (lastStateJson.get(id) === text) return
 
-      latest.set(id, text)
+      lastStateJson.set(id, text)
       bytesLeft -= text?.length ?? 0
       const at = clock.now
       changes.push(text === undefined ? { at, id } : { at, id, node: JSON.parse(text) as TapedNode })
@@ -61,7 +67,9 @@ export interface VisibleNode {
   readonly decided?: readonly Pick<Decision, 'command'>[]
 }
 
-/** Returns a `TapedNode` as JSON. A state that JSON cannot hold, such as one with a cycle, is replaced by the reason. */
+/**
+ * Returns a `TapedNode` as JSON. A state that JSON cannot hold, such as one with a cycle, is replaced by the reason.
+ */
 export function nodeText(visible: VisibleNode): string {
   const node = visiblePart(visible)
   try {
@@ -72,6 +80,7 @@ export function nodeText(visible: VisibleNode): string {
   }
 }
 
+/** A decided command is shown as its JSON value. One that is missing or is not JSON is shown as a word instead. */
 function visiblePart({ state, decided = [] }: VisibleNode): TapedNode {
   return {
     state,

@@ -19,10 +19,12 @@ export function artefactIn(file: string, text: string): Artefact {
 }
 
 /**
- * Throws `UsageError` if the file exists. `flags` are those, such as `--seeds`, that make `--artefact` name an output
- * file. The user may have meant to replay the file, so it is not overwritten.
+ * Checks, before a campaign starts, that a failed run can be saved as the new file `file`. Throws `UsageError` if not.
+ *
+ * On its own, `--artefact` names a file to replay. Together with certain `flags`, such as `--seeds`, it names an output
+ * file instead. If that file exists, the user may have meant to replay it, so it must not be overwritten.
  */
-export function checkFree(file: string, flags: readonly string[]): void {
+export function checkNewOutputFile(file: string, flags: readonly string[]): void {
   if (existsSync(file)) {
     const because = flags.join(' and ')
     throw new UsageError(
@@ -33,8 +35,11 @@ export function checkFree(file: string, flags: readonly string[]): void {
   checkWritable(file)
 }
 
-/** Throws `UsageError` unless the file is new or is an earlier replay file. */
-function checkOutputPath(file: string): void {
+/**
+ * The check just before writing. It is more lenient than `checkNewOutputFile`, because a file with the default name may
+ * be left from an earlier campaign. Such a replay file may be overwritten, but any other file causes a `UsageError`.
+ */
+function checkOverwritable(file: string): void {
   if (existsSync(file)) {
     try {
       readArtefact(readText(file))
@@ -57,7 +62,7 @@ export function writeArtefactFile(
   artefact: Parameters<typeof writeArtefact>[0],
   tape?: Tape | null,
 ): number {
-  checkOutputPath(file)
+  checkOverwritable(file)
 
   const text = writeArtefact(artefact)
   const bytes = Buffer.from(tape === undefined ? text : withTape(text, tape))

@@ -147,12 +147,20 @@ describe('coverage', () => {
     coverage.add(2, result(2, { isViolated: true }))
     now = 4000
 
-    expect(coverage).toMatchObject({ seeds: 2, events: 20, fired: 4, hours: 2, seconds: 4, reached: 1, last: 2 })
+    expect(coverage).toMatchObject({
+      seeds: 2,
+      events: 20,
+      faultsFired: 4,
+      hours: 2,
+      seconds: 4,
+      goalsReached: 1,
+      lastSeed: 2,
+    })
     expect(coverage.operations).toEqual({ ok: 2, rejected: 0, unknown: 0, unsent: 0 })
     expect(coverage.faults.get('crash')).toEqual({ runs: 2, fired: 4, silentRuns: 0 })
     // The jump had no effect in either run, but seed 2 may have failed before its time.
     expect(coverage.faults.get('jump')?.silentRuns).toBe(1)
-    expect([...coverage.situations]).toEqual([
+    expect([...coverage.runsByGoal]).toEqual([
       ['a', 1],
       ['b', 0],
     ])

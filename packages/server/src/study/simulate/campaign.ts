@@ -11,7 +11,10 @@ export interface SeedRange {
   readonly hours: number | undefined
 }
 
-/** Runs one seed at a time. `run` resolves to undefined if it was stopped, and rejects with `ThreadDied`. */
+/**
+ * A thread that runs one seed at a time. `withTimeline` asks it to record the run's events for display. `run` resolves
+ * to undefined if the thread was stopped, as by Ctrl-C, and rejects with `ThreadDied` if the thread crashed.
+ */
 export interface Runner<Run = Result> {
   run(seed: number, withTimeline: boolean): Promise<Run | undefined>
 }
@@ -20,14 +23,16 @@ export interface Runner<Run = Result> {
 export interface Tally<Run> {
   /** The simulated time so far. */
   readonly hours: number
+  /** Called when a seed's run starts. */
   begin?(seed: number): void
+  /** Called when a seed's run has finished, whether it passed or failed. */
   add(seed: number, result: Run): void
   /** Called in place of `add` if the seed crashed its thread. */
   died?(seed: number): void
 }
 
 /** The result of any run. `violation` is undefined if it has passed. */
-interface Checked {
+interface RunWithVerdict {
   readonly violation: unknown
 }
 
@@ -37,10 +42,11 @@ export type Finding<Run = Result> =
   | { readonly seed: number; readonly result?: undefined; readonly death: string }
 
 /**
- * Hands out seeds in order to idle threads, until all have run or one fails. Earlier seeds always finish, so the result
- * is the lowest failing seed, whatever the number of threads. Returns undefined if no seed that ran has failed.
+ * Hands out seeds in ascending order to idle threads, until all have run or one fails. After a failure, the runs in
+ * progress still finish, and one of them may fail with a lower seed. So the result is always the lowest failing seed,
+ * whatever the number of threads. Returns undefined if no seed that ran has failed.
  */
-export async function campaign<Run extends Checked>(
+export async function campaign<Run extends RunWithVerdict>(
   threads: readonly Runner<Run>[],
   seedRange: SeedRange,
   tally: Tally<Run>,
@@ -55,35 +61,35 @@ export async function campaign<Run extends Checked>(
     (seeds !== undefined && nextSeed >= first + seeds) ||
     (hours !== undefined && tally.hours >= hours)
 
-  const runSeeds = async (thread: Runner<Run>): Promise<void> => {
+  const keepThreadBusy = async (thread: Runner<Run>): Promise<void> => {
     while (!isOver()) {
       const seed = nextSeed++
       tally.begin?.(seed)
 
-      const finding = await runSeed(thread, seed, tally, withTimeline)
-      if (finding === 'stopped') return
-      if (finding === undefined) continue
-      if (lowestFailure === undefined || seed < lowestFailure.seed) lowestFailure = finding
+      const outcome = await runSeed(thread, seed, tally, withTimeline)
+      if (outcome === 'stopped') return
+      if (outcome === 'passed') continue
+      if (lowestFailure === undefined || seed < lowestFailure.seed) lowestFailure = outcome
     }
   }
 
-  await Promise.all(threads.map(runSeeds))
+  await Promise.all(threads.map(keepThreadBusy))
   return lowestFailure
 }
 
-/** Runs one seed, and adds it to the tally. Returns undefined if it passes, and `stopped` if its thread was stopped. */
-async function runSeed<Run extends Checked>(
+/** Runs one seed, and adds it to the tally. Returns a finding if the seed fails. */
+async function runSeed<Run extends RunWithVerdict>(
   thread: Runner<Run>,
   seed: number,
   tally: Tally<Run>,
   withTimeline: boolean,
-): Promise<Finding<Run> | 'stopped' | undefined> {
+): Promise<Finding<Run> | 'stopped' | 'passed'> {
   try {
     const result = await thread.run(seed, withTimeline)
     if (result === undefined) return 'stopped'
 
     tally.add(seed, result)
-    return result.violation === undefined ? undefined : { seed, result }
+    return result.violation === undefined ? 'passed' : { seed, result }
   } catch (error) {
     if (!(error instanceof ThreadDied)) throw error
     tally.died?.(seed)

@@ -5,12 +5,13 @@ import { counted, grouped } from 'synod/internal/simulator'
  * held, so that it could have failed. Passing a check that was never in force proves nothing.
  */
 export class CheckCounts {
+  /** For each check by name, the number of runs in which it was in force. */
   private readonly runsInForce = new Map<string, number>()
-  private runs = 0
+  private totalRuns = 0
 
   /** Adds one run's checks, each with whether it was in force. */
   add(checks: ReadonlyMap<string, boolean>): void {
-    this.runs++
+    this.totalRuns++
     for (const [name, wasInForce] of checks) {
       const earlier = this.runsInForce.get(name) ?? 0
       this.runsInForce.set(name, earlier + (wasInForce ? 1 : 0))
@@ -24,21 +25,21 @@ export class CheckCounts {
 
   /** The checks that were never in force. */
   get untested(): string[] {
-    return this.namesWith(0)
+    return this.namesInForceIn(0)
   }
 
   json(): { checksInForce: Record<string, number>; neverInForce: string[] } {
     return { checksInForce: Object.fromEntries(this.runsInForce), neverInForce: this.untested }
   }
 
-  /** Returns at most three lines. The checks that were always in force are only counted. */
+  /** The text report: how many checks were always in force, and the names of those that were sometimes or never. */
   lines(): string[] {
     if (this.runsInForce.size === 0) return []
 
-    const always = this.namesWith(this.runs)
+    const always = this.namesInForceIn(this.totalRuns)
     const never = this.untested
     const sometimes = [...this.runsInForce]
-      .filter(([, runs]) => runs > 0 && runs < this.runs)
+      .filter(([, runs]) => runs > 0 && runs < this.totalRuns)
       .toSorted(([, a], [, b]) => b - a)
       .map(([name, runs]) => `${name} (${grouped(runs)})`)
 
@@ -49,7 +50,7 @@ export class CheckCounts {
   }
 
   /** The checks that were in force in exactly this many runs. */
-  private namesWith(runs: number): string[] {
+  private namesInForceIn(runs: number): string[] {
     return [...this.runsInForce].filter(([, count]) => count === runs).map(([name]) => name)
   }
 }

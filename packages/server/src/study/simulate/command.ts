@@ -12,11 +12,11 @@ import { readText } from '../../base/input.ts'
 import { threadProgram } from '../../base/package-files.ts'
 import { explorationIn } from '../explore/artefact.ts'
 import { replayExploration } from '../explore/replay.ts'
-import { artefactIn, checkFree } from './artefact-file.ts'
+import { artefactIn, checkNewOutputFile } from './artefact-file.ts'
 import { campaign, type SeedRange } from './campaign.ts'
 import { Coverage } from './coverage.ts'
 import { isFile } from './protocol-file.ts'
-import { plotOf } from './figures-plot.ts'
+import { plotSvg } from './figures-plot.ts'
 import { saveFailure } from './finding.ts'
 import { checkPlan } from './plan-shape.ts'
 import { findProtocol, type Protocol } from './protocols.ts'
@@ -28,6 +28,12 @@ import { simulateServer } from './server.ts'
 import { type SimulateOptions, seedMax } from './settings.ts'
 import { progressText } from './summary.ts'
 import { Thread } from './thread.ts'
+
+// `synod simulate` tests a protocol in random runs. A seed determines the plan of one run: its nodes, faults and client
+// requests. A campaign runs a range of seeds, and an optional scenario file fixes parts of every plan.
+//
+// If a run fails, it is shrunk: events are removed from its plan for as long as it still fails. The smallest plan is
+// saved in a replay file, which the flag `--artefact` names, and which this command can run again.
 
 /** The command's dependencies. Tests substitute faulty protocols. */
 export interface SimulateEnvironment {
@@ -47,21 +53,19 @@ const production: SimulateEnvironment = {
 const defaultProtocol = 'raft'
 
 /**
- * `synod simulate`: runs a campaign, which is a range of seeds, or replays a file. The runs happen in worker threads,
- * so that one that hangs can be stopped. Returns the exit code. Throws `UsageError`.
- *
- * A replay file is named with `--artefact`. It holds a plan: the nodes, faults and requests of one run. Before a failed
- * run is saved, it is shrunk: events are removed for as long as it still fails.
+ * Runs a campaign or replays a file, and returns the exit code. `name` is a built-in protocol, the file of a user's
+ * protocol, or `server` for the whole Synod server. All runs happen in worker threads, so that one that hangs can be
+ * stopped. Throws `UsageError`.
  */
 export async function simulate(
   name: string | undefined,
-  given: SimulateOptions,
+  rawOptions: SimulateOptions,
   environment: SimulateEnvironment = production,
 ): Promise<number> {
-  const options = resolveSeedShare(given)
+  const options = resolveSeedShare(rawOptions)
   if (name === 'server') {
     const seedRange = seedRangeOf(name, options)
-    return simulateServer(options, seedRange, { ...environment, jobs: jobsOf(options, seedRange) })
+    return simulateServer(options, seedRange, { ...environment, jobs: threadCountOf(options, seedRange) })
   }
 
   if (options.artefact !== undefined && campaignFlags(options).length === 0)
@@ -70,7 +74,10 @@ export async function simulate(
   return runCampaign(name ?? defaultProtocol, options, environment)
 }
 
-/** The campaign flags that were given. With any of them, `--artefact` names an output file. */
+/**
+ * Lists the given flags that ask for a campaign. With any of them, `--artefact` names the file in which to save a
+ * failed run. With none, it names a file to replay.
+ */
 function campaignFlags({ seeds, seed, hours, scenario }: SimulateOptions): string[] {
   const flags = { '--seeds': seeds, '--seed': seed, '--hours': hours, '--scenario': scenario }
   return Object.entries(flags).flatMap(([flag, value]) => (value === undefined ? [] : [flag]))
@@ -83,20 +90,22 @@ async function replayFile(
   environment: SimulateEnvironment,
 ): Promise<number> {
   const text = readText(file)
-  if (isExploration(text)) return replayExplored(file, text, name, options)
+  if (isExploration(text)) return replayModelCheckerFile(file, text, name, options)
 
   const artefact = artefactIn(file, text)
   const recordedName = artefact.plan.protocol
   const protocol =
     name === undefined
-      ? await protocolOfArtefact(file, recordedName, environment)
+      ? await findRecordedProtocol(file, recordedName, environment)
       : await environment.findProtocol(name)
   if (recordedName !== protocol.name)
     throw new UsageError(`${file} is a replay file for ${recordedName}, not for ${protocol.name}`)
   checkArtefactPlan(file, artefact, protocol, name)
 
-  // A replay needs one thread, and no scenario.
-  return withThreads(environment, protocol, {}, 1, async ([thread], interruption) =>
+  const noScenario = {}
+  const threadCount = 1
+  return withThreads(environment, protocol, noScenario, threadCount, async ([thread], interruption) =>
+    // The one thread always exists, but the compiler cannot know that.
     thread === undefined ? exitCodes.failed : replay(artefact, protocol, thread, options, interruption),
   )
 }
@@ -123,8 +132,11 @@ function ownProtocolCommand(artefact: string): string {
   return `npx synod simulate ./protocol.ts --artefact ${quoted(artefact)}`
 }
 
-/** Throws `UsageError` for a user's protocol, because a replay file has its name but not its source file. */
-async function protocolOfArtefact(file: string, name: string, environment: SimulateEnvironment): Promise<Protocol> {
+/**
+ * Finds the protocol that a replay file names. This works only for a built-in protocol, because the file does not say
+ * where the source of a user's protocol is. Throws a `UsageError` that asks for that source.
+ */
+async function findRecordedProtocol(file: string, name: string, environment: SimulateEnvironment): Promise<Protocol> {
   try {
     return await environment.findProtocol(name)
   } catch (cause) {
@@ -138,7 +150,7 @@ async function protocolOfArtefact(file: string, name: string, environment: Simul
 }
 
 /** A model checker replay file holds a path through a model instead of a plan, so the model checker replays it. */
-function replayExplored(
+function replayModelCheckerFile(
   file: string,
   text: string,
   name: string | undefined,
@@ -157,32 +169,38 @@ async function runCampaign(name: string, options: SimulateOptions, environment: 
   const scenario = options.scenario === undefined ? {} : readScenario(options.scenario, protocol)
 
   // Find out about an unusable output file before the campaign, rather than after it.
-  if (options.artefact !== undefined) checkFree(options.artefact, campaignFlags(options))
+  if (options.artefact !== undefined) checkNewOutputFile(options.artefact, campaignFlags(options))
   if (options.svg !== undefined) checkWritable(options.svg)
 
   const seedRange = seedRangeOf(protocol.argument, options)
-  return withThreads(environment, protocol, scenario, jobsOf(options, seedRange), async (threads, interruption) => {
-    const result = await runSeeds(protocol, options, seedRange, threads, interruption)
-    report(protocol, options, result)
-    if (options.svg !== undefined) writePlot(options.svg, protocol, result)
+  return withThreads(
+    environment,
+    protocol,
+    scenario,
+    threadCountOf(options, seedRange),
+    async (threads, interruption) => {
+      const result = await runSeedsAndSaveFailure(protocol, options, seedRange, threads, interruption)
+      report(protocol, options, result)
+      if (options.svg !== undefined) writePlot(options.svg, protocol, result)
 
-    if (result.finding !== undefined) return exitCodes.failed
-    return result.info.interrupted ? exitCodes.interrupted : exitCodes.ok
-  })
+      if (result.finding !== undefined) return exitCodes.failed
+      return result.info.interrupted ? exitCodes.interrupted : exitCodes.ok
+    },
+  )
 }
 
-/** Throws `UsageError` if the protocol measures nothing. */
+/** Plots the protocol's own measurements (`figures`) for `--svg`. Throws `UsageError` if it has none. */
 function writePlot(file: string, { name }: Protocol, { coverage: { figures, seeds } }: CampaignResult): void {
   if (figures.isEmpty) throw new UsageError(`${name} has no measurements for --svg to plot`)
-  writeFileSync(file, plotOf(figures, `${name}: ${counted(seeds, 'run')}`))
+  writeFileSync(file, plotSvg(figures, `${name}: ${counted(seeds, 'run')}`))
 }
 
-/** The number of threads to start. */
-function jobsOf({ jobs }: SimulateOptions, { seeds }: SeedRange): number {
+/** The value of `--jobs`, or else one thread per core, but never more threads than seeds. */
+function threadCountOf({ jobs }: SimulateOptions, { seeds }: SeedRange): number {
   return Math.min(jobs ?? availableParallelism(), seeds ?? Infinity)
 }
 
-/** Starts threads for `use`, and stops them afterwards. Ctrl-C stops the current work. */
+/** Starts worker threads for `use`, and stops them afterwards. Through `interruption`, `use` can react to Ctrl-C. */
 async function withThreads(
   { program, hangsAfter }: SimulateEnvironment,
   { argument }: Protocol,
@@ -201,7 +219,7 @@ async function withThreads(
 }
 
 /** Runs the campaign while it shows the progress. If a seed fails, its run is shrunk and saved. */
-async function runSeeds(
+async function runSeedsAndSaveFailure(
   protocol: Protocol,
   options: SimulateOptions,
   seedRange: SeedRange,
@@ -219,7 +237,7 @@ async function runSeeds(
     const { happened: interrupted } = interruption
     const info = { protocol: protocol.name, first: seedRange.first, threads: threads.length, seconds, interrupted }
 
-    // A run that crashed its thread has no result to shrink.
+    // There is nothing to shrink if no seed has failed (`finding`), or if the failed one crashed its thread (`result`).
     if (finding?.result === undefined) return { coverage, info, finding, saved: undefined }
 
     progress.say(`seed ${finding.seed} fails: ${finding.result.violation?.invariant}`)

@@ -4,59 +4,68 @@ import { Figures } from './figures.ts'
 import { isObject } from './json-shape.ts'
 import type { Result } from './tasks.ts'
 
-const hour = 3_600_000
+const hourMs = 3_600_000
 
 /** How often a fault was planned, and how often it took effect. */
 export interface FaultCount {
-  /** Runs whose plan had it, or in which it happened. */
+  /** The number of runs whose plan had the fault, or in which it happened. */
   runs: number
   /** How often it took effect in all runs together. */
   fired: number
-  /** Complete runs whose plan had it, and in which it never took effect. */
+  /** The number of passed runs whose plan had the fault, but in which it never took effect. */
   silentRuns: number
 }
 
 /**
- * What a campaign of `synod simulate` has covered so far, and its speed. The progress line and the reports read it. A
- * campaign runs many seeds, and a coverage goal is a situation that some run should reach, such as an election.
+ * The running totals of a campaign of `synod simulate`, from which the progress line and the reports are printed.
+ *
+ * A campaign runs many seeds. Each seed generates a plan of faults, client operations and admin operations.
+ * A run also has coverage goals: things that should happen in at least some runs, such as an election.
  */
 export class Coverage {
   /** The clients' operations, counted by outcome. */
   readonly operations: Result['answers'] = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
   /** The admin operations, counted by outcome. */
-  readonly errands: Result['errands'] = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
+  readonly adminOperations: Result['errands'] = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
   /** Counts by fault type and by admin operation type. An admin operation takes effect when it succeeds. */
   readonly faults: Map<string, FaultCount> = new Map()
   /** The number of runs that reached each coverage goal, including goals that none reached. */
-  readonly situations: Map<string, number> = new Map()
-  /** For each run with a liveness check, the milliseconds that the healed nodes took to make progress. */
-  readonly progress: number[] = []
-  /** The runs that measured whether their faults overlapped the protocol's work, and those in which they did. */
+  readonly runsByGoal: Map<string, number> = new Map()
+  /** For each run with a liveness check, how many milliseconds the nodes took to make progress after the faults. */
+  readonly recoveryTimes: number[] = []
+  /**
+   * Faults test little if they all miss the time during which the protocol works. `measured` counts the runs that
+   * checked for this, and `overlapped` those of them in which a fault did hit that time.
+   */
   readonly overlap: { measured: number; overlapped: number } = { measured: 0, overlapped: 0 }
   /** The protocol's own measurements, such as a failure detector's detection time. */
   readonly figures: Figures = new Figures()
+  /** For each check, the number of runs in which it could have failed. */
   readonly checks: CheckCounts = new CheckCounts()
   /** The numbers of nodes with which runs have started. */
-  readonly sizes: Set<number> = new Set()
+  readonly clusterSizes: Set<number> = new Set()
+  /** The number of runs in which some nodes were allowed to lie. */
   byzantineRuns = 0
   /** The number of finished runs. */
   seeds = 0
+  /** The number of simulated events in all runs. */
   events = 0
-  /** How often all faults took effect. */
-  fired = 0
-  private lastSeed: number | undefined
+  /** How often a fault of any type took effect. */
+  faultsFired = 0
+
+  private highestSeed: number | undefined
   private lastResult: Result | undefined
   /** The simulated time of all runs, in milliseconds. */
-  private simulated = 0
+  private simulatedMs = 0
   /** The start time of each run in progress, by its seed, oldest first. */
   private readonly startedAt = new Map<number, number>()
   private readonly clock: () => number
-  private readonly began: number
+  private readonly createdAt: number
 
   /** `clock` returns the real time in milliseconds. */
   constructor(clock: () => number) {
     this.clock = clock
-    this.began = clock()
+    this.createdAt = clock()
   }
 
   /** Notes that a seed's run has started. */
@@ -74,24 +83,26 @@ export class Coverage {
     this.startedAt.delete(seed)
     this.seeds++
     this.lastResult = result
-    this.lastSeed = Math.max(seed, this.lastSeed ?? seed)
+    this.highestSeed = Math.max(seed, this.highestSeed ?? seed)
 
-    this.simulated += result.simulated
+    this.simulatedMs += result.simulated
     this.events += result.events
-    this.sizes.add(result.plan.nodes.length)
+    this.clusterSizes.add(result.plan.nodes.length)
     if (hasByzantineNodes(result.plan)) this.byzantineRuns++
 
+    // A result calls the clients' operations `answers`, and the admin operations `errands`.
     for (const outcome of ['ok', 'rejected', 'unknown', 'unsent'] as const) {
       this.operations[outcome] += result.answers[outcome]
-      this.errands[outcome] += result.errands[outcome]
+      this.adminOperations[outcome] += result.errands[outcome]
     }
 
+    // `situations` names all goals, so that one that no run reaches is listed too, with 0 runs.
     for (const goal of result.situations) {
-      const earlierRuns = this.situations.get(goal) ?? 0
-      this.situations.set(goal, result.reached.includes(goal) ? earlierRuns + 1 : earlierRuns)
+      const earlierRuns = this.runsByGoal.get(goal) ?? 0
+      this.runsByGoal.set(goal, result.reached.includes(goal) ? earlierRuns + 1 : earlierRuns)
     }
 
-    if (result.progress !== undefined) this.progress.push(result.progress.took)
+    if (result.progress !== undefined) this.recoveryTimes.push(result.progress.took)
     if (result.faultsOverlapped !== undefined) this.overlap.measured++
     if (result.faultsOverlapped === true) this.overlap.overlapped++
 
@@ -103,30 +114,31 @@ export class Coverage {
   /** `fired` says how often each type of fault took effect, and `silent` lists the planned ones that never did. */
   private addFaults({ plan, fired, silent, violation }: Result): void {
     const names = new Set<string>([...plannedTypes(plan), ...fired.keys()])
-    for (const name of names) this.faultNamed(name).runs++
+    for (const name of names) this.countFor(name).runs++
 
     for (const [name, times] of fired) {
-      this.faultNamed(name).fired += times
-      this.fired += times
+      this.countFor(name).fired += times
+      this.faultsFired += times
     }
 
     // A failed run may have ended before the time of its later faults.
     if (violation !== undefined) return
-    for (const name of silent) this.faultNamed(name).silentRuns++
+    for (const name of silent) this.countFor(name).silentRuns++
   }
 
-  private faultNamed(name: string): FaultCount {
+  /** Returns the counters for a type of fault, and creates them on first use. */
+  private countFor(name: string): FaultCount {
     const known = this.faults.get(name)
     if (known !== undefined) return known
 
-    const fresh = { runs: 0, fired: 0, silentRuns: 0 }
-    this.faults.set(name, fresh)
-    return fresh
+    const count = { runs: 0, fired: 0, silentRuns: 0 }
+    this.faults.set(name, count)
+    return count
   }
 
   /** The highest seed that has finished. */
-  get last(): number | undefined {
-    return this.lastSeed
+  get lastSeed(): number | undefined {
+    return this.highestSeed
   }
 
   /** The run that ended last, if there is one. */
@@ -134,19 +146,19 @@ export class Coverage {
     return this.lastResult
   }
 
-  /** Simulated time. */
+  /** The simulated time of all finished runs. */
   get hours(): number {
-    return this.simulated / hour
+    return this.simulatedMs / hourMs
   }
 
-  /** Real time since the beginning. */
+  /** The real time since the campaign began. */
   get seconds(): number {
-    return (this.clock() - this.began) / 1000
+    return (this.clock() - this.createdAt) / 1000
   }
 
   /** The number of coverage goals that some run has reached. */
-  get reached(): number {
-    return [...this.situations.values()].filter((runs) => runs > 0).length
+  get goalsReached(): number {
+    return [...this.runsByGoal.values()].filter((runs) => runs > 0).length
   }
 
   /** The runs in progress, with their duration in seconds, longest first. */
@@ -155,7 +167,7 @@ export class Coverage {
   }
 }
 
-/** A built-in protocol lists its Byzantine nodes in the setting `liars`, and `describeProtocol` in `byzantine`. */
+/** A built-in protocol lists its Byzantine nodes in the setting `liars`, and a user's protocol in `byzantine`. */
 function hasByzantineNodes({ settings }: Plan): boolean {
   if (!isObject(settings)) return false
 

@@ -9,8 +9,9 @@ export type FaultPart = (typeof faultParts)[number]
 
 interface FaultWording {
   readonly part: FaultPart
-  /** For the overview. Similar faults share a kind, so that each part fits on one line. */
+  /** Its short name in the overview. Similar faults share one, so that each part of the system fits on one line. */
   readonly kind: string
+  /** Its explanation in the verbose report. */
   readonly meaning: string
 }
 
@@ -65,6 +66,10 @@ const adminOperations: Readonly<Record<string, string>> = {
   transfer: 'leadership is transferred',
 }
 
+/**
+ * All explanations by name. A strike is a fault that is aimed at a moment, such as an election. It is listed under the
+ * name `strike: MOMENT`, and `momentTexts` says what a member does at each moment.
+ */
 const meanings: ReadonlyMap<string, string> = new Map([
   ...Object.entries(faults).map(([name, { meaning }]) => [name, meaning] as const),
   ...Object.entries(adminOperations),
@@ -72,8 +77,7 @@ const meanings: ReadonlyMap<string, string> = new Map([
 ])
 
 /**
- * Explains a fault, an admin operation, or a strike, which is a fault aimed at a moment such as an election. Returns
- * undefined for a user's own admin operation.
+ * Explains a fault, an admin operation, or a strike. Returns undefined for a user's own admin operation.
  */
 export function faultMeaning(name: string): string | undefined {
   return meanings.get(name)

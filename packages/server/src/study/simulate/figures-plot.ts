@@ -11,7 +11,7 @@ const plotRight = width - margin.right
 const plotBottom = height - margin.bottom
 const colors = ['#0b6e99', '#c2410c', '#4d7c0f', '#7e22ce', '#b91c1c', '#334155']
 /** The lowest value on the logarithmic scale. Zero is drawn there too. */
-const least = 0.1
+const lowestTick = 0.1
 
 interface Point {
   readonly name: string
@@ -22,11 +22,11 @@ interface Point {
 }
 
 /**
- * Plots the first quantity's median against the second's mean, on logarithmic scales, with one point per series. For a
- * failure detector, these are the detection time and the mistake rate. The mean is used because most mistake rates are
- * zero.
+ * Returns an SVG plot with one point for each series, on logarithmic scales. The x axis shows the median of the first
+ * quantity, and the y axis the mean of the second. For failure detectors, these are the detection time and the mistake
+ * rate. Most runs have a mistake rate of zero, so its median would say nothing.
  */
-export function plotOf(figures: Figures, title: string): string {
+export function plotSvg(figures: Figures, title: string): string {
   const [xQuantity = '', yQuantity = ''] = figures.quantities
   const points = pointsOf(figures, xQuantity, yQuantity)
 
@@ -39,13 +39,13 @@ export function plotOf(figures: Figures, title: string): string {
   const families = [...new Set(points.map(({ family }) => family))]
 
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" font-family="sans-serif" font-size="12">
-<title>${escaped(title)}</title>
+<title>${escapeXml(title)}</title>
 <rect width="${width}" height="${height}" fill="white"/>
-${text(margin.left, 22, title, 'font-weight="bold"')}
-${axes.x.ticks.map((tick) => verticalGridLine(tick, axes.x.place(tick))).join('\n')}
-${axes.y.ticks.map((tick) => horizontalGridLine(tick, axes.y.place(tick))).join('\n')}
-${text((margin.left + plotRight) / 2, height - 16, xLabel, 'text-anchor="middle"')}
-<g transform="translate(20 ${(margin.top + plotBottom) / 2}) rotate(-90)">${text(0, 0, yLabel, 'text-anchor="middle"')}</g>
+${textElement(margin.left, 22, title, 'font-weight="bold"')}
+${axes.x.ticks.map((tick) => verticalGridLine(tick, axes.x.coordinateOf(tick))).join('\n')}
+${axes.y.ticks.map((tick) => horizontalGridLine(tick, axes.y.coordinateOf(tick))).join('\n')}
+${textElement((margin.left + plotRight) / 2, height - 16, xLabel, 'text-anchor="middle"')}
+<g transform="translate(20 ${(margin.top + plotBottom) / 2}) rotate(-90)">${textElement(0, 0, yLabel, 'text-anchor="middle"')}</g>
 ${families.map((family, i) => drawFamily(family, i, points, axes)).join('\n')}
 </svg>
 `
@@ -58,7 +58,7 @@ function pointsOf(figures: Figures, xQuantity: string, yQuantity: string): Point
     const y = figures.measured(name, yQuantity)
     if (x === undefined || y === undefined) return []
 
-    // The parameter is a number at the end of the name, which may have a unit.
+    // Remove the parameter, a final number with an optional unit: "timeout 500 ms" would be in the family "timeout".
     const family = name.replace(/ [\d.]+( \w+)?$/, '')
     return [{ name, family, x, y }]
   })
@@ -69,37 +69,37 @@ function drawFamily(family: string, row: number, points: readonly Point[], axes:
   const color = colors[row % colors.length] ?? 'black'
   const placed = points
     .filter((point) => point.family === family)
-    .map(({ name, x, y }) => ({ name, x: axes.x.place(x.median), y: axes.y.place(y.mean) }))
+    .map(({ name, x, y }) => ({ name, x: axes.x.coordinateOf(x.median), y: axes.y.coordinateOf(y.mean) }))
 
   const corners = placed.map(({ x, y }) => `${x},${y}`)
   const line = `<polyline points="${corners.join(' ')}" fill="none" stroke="${color}"/>`
 
   const dots = placed.map(({ name, x, y }) => {
     const parameter = name.slice(family.length + 1)
-    const dot = `<circle cx="${x}" cy="${y}" r="4" fill="${color}"><title>${escaped(name)}</title></circle>`
-    return dot + text(x + 7, y - 6, parameter, 'font-size="10"')
+    const dot = `<circle cx="${x}" cy="${y}" r="4" fill="${color}"><title>${escapeXml(name)}</title></circle>`
+    return dot + textElement(x + 7, y - 6, parameter, 'font-size="10"')
   })
 
   const legendY = margin.top + row * 20
   const swatch = `<rect x="${plotRight + 20}" y="${legendY - 9}" width="10" height="10" fill="${color}"/>`
 
-  return line + dots.join('') + swatch + text(plotRight + 36, legendY, family)
+  return line + dots.join('') + swatch + textElement(plotRight + 36, legendY, family)
 }
 
 function verticalGridLine(tick: number, x: number): string {
   const line = `<path d="M${x} ${margin.top}V${plotBottom}" stroke="#ddd"/>`
-  return line + text(x, plotBottom + 18, tickText(tick), 'text-anchor="middle"')
+  return line + textElement(x, plotBottom + 18, tickText(tick), 'text-anchor="middle"')
 }
 
 function horizontalGridLine(tick: number, y: number): string {
   const line = `<path d="M${margin.left} ${y}H${plotRight}" stroke="#ddd"/>`
-  return line + text(margin.left - 8, y + 4, tickText(tick), 'text-anchor="end"')
+  return line + textElement(margin.left - 8, y + 4, tickText(tick), 'text-anchor="end"')
 }
 
 interface Scale {
   readonly ticks: readonly number[]
   /** Converts a value to a coordinate. */
-  place(value: number): number
+  coordinateOf(value: number): number
 }
 
 /**
@@ -107,27 +107,35 @@ interface Scale {
  * the coordinate `from`, to the first tick above them, at `to`.
  */
 function scaleOf(values: readonly number[], from: number, to: number): Scale {
-  const allTicks = Array.from({ length: 12 }, (_, i) => [1, 2, 5].map((digit) => digit * 10 ** (i - 1))).flat()
+  // Twelve decades, starting at 0.1.
+  const decades = Array.from({ length: 12 }, (_, i) => 10 ** (i - 1))
+  const allTicks = decades.flatMap((decade) => [1, 2, 5].map((digit) => digit * decade))
+
   const lastBelow = allTicks.findLastIndex((tick) => values.every((value) => value >= tick))
   const firstAbove = allTicks.findIndex((tick) => values.every((value) => value <= tick))
+  // If a value is below all ticks, the scale starts at the lowest one. It always has at least two ticks.
   const first = Math.max(0, lastBelow)
   const last = Math.max(first + 1, firstAbove)
 
-  const low = allTicks[first] ?? least
+  const low = allTicks[first] ?? lowestTick
   const high = allTicks[last] ?? 1
+  // How far along the axis a value lies, from 0 to 1.
   const share = (value: number): number => Math.log10(Math.max(low, value) / low) / Math.log10(high / low)
 
-  return { ticks: allTicks.slice(first, last + 1), place: (value) => Math.round(from + share(value) * (to - from)) }
+  return {
+    ticks: allTicks.slice(first, last + 1),
+    coordinateOf: (value) => Math.round(from + share(value) * (to - from)),
+  }
 }
 
 function tickText(tick: number): string {
-  return tick <= least ? `≤ ${tick}` : String(tick)
+  return tick <= lowestTick ? `≤ ${tick}` : String(tick)
 }
 
-function text(x: number, y: number, content: string, attributes = ''): string {
-  return `<text x="${x}" y="${y}" ${attributes}>${escaped(content)}</text>`
+function textElement(x: number, y: number, content: string, attributes = ''): string {
+  return `<text x="${x}" y="${y}" ${attributes}>${escapeXml(content)}</text>`
 }
 
-function escaped(content: string): string {
+function escapeXml(content: string): string {
   return content.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 }

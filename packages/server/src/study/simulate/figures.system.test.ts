@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { run, temporaryFolder } from '../../../test/fixtures/processes.ts'
-import { plotOf } from './figures-plot.ts'
+import { plotSvg } from './figures-plot.ts'
 import { Figures } from './figures.ts'
 
 // Goal: the measurements of the runs of `synod simulate` are combined, printed and drawn. Method: given samples, and
@@ -37,7 +37,7 @@ test('prints a table with the series in numeric order', () => {
 })
 
 test('plots one point per series, and escapes markup in names', () => {
-  const svg = plotOf(figures, 'quality')
+  const svg = plotSvg(figures, 'quality')
 
   expect(svg.match(/<circle/g)).toHaveLength(2)
   expect(svg).toContain('φ &lt;8&gt;')

@@ -20,14 +20,15 @@ export class Figures {
   /** The values by series, and then by quantity. */
   private readonly samples = new Map<string, Map<string, { readonly unit: string; readonly values: number[] }>>()
 
+  /** Adds the measurements of one run. */
   add(figures: readonly Figure[]): void {
     for (const { series, quantity, unit, values } of figures) {
       const quantities = this.samples.get(series) ?? new Map<string, { unit: string; values: number[] }>()
       this.samples.set(series, quantities)
 
-      const known = quantities.get(quantity) ?? { unit, values: [] }
-      quantities.set(quantity, known)
-      known.values.push(...values)
+      const collected = quantities.get(quantity) ?? { unit, values: [] }
+      quantities.set(quantity, collected)
+      collected.values.push(...values)
     }
   }
 
@@ -40,7 +41,7 @@ export class Figures {
     return [...this.samples.keys()].toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }))
   }
 
-  /** In the order of their first samples. */
+  /** The names of all quantities that any series has. */
   get quantities(): readonly string[] {
     const names = new Set<string>()
     for (const quantities of this.samples.values()) {
@@ -49,7 +50,7 @@ export class Figures {
     return [...names]
   }
 
-  /** Returns undefined if there are no samples. */
+  /** The statistics of one quantity of one series, or undefined if it has no samples. */
   measured(series: string, quantity: string): Measured | undefined {
     const { unit = '', values = [] } = this.samples.get(series)?.get(quantity) ?? {}
     if (values.length === 0) return undefined
@@ -86,6 +87,7 @@ export class Figures {
     return `\n${table([head, ...rows])}\n`
   }
 
+  /** All series measure a quantity in the same unit, so this takes it from the first that has samples. */
   private unitOf(quantity: string): string {
     const units = this.series.map((series) => this.measured(series, quantity)?.unit)
     return units.find((unit) => unit !== undefined) ?? ''

@@ -12,30 +12,33 @@ import type { Result, ShrunkRun } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 import type { Thread } from './thread.ts'
 
-// What `synod simulate` does with a failed seed: it shrinks the run by removing events for as long as the same
-// invariant fails, saves the result as a replay file, and describes it.
+// What `synod simulate` does with a failed seed. It shrinks the run, by removing faults and requests from its plan for
+// as long as the same invariant still fails. It then saves the smallest plan as a replay file, and describes it.
 
 /** The limit on shrinking, in simulated events. A limit on real time would give a worse result on a busy machine. */
-const shrinkWork = 5_000_000
+const shrinkEventsMax = 5_000_000
 
-/** Shrinking statistics. `from` and `to` are the event counts before and after. */
-interface Shrinking {
+interface ShrinkStatistics {
+  /** The number of events in the original plan. */
   readonly from: number
+  /** The number of events in the smallest plan. */
   readonly to: number
+  /** The number of runs that shrinking took. */
   readonly runs: number
   readonly seconds: number
   /**
-   * Why it stopped before it was finished, if it did. `time limit` means `shrinkWork`: `--json` has always called it
-   * so.
+   * Why shrinking stopped early, if it did. Despite its name, `time limit` means that `shrinkEventsMax` was reached.
+   * The name cannot change, because scripts read it from `--json`.
    */
   readonly stoppedBy?: 'time limit' | 'interruption'
 }
 
-/** A failed run as it is saved: the shrunk run, or the original and the reason why it was not shrunk. */
+/** A failed run as it is saved: its plan, the hash of its events (`trace`), and its violation. */
 export interface SavedFailure extends Pick<Result, 'plan' | 'trace'> {
   readonly violation: NonNullable<Result['violation']>
-  readonly shrunk: Shrinking | undefined
-  /** Why the run was not shrunk. */
+  /** Undefined if shrinking failed. The original run is then saved. */
+  readonly shrunk: ShrinkStatistics | undefined
+  /** The reason why shrinking failed, if it did. */
   readonly unshrunk: string | undefined
   /**
    * The replay file, or why it was not written. `needsModule` means that the run of a user's protocol was too long to
@@ -49,7 +52,10 @@ export interface SavedFailure extends Pick<Result, 'plan' | 'trace'> {
 /** A seed whose run has violated an invariant, as opposed to one that crashed its thread. */
 export type Failed = Extract<Finding, { readonly result: Result }>
 
-/** Shrinks a failing run in one thread, and writes it to `file`. After Ctrl-C the smallest run so far is written. */
+/**
+ * Shrinks a failing run in the first of the threads, and writes it to `file`. After Ctrl-C the smallest run so far is
+ * written.
+ */
 export async function saveFailure(
   { seed, result }: Failed,
   file: string,
@@ -62,46 +68,51 @@ export async function saveFailure(
   if (violation === undefined) throw new TypeError(`seed ${seed} has no violation`)
 
   const began = performance.now()
-  // The smallest failing run, or a string with the reason why there is none.
-  const smallest = interruption.happened
-    ? 'it was interrupted'
-    : await shrinkIn(thread, plan, violation.invariant, progress, interruption)
+  const attempt: ShrinkAttempt = interruption.happened
+    ? { whyNot: 'it was interrupted' }
+    : await shrinkInThread(thread, plan, violation.invariant, progress, interruption)
   const seconds = (performance.now() - began) / 1000
 
-  if (typeof smallest === 'string') {
+  if ('whyNot' in attempt) {
     const place = writeReplayFile(file, { plan, trace, violation }, protocol)
-    return { plan, trace, violation, shrunk: undefined, unshrunk: smallest, place }
+    return { plan, trace, violation, shrunk: undefined, unshrunk: attempt.whyNot, place }
   }
 
+  const { smallest } = attempt
   const statistics = { from: sizeOf(plan), to: sizeOf(smallest.plan), runs: smallest.runs, seconds }
+  // If shrinking stopped early, only two things can have caused that.
   const stoppedBy = interruption.happened ? 'interruption' : 'time limit'
-  const shrunk: Shrinking = smallest.stoppedEarly ? { ...statistics, stoppedBy } : statistics
+  const shrunk: ShrinkStatistics = smallest.stoppedEarly ? { ...statistics, stoppedBy } : statistics
   return { ...smallest, shrunk, unshrunk: undefined, place: writeReplayFile(file, smallest, protocol) }
 }
 
-/** Returns the shrunk run, or the reason why shrinking failed. */
-async function shrinkIn(
+/** The smallest failing run, or the reason why the run could not be shrunk. */
+type ShrinkAttempt = { readonly smallest: ShrunkRun } | { readonly whyNot: string }
+
+async function shrinkInThread(
   thread: Thread | undefined,
   plan: Plan,
   invariant: string,
   progress: ProgressLine,
   interruption: Interruption,
-): Promise<ShrunkRun | string> {
-  // The thread receives no messages while it shrinks, so Ctrl-C reaches it through shared memory.
-  const enough = new Int32Array(new SharedArrayBuffer(4))
-  interruption.endBy(() => void Atomics.store(enough, 0, 1))
+): Promise<ShrinkAttempt> {
+  // The thread receives no messages while it shrinks, so Ctrl-C reaches it through a flag in shared memory.
+  const stopFlag = new Int32Array(new SharedArrayBuffer(4))
+  interruption.endBy(() => void Atomics.store(stopFlag, 0, 1))
 
-  let text = `shrinking: ${counted(sizeOf(plan), 'event')}`
-  progress.become(() => text)
+  // The progress line calls this function whenever it is redrawn, and so shows the latest text.
+  let progressText = `shrinking: ${counted(sizeOf(plan), 'event')}`
+  progress.become(() => progressText)
 
   try {
-    const smallest = await thread?.shrink({ plan, invariant, work: shrinkWork, enough }, (events, runs) => {
-      text = `shrinking: ${counted(events, 'event')} after ${counted(runs, 'run')}`
+    const task = { plan, invariant, work: shrinkEventsMax, enough: stopFlag }
+    const smallest = await thread?.shrink(task, (events, runs) => {
+      progressText = `shrinking: ${counted(events, 'event')} after ${counted(runs, 'run')}`
     })
-    return smallest ?? 'it did not fail again, so it is not deterministic'
+    return smallest === undefined ? { whyNot: 'it did not fail again, so it is not deterministic' } : { smallest }
   } catch (error) {
     if (!(error instanceof ThreadDied)) throw error
-    return `the thread that shrank it died: ${error.message}`
+    return { whyNot: `the thread that shrank it died: ${error.message}` }
   }
 }
 
@@ -132,9 +143,11 @@ export function replayCommand(
 ): string {
   const { name, argument } = protocol
   if (saved?.place.file !== undefined) {
-    // A replay file names a built-in protocol, but not the file of a user's protocol.
-    const module = name === argument ? '' : `${quoted(argument)} `
-    return `${invocation()} simulate ${module}--artefact ${quoted(saved.place.file)}`
+    // The replay file's protocol name is enough to find a built-in protocol. A user's protocol needs its source file,
+    // which was the `argument` on the command line.
+    const isBuiltIn = name === argument
+    const protocolFile = isBuiltIn ? '' : `${quoted(argument)} `
+    return `${invocation()} simulate ${protocolFile}--artefact ${quoted(saved.place.file)}`
   }
 
   const scenarioFlag = scenario === undefined ? '' : ` --scenario ${quoted(scenario)}`

@@ -2,13 +2,13 @@
 export interface Introduction {
   /** The number of seeds that the command runs without flags. They take at most about ten seconds on two cores. */
   readonly seeds: number
-  /** Default: 1. */
+  /** The first of these seeds. Default: 1. */
   readonly firstSeed?: number
   /** The checks that the report names as examples of those that have passed. At most four fit. */
   readonly mainChecks: readonly string[]
-  /** What the check `progress` demands of this protocol, if the general explanation would hide that. */
+  /** Replaces the report's general explanation of the check `progress`, for a protocol that it does not fit. */
   readonly progress?: string
-  /** What `synod play` takes to open the protocol's first lesson. */
+  /** The argument with which `synod play` opens the protocol's first lesson. */
   readonly lesson: string
 }
 
@@ -23,7 +23,7 @@ const detection = 'once the faults end, healthy processes suspect the crashed on
 const ledger = 'the ledger is that of the chain'
 const finality = 'what is final stays in the chain'
 
-/** By the protocol's name on the command line. */
+/** The introduction of each built-in protocol, by its name on the command line. */
 export const introductions: ReadonlyMap<string, Introduction> = new Map(
   Object.entries({
     raft: {

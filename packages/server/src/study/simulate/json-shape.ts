@@ -24,14 +24,17 @@ export function parse<Value>(where: string, shape: Shape<Value>, value: unknown)
   const { success, output, issues } = v.safeParse(shape, value)
   if (success) return output
 
-  // Valibot expects `never` for an unknown field. A misspelled field is both unknown and missing, and the first of
-  // these errors is the more helpful one.
-  const { path = [], input, expected, message } = issues.find((issue) => issue.expected === 'never') ?? issues[0]
+  // Valibot reports an unknown field as an issue that expects `never`. A misspelled field causes two issues, because
+  // the wrong name is unknown and the right name is missing. The unknown name is the more helpful one to report.
+  const unknownField = issues.find((issue) => issue.expected === 'never')
+  const { path = [], input, message } = unknownField ?? issues[0]
   const segments = path.map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`))
   const at = where + segments.join('')
-  // For an unknown field, `message` is the list of valid fields that `object` has put there.
-  if (expected === 'never') throw new UsageError(`${at} is unknown: the valid fields are ${message}`)
 
+  // `object`, below, makes the list of valid fields the message of such an issue.
+  if (unknownField !== undefined) throw new UsageError(`${at} is unknown: the valid fields are ${message}`)
+
+  // For a missing field, Valibot blames the key instead of a value.
   const isMissing = input === undefined || path.at(-1)?.origin === 'key'
   if (isMissing) throw new UsageError(`${at} is missing`)
 
@@ -53,9 +56,13 @@ export function isObject(json: unknown): json is Record<string, unknown> {
 export function object<Given extends Fields>(
   fields: Given,
 ): Shape<v.InferOutput<v.StrictObjectSchema<Given, undefined>>> {
-  const strict = v.strictObject(fields, Object.keys(fields).join(', ') || 'none')
-  // Valibot would accept an array as an object.
-  return v.lazy((value) => (isObject(value) ? strict : v.custom<never>(isObject, 'an object')))
+  // Valibot uses this text as the message for an unknown field, and `parse` completes the sentence.
+  const validFieldsText = Object.keys(fields).join(', ') || 'none'
+  const strict = v.strictObject(fields, validFieldsText)
+
+  // Valibot would accept an array as an object, so anything but a real object is rejected here.
+  const rejectNonObject = v.custom<never>(() => false, 'an object')
+  return v.lazy((value) => (isObject(value) ? strict : rejectNonObject))
 }
 
 /** An object whose field `tag` decides which other fields it has. */
@@ -63,7 +70,7 @@ export function tagged(tag: string, kinds: Readonly<Record<string, Fields>>): Sh
   const shapes = new Map<unknown, Shape>(
     Object.entries(kinds).map(([kind, fields]) => [kind, object({ [tag]: v.string(), ...fields })]),
   )
-  // This shape rejects every value that it gets, with a message that lists the valid tags.
+  // A value without a valid tag is given to this shape, which produces the error message that lists the valid tags.
   const unknownKind = v.object({ [tag]: oneOf(Object.keys(kinds)) }, 'an object')
 
   return v.lazy((value) => {
@@ -89,35 +96,36 @@ export function integer(min: number, max: number): Shape<number> {
   return v.pipe(number(min, max, what), v.integer(what))
 }
 
-const amount = number(0, Number.MAX_SAFE_INTEGER, 'a number that is not negative')
+const nonNegative = number(0, Number.MAX_SAFE_INTEGER, 'a number that is not negative')
 
-/** The numeric settings for which 0 is valid, although their sample is positive. */
+/** These settings may be 0, although the rule at the end of `shapeFromSample` would demand a positive number. */
 const mayBeZero = new Set(['keepEntries', 'faults', 'maturity', 'reward', 'boost'])
 
 /** The settings whose valid values cannot be inferred from a sample. */
 const boundedSettings: Fields = {
-  balances: v.record(v.string(), amount, 'an object'),
-  stakes: v.record(v.string(), amount, 'an object'),
+  balances: v.record(v.string(), nonNegative, 'an object'),
+  stakes: v.record(v.string(), nonNegative, 'an object'),
   // Simulated disks are in memory, and each node allocates a whole journal segment when it starts.
   segmentBytes: integer(1, 16 * 1024 * 1024),
   leaderPriorities: v.record(v.string(), integer(0, 1000), 'an object'),
 }
 
 /**
- * Infers the shape of a protocol's settings from a sample of them, field by field. Any field may be missing. `setting`
- * is the name of the field whose value the sample is.
+ * Builds a validator for a protocol's settings from a sample of them. A valid value has the same structure and types as
+ * the sample, but any field may be missing. For example, the sample `{ timeout: 150 }` accepts `{}` and `{ timeout: 9
+ * }`. The function calls itself for each field, and passes the field's name as `setting`.
  */
-export function like(sample: unknown, setting = ''): Shape {
+export function shapeFromSample(sample: unknown, setting = ''): Shape {
   if (isObject(sample)) {
     const fields = Object.entries(sample).map(([name, field]) => {
-      const shape = boundedSettings[name] ?? like(field, name)
+      const shape = boundedSettings[name] ?? shapeFromSample(field, name)
       return [name, v.optional(shape)] as const
     })
     return object(Object.fromEntries(fields))
   }
 
   if (typeof sample !== 'number') return v.custom((value) => typeof value === typeof sample, `a ${typeof sample}`)
-  if (sample === 0 || mayBeZero.has(setting)) return amount
+  if (sample === 0 || mayBeZero.has(setting)) return nonNegative
 
   // A setting with a positive sample must stay positive: with 0, nothing would happen, or everything at once.
   return number(Number.MIN_VALUE, Number.MAX_SAFE_INTEGER, 'a number above 0')

@@ -17,14 +17,14 @@ const haltCheck = 'no halt without a cause'
 
 /** Says what has run. */
 export function runsText(coverage: Coverage, { protocol, first, seconds, interrupted }: CampaignInfo): string {
-  const { seeds, hours, sizes, operations } = coverage
+  const { seeds, hours, clusterSizes, operations } = coverage
   const interruption = interrupted ? `Interrupted. ${inProgressText(coverage)}\n` : ''
   if (seeds === 0) return `${interruption}No run of ${protocol} has finished.`
 
-  const smallest = Math.min(...sizes)
-  const largest = Math.max(...sizes)
+  const smallest = Math.min(...clusterSizes)
+  const largest = Math.max(...clusterSizes)
   const nodes = smallest === largest ? counted(smallest, 'node') : `${smallest} to ${largest} nodes`
-  const runs = `${counted(seeds, 'run')} of ${protocol} (${seedsText(first, coverage.last)})`
+  const runs = `${counted(seeds, 'run')} of ${protocol} (${seedsText(first, coverage.lastSeed)})`
   const requests = operations.ok + operations.rejected + operations.unknown + operations.unsent
   const clients = requests === 0 ? '' : ` Clients sent ${counted(requests, 'request')}.`
 
@@ -53,22 +53,25 @@ export function faultsText({ faults, byzantineRuns }: Coverage): string {
 }
 
 /**
- * Names the main checks that have passed, and says how much the runs have left untested. `argument` is the protocol's
- * name or file on the command line. Only a built-in protocol has an introduction, which chooses its main checks.
+ * Names the main checks that have passed, and says how much the runs have left untested. A check counts as tested only
+ * if it could have failed in some run. `argument` is the protocol's name or file on the command line.
  */
 export function checksText(coverage: Coverage, argument: string): string {
   const { tested, untested } = coverage.checks
-  const { mainChecks, progress } = introductions.get(argument) ?? {}
-  const main = mainChecks ?? tested.filter((name) => name !== haltCheck)
-  const describe = (name: string): string =>
-    name === 'progress' && progress !== undefined ? `${name}: ${progress}` : checkText(name)
-  const named = main.filter((name) => tested.includes(name)).slice(0, namedChecksMax)
 
-  // `situations` are the coverage goals: things that should happen in some run, such as an election.
-  const unreached = coverage.situations.size - coverage.reached
+  // A built-in protocol has an introduction, which lists its main checks, and may explain the check `progress` in its
+  // own words. For a user's protocol, the first checks that were tested serve as the examples.
+  const { mainChecks, progress: progressMeaning } = introductions.get(argument) ?? {}
+  const candidates = mainChecks ?? tested.filter((name) => name !== haltCheck)
+  const named = candidates.filter((name) => tested.includes(name)).slice(0, namedChecksMax)
+  const describe = (name: string): string =>
+    name === 'progress' && progressMeaning !== undefined ? `${name}: ${progressMeaning}` : checkText(name)
+
+  // A coverage goal is something that should happen in some run, such as an election.
+  const unreached = coverage.runsByGoal.size - coverage.goalsReached
   const gaps: string[] = []
   if (untested.length > 0) gaps.push(counted(untested.length, 'other check'))
-  if (unreached > 0) gaps.push(`${unreached} of ${counted(coverage.situations.size, 'coverage goal')}`)
+  if (unreached > 0) gaps.push(`${unreached} of ${counted(coverage.runsByGoal.size, 'coverage goal')}`)
 
   const lines = [`${counted(tested.length, 'check')} passed${named.length === 0 ? '.' : ', including:'}`]
   for (const name of named) lines.push(`  ${describe(name)}`)
@@ -80,12 +83,13 @@ export function checksText(coverage: Coverage, argument: string): string {
 /** Suggests commands to a user who has run `synod simulate` without choosing the number of seeds. */
 export function nextStepsText({ seeds }: Coverage, argument: string): string {
   const simulate = `  ${invocation()} simulate ${quoted(argument)}`
-  const more = seeds < usualSeeds ? usualSeeds : 10 * usualSeeds
+  const moreSeeds = seeds < usualSeeds ? usualSeeds : 10 * usualSeeds
   const { lesson, firstSeed = 1 } = introductions.get(argument) ?? {}
 
   const steps = [
     [`${simulate} --seed ${firstSeed}`, '# one run, event by event'],
-    [`${simulate} --seeds ${more}`, '# more runs, to find rarer bugs'],
+    [`${simulate} --seeds ${moreSeeds}`, '# more runs, to find rarer bugs'],
+    // A user's protocol has no lesson, so the model checker is suggested instead.
     lesson === undefined
       ? [`  ${invocation()} explore ${quoted(argument)}`, '# every order of events']
       : [`  ${invocation()} play ${lesson}`, '# a lesson in the browser'],

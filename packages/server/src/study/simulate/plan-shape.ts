@@ -1,7 +1,7 @@
 import { lastingFaultTypes } from 'synod/internal/simulator'
 import * as v from 'valibot'
-import { distribution, faultsOn, linkBetween, longest, time } from './fault-shapes.ts'
-import { integer, isObject, like, list, number, object, oneOf, parse } from './json-shape.ts'
+import { distribution, faultsOn, linkBetween, timeMax, time } from './fault-shapes.ts'
+import { integer, isObject, shapeFromSample, list, number, object, oneOf, parse } from './json-shape.ts'
 import type { Shape } from './json-shape.ts'
 import type { Protocol } from './protocols.ts'
 import { strikesOn } from './strike-shapes.ts'
@@ -10,7 +10,7 @@ export const dayMs = 86_400_000
 
 const count = integer(0, Number.MAX_SAFE_INTEGER)
 const text = v.string('a string')
-// Names are used as keys of objects, so one like `constructor` is refused.
+// Node names are used as keys of plain objects, so a name that every object inherits, like `constructor`, is refused.
 const nodeName = v.custom<string>(
   (name) => typeof name === 'string' && /^[\w-]{1,64}$/.test(name) && !(name in {}),
   'a node name',
@@ -21,9 +21,9 @@ const nodeNames = v.pipe(
 )
 
 /**
- * Validates the plan of a replay file, which describes a whole run and may have been edited by hand. An invalid plan
- * could crash its run, or never finish. The type `Plan` explains the fields. `where` begins each error message.
- * Throws `UsageError` with the path of the invalid value.
+ * Validates the plan of a replay file, which describes a whole run of the simulator. The file may have been edited by
+ * hand, and an invalid plan could crash its run, or never finish. Throws `UsageError` with the path of the invalid
+ * value, beginning with `where`. All times are in milliseconds.
  */
 export function checkPlan(
   where: string,
@@ -34,42 +34,50 @@ export function checkPlan(
     at: time,
     nodes: v.pipe(list(text), v.nonEmpty('at least one node')),
     type: text,
+    // The nodes that the operation adds to the cluster.
     newcomers: list(object({ id: nodeName, after: v.nullable(time) })),
-    operation: readableBy(
+    operation: describableBy(
       (operation) => protocol.describeAdminOperation(operation),
       `an admin operation of ${protocol.name}`,
     ),
   })
 
-  // These two fields name the nodes to which the others may refer, so they are validated first. `errands` are the admin
-  // operations, whose `newcomers` are the nodes that they add.
-  const world = { nodes: nodeNames, errands: list(adminOperation) }
-  const { nodes, errands } = parse(where, v.object(world, 'an object'), plan)
+  // Most fields refer to nodes, so the names of all nodes must be known first. They come from two fields: the initial
+  // `nodes`, and the admin operations (`errands`), which can add more.
+  const nodeDefiningFields = { nodes: nodeNames, errands: list(adminOperation) }
+  const { nodes, errands } = parse(where, v.object(nodeDefiningFields, 'an object'), plan)
   const allNodes = [...nodes, ...errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))]
 
-  const operation = readableBy((candidate) => protocol.describe(candidate), `an operation of ${protocol.name}`)
+  const operation = describableBy((candidate) => protocol.describe(candidate), `an operation of ${protocol.name}`)
   const shape = object({
-    ...world,
+    ...nodeDefiningFields,
+    // The caller has already used this name to find the protocol.
     protocol: v.unknown(),
     seed: count,
-    settings: protocol.settings === undefined ? v.unknown() : like(protocol.settings),
+    // If the protocol has sample settings, the plan's settings must have the same structure.
+    settings: protocol.settings === undefined ? v.unknown() : shapeFromSample(protocol.settings),
     latency: distribution,
     diskTime: distribution,
     syncTime: distribution,
     bottlenecks: v.optional(list(bottleneckOn(allNodes))),
+    // Set if the file has one of these older formats.
     fromVersion: v.optional(integer(2, 3)),
-    skew: object(Object.fromEntries(nodes.map((node) => [node, v.optional(number(-longest, longest))]))),
+    // The initial reading of each node's clock.
+    skew: object(Object.fromEntries(nodes.map((node) => [node, v.optional(number(-timeMax, timeMax))]))),
     duration: number(1, dayMs),
-    // The time limit of the liveness check.
+    // How long the cluster may take to make progress after the faults have ended. 0 turns this liveness check off.
     patience: number(0, dayMs),
     faults: faultsOn(allNodes),
+    // Faults that are aimed at a moment, such as the end of an election.
     strikes: v.optional(strikesOn(allNodes)),
     operations: list(object({ at: time, client: text, node: oneOf(allNodes), operation })),
-    // Single messages that are lost, duplicated or corrupted.
+    // Single messages that are lost, duplicated or corrupted. `frame` is the message's number on its link.
     deviations: list(
       object({ link: linkBetween(allNodes), frame: count, fate: oneOf(['lost', 'doubled', 'damaged']) }),
     ),
+    // Lasting faults for a minority of the nodes, which begin after the liveness check.
     outage: v.optional(list(object({ type: oneOf(lastingFaultTypes), role: oneOf(['leader', 'follower']) }))),
+    // A last phase in which all disks are slow.
     slowdown: v.optional(object({ syncTime: number(1, dayMs), crashesLeader: v.boolean('true or false') })),
   })
   parse(where, shape, plan)
@@ -88,7 +96,7 @@ function bottleneckOn(nodes: readonly string[]): Shape {
 }
 
 /** Accepts an operation if the protocol can describe it, because only the protocol knows its operations. */
-function readableBy(describe: (operation: unknown) => unknown, what: string): Shape {
+function describableBy(describe: (operation: unknown) => unknown, what: string): Shape {
   return v.custom((operation) => {
     try {
       describe(operation)

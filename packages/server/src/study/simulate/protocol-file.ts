@@ -13,7 +13,7 @@ import { printError } from '../../terminal/output.ts'
 
 const extensions: ReadonlySet<string> = new Set(['.js', '.mjs', '.ts', '.mts'])
 /** The valid names of a user's protocol. They are restricted because they become part of file names. */
-const nameShape = /^[\w-]{1,40}$/
+const validName = /^[\w-]{1,40}$/
 
 /** Whether the argument is a file name. No built-in protocol has a name like this. */
 export function isFile(name: string): boolean {
@@ -24,7 +24,7 @@ export function isFile(name: string): boolean {
 export async function subjectOfFile(file: string): Promise<Subject> {
   if (!existsSync(file)) throw new UsageError(`${file} does not exist: expected a module that exports a protocol`)
   // Each worker thread loads the file again, and the warning should appear only once.
-  if (isMainThread) warnOfCopies(file)
+  if (isMainThread) warnOfSecondInstallation(file)
 
   const { subject } = await moduleOf(file)
   if (!isSubject(subject)) {
@@ -33,7 +33,7 @@ export async function subjectOfFile(file: string): Promise<Subject> {
     )
   }
 
-  if (!nameShape.test(subject.name)) {
+  if (!validName.test(subject.name)) {
     throw new UsageError(
       `${file}: the protocol name ${JSON.stringify(subject.name)} must consist of at most 40 letters, digits, _ and -`,
     )
@@ -43,7 +43,7 @@ export async function subjectOfFile(file: string): Promise<Subject> {
 }
 
 /** The path that `synod` resolves to from a module, or undefined if it does not resolve. */
-function libraryOf(module: string): string | undefined {
+function synodPathFrom(module: string): string | undefined {
   try {
     return createRequire(module).resolve('synod')
   } catch {
@@ -55,9 +55,9 @@ function libraryOf(module: string): string | undefined {
  * Warns if the user's module imports another installation of `synod` than this command does. One copy of the library
  * does not recognize another's error classes, so an expected halt can look like a bug.
  */
-function warnOfCopies(file: string): void {
-  const modulesCopy = libraryOf(resolve(file))
-  const commandsCopy = libraryOf(import.meta.filename)
+function warnOfSecondInstallation(file: string): void {
+  const modulesCopy = synodPathFrom(resolve(file))
+  const commandsCopy = synodPathFrom(import.meta.filename)
   if (modulesCopy === undefined || commandsCopy === undefined || modulesCopy === commandsCopy) return
 
   printError(
@@ -68,7 +68,8 @@ function warnOfCopies(file: string): void {
 
 /** Imports a user's module. Throws `UsageError`. */
 export async function moduleOf(file: string): Promise<Readonly<Record<string, unknown>>> {
-  // The module would import a second copy of the library, which can cause false violations.
+  // When Synod runs as a single executable, its library is built in. The user's module cannot import that copy, so it
+  // would load a second one, with the same risk of false violations.
   if (isExecutable())
     throw new UsageError(`the single executable cannot load ${file}: run \`npx synod\` in the project that has it`)
 
@@ -93,12 +94,15 @@ function whyNotLoaded(file: string, error: unknown): string {
   const position = isInstance(error, SyntaxError) ? /^(\S+:\d+\n.*?)\s+^SyntaxError/ms.exec(error.stack ?? '') : null
   if (position !== null) return `${message}\n\n${position[1]}`
 
-  // The TypeScript file may be the module itself, or one that it imports.
-  if (!/^Unknown file extension "\.[cm]?ts"/.test(message)) return message
-  return (
-    `Node.js ${process.versions.node} does not run TypeScript here. ` +
-    'Use Node.js 22.18 or newer, or compile the file to JavaScript first'
-  )
+  // This message may be about the module itself, or about a TypeScript file that the module imports.
+  if (/^Unknown file extension "\.[cm]?ts"/.test(message)) {
+    return (
+      `Node.js ${process.versions.node} does not run TypeScript here. ` +
+      'Use Node.js 22.18 or newer, or compile the file to JavaScript first'
+    )
+  }
+
+  return message
 }
 
 function isSubject(value: unknown): value is Subject {

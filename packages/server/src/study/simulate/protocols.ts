@@ -34,10 +34,13 @@ export interface Listener extends Pick<RunOptions, 'beat' | 'isCheckEnabled'> {
   readonly onEntry?: OnEntry | undefined
 }
 
-/** A protocol as `synod simulate` uses it: the simulator's `Subject`, without the types of its members and nodes. */
+/**
+ * A protocol as `synod simulate` uses it. The simulator itself calls a protocol a `Subject`, whose type depends on the
+ * protocol's nodes. This interface hides those types, so that the command can treat all protocols alike.
+ */
 export interface Protocol {
   readonly name: string
-  /** Its name on the command line. */
+  /** What the user types to select it: the name of a built-in protocol, or the file of a user's protocol. */
   readonly argument: string
   /** All settings that a scenario may fix, each with a sample value. Undefined if they are not known. */
   readonly settings: unknown
@@ -54,12 +57,15 @@ export interface Protocol {
   readonly describeAdminOperation: (operation: unknown) => string
 }
 
-/** The result of a run, with the names of all its coverage goals. */
+/**
+ * The result of a run. `situations` names all of the protocol's coverage goals, reached or not. A coverage goal is
+ * something that should happen in some runs, such as an election.
+ */
 export type Played = Outcome & { readonly situations: readonly string[] }
 
 const recordingBytesMax = 8_000_000
 
-/** All protocols that can be simulated. */
+/** The built-in protocols. */
 export const protocols: readonly Protocol[] = ownSubjects.map(({ subject, settings, describe = valueText }) =>
   protocolOf(subject, { argument: subject.name, settings, describe }),
 )
@@ -89,7 +95,7 @@ export function protocolNamed(name: string): Protocol {
   throw new UsageError(`unknown protocol ${JSON.stringify(name)}: ${hint}`)
 }
 
-/** Adds what the command needs beyond the subject itself. */
+/** Makes a `Protocol` from a simulator's subject, and from the `details` that a subject does not have. */
 export function protocolOf<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   details: Pick<Protocol, 'argument' | 'settings' | 'describe'>,
@@ -100,9 +106,10 @@ export function protocolOf<Simulated extends SimulatedNode, Node>(
     describeAdminOperation: (operation) => subject.administration?.describe(operation) ?? valueText(operation),
     draw: (seed, options) => drawPlan(subject, seed, options),
     run(plan, { onEntry, ...options } = {}) {
+      // The coverage goals are known only once the run has started, so `instrumented` fills in this list.
       const situations: string[] = []
       const observed = instrumented(subject, situations, details.describe, onEntry)
-      const logging = onEntry === undefined ? {} : logOf(onEntry)
+      const logging = onEntry === undefined ? {} : logToTimeline(onEntry)
 
       const outcome = simulate(observed, plan, { ...logging, ...options })
       return { ...outcome, situations }
@@ -111,7 +118,10 @@ export function protocolOf<Simulated extends SimulatedNode, Node>(
   }
 }
 
-/** Wraps a subject, so that a run adds the names of its coverage goals to `situations`, and reports its operations. */
+/**
+ * Returns a subject that behaves like the given one, but lets the caller observe a run. It appends the names of the
+ * run's coverage goals to `situations`. If `onEntry` is given, it also reports each request and response there.
+ */
 function instrumented<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   situations: string[],
@@ -121,30 +131,35 @@ function instrumented<Simulated extends SimulatedNode, Node>(
   return {
     ...subject,
     play(plan, stage) {
-      // `play` is the system under test in one run. Its methods are wrapped below, so that they add to the timeline.
+      // The simulator calls this at the start of a run. `stage` is the simulated world, with its clock. The result,
+      // `play`, is the system under test, to which the simulator sends the requests of the plan.
       const play = subject.play(plan, stage)
       situations.push(...play.situations.map(({ name }) => name))
       if (onEntry === undefined) return play
 
+      // Wrap the three methods through which requests pass. First, a client sends an operation to the node `id`.
       const submit = play.submit.bind(play)
-      const abandoned = play.abandoned.bind(play)
       play.submit = (id, client, operation, respond) => {
         onEntry({ at: stage.now(), who: client, text: `asks ${id}: ${describe(operation)}` })
-        submit(id, client, operation, (how, response) => {
-          onEntry({ at: stage.now(), who: client, text: `response: ${how}` })
-          respond(how, response)
+        submit(id, client, operation, (outcome, response) => {
+          onEntry({ at: stage.now(), who: client, text: `response: ${outcome}` })
+          respond(outcome, response)
         })
       }
 
+      // An administrator sends an operation. The timeline takes that request from the plan, so only the response is
+      // added.
       const administer = play.administer?.bind(play)
       if (administer !== undefined) {
         play.administer = (id, operation, respond) =>
-          administer(id, operation, (how) => {
-            onEntry({ at: stage.now(), who: 'administrator', text: `response from ${id}: ${how}` })
-            respond(how)
+          administer(id, operation, (outcome) => {
+            onEntry({ at: stage.now(), who: 'administrator', text: `response from ${id}: ${outcome}` })
+            respond(outcome)
           })
       }
 
+      // A client stops waiting for its response.
+      const abandoned = play.abandoned.bind(play)
       play.abandoned = (client) => {
         onEntry({ at: stage.now(), who: client, text: 'gives up waiting' })
         abandoned(client)
@@ -155,7 +170,7 @@ function instrumented<Simulated extends SimulatedNode, Node>(
 }
 
 /** The option that adds the members' log messages to the timeline. */
-function logOf(onEntry: OnEntry): RunOptions {
+function logToTimeline(onEntry: OnEntry): RunOptions {
   return {
     log: (at, who, level, message, fields) => {
       const prefix = level === 'warn' || level === 'error' ? `${level}: ` : ''

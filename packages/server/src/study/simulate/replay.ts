@@ -26,7 +26,7 @@ export async function replay(
   const result = await runPlan(thread, artefact, !quiet)
   if (result === undefined) return exitCodes.interrupted
 
-  const outcome = compare(artefact, result)
+  const outcome = compareViolations(artefact, result)
   const found = result.violation
 
   if (options.json === true) {
@@ -42,12 +42,12 @@ export async function replay(
     // If the run differs from the recorded one, either the code has changed or the protocol is not deterministic. A
     // second replay tells which.
     const withTimeline = false
-    const again = result.trace === artefact.trace ? result : await runPlan(thread, artefact, withTimeline)
-    if (again === undefined) return exitCodes.interrupted
+    const secondReplay = result.trace === artefact.trace ? result : await runPlan(thread, artefact, withTimeline)
+    if (secondReplay === undefined) return exitCodes.interrupted
 
     const events = quiet ? eventsText(artefact.plan, protocol) : fullTimelineText(result, protocol)
     printLine(`${headingText(artefact.plan)}${events}${endingText(result)}\n`)
-    printLine(`${runText(artefact, result, again)}\n${outcomeText(outcome, artefact, result)}`)
+    printLine(`${determinismText(artefact, result, secondReplay)}\n${outcomeText(outcome, artefact, result)}`)
   }
 
   return found === undefined ? exitCodes.ok : exitCodes.failed
@@ -64,16 +64,17 @@ async function runPlan(thread: Thread, { plan }: Artefact, withTimeline: boolean
 }
 
 /** Which violation the replay had, compared with the recorded one. */
-type Outcome = 'same' | 'another' | 'none'
+type ViolationMatch = 'same' | 'another' | 'none'
 
-function compare({ violation }: Artefact, result: Result): Outcome {
+function compareViolations({ violation }: Artefact, result: Result): ViolationMatch {
   if (result.violation === undefined) return 'none'
   return result.violation.invariant === violation?.invariant ? 'same' : 'another'
 }
 
-function runText({ trace }: Artefact, result: Result, again: Result): string {
+/** Says whether the replay had exactly the recorded events, and if not, what the likely reason is. */
+function determinismText({ trace }: Artefact, result: Result, secondReplay: Result): string {
   if (result.trace === trace) return `The run is identical to the recorded one (${counted(result.events, 'event')}).`
-  if (result.trace === again.trace)
+  if (result.trace === secondReplay.trace)
     return `The run differs from the recorded one, probably because the code has changed. Its trace hash is now ${result.trace}.`
   return (
     'The run differs from the recorded one, and from a second replay, so the protocol is not deterministic. ' +
@@ -81,7 +82,7 @@ function runText({ trace }: Artefact, result: Result, again: Result): string {
   )
 }
 
-function outcomeText(outcome: Outcome, { violation }: Artefact, result: Result): string {
+function outcomeText(outcome: ViolationMatch, { violation }: Artefact, result: Result): string {
   const expected = violation === undefined ? 'no violation' : `a violation of "${violation.invariant}"`
   switch (outcome) {
     case 'same':

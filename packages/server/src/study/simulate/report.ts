@@ -60,8 +60,8 @@ function reportSuccess({ argument }: Protocol, options: SimulateOptions, { cover
   const warning = overlapWarning(coverage, isBuiltIn)
   if (warning !== undefined) printLine(`${warning}\n`)
 
-  // A script can read the verdict from the last line. Advice follows it only in a "first look", a command without any
-  // flag that a script would pass.
+  // Scripts read the verdict from the last line, so normally nothing may follow it. The exception is a "first look": a
+  // command without any of the flags that a script would pass. There, a newcomer gets advice on what to try next.
   printLine(`No violation in ${counted(coverage.seeds, 'run')}.`)
   if (isFirstLook(options)) printLine(nextStepsText(coverage, argument))
 }
@@ -72,10 +72,14 @@ function reportSaved(protocol: Protocol, saved: SavedFailure): void {
   const { place } = saved
   if (place.file === undefined) return
 
-  const module = place.needsModule ? ` --protocol ${quoted(protocol.argument)}` : ''
-  printLine(`\nView it in a browser:\n  npx synod play ${quoted(place.file)}${module}`)
+  // If a run of a user's protocol was too long to record, the playground needs the protocol's code to show it.
+  const protocolFlag = place.needsModule ? ` --protocol ${quoted(protocol.argument)}` : ''
+  printLine(`\nView it in a browser:\n  npx synod play ${quoted(place.file)}${protocolFlag}`)
 }
 
+/**
+ * The timeline of a single run. If the run has failed, the ending is left out, because `report` prints the violation.
+ */
 function runDetailText(result: Result, protocol: Protocol, quiet: boolean): string {
   const { plan } = result
   const events = quiet ? eventsText(plan, protocol) : fullTimelineText(result, protocol)

@@ -1,7 +1,18 @@
 import type { Fault, Plan, SwarmOptions } from 'synod/internal/simulator'
 import * as v from 'valibot'
 import { faultsOn, faultTypes } from './fault-shapes.ts'
-import { integer, isObject, like, list, mismatch, number, object, oneOf, parse, readJson } from './json-shape.ts'
+import {
+  integer,
+  isObject,
+  shapeFromSample,
+  list,
+  mismatch,
+  number,
+  object,
+  oneOf,
+  parse,
+  readJson,
+} from './json-shape.ts'
 import { dayMs } from './plan-shape.ts'
 import type { Protocol } from './protocols.ts'
 
@@ -25,13 +36,17 @@ export interface Scenario {
 }
 
 const nodesMax = 26
-// `errands` are admin operations, `bottlenecks` are slow links and disks, and `strikes` are faults aimed at a moment.
-const leftOut = list(oneOf([...faultTypes, 'errands', 'bottlenecks', 'strikes']))
-const shape = object({
+/**
+ * What `without` can leave out. Besides the types of faults, these are `errands` (admin operations), `bottlenecks`
+ * (slow links and disks) and `strikes` (faults that are aimed at a moment, such as an election).
+ */
+const eventTypes = list(oneOf([...faultTypes, 'errands', 'bottlenecks', 'strikes']))
+const scenarioShape = object({
   nodes: v.exactOptional(integer(1, nodesMax)),
   duration: v.exactOptional(number(1, dayMs)),
   load: v.exactOptional(number(0.001, 100_000)),
-  without: v.exactOptional(v.lazy((value) => (value === 'all' ? v.literal(value) : leftOut))),
+  // Either the string "all", or a list of types.
+  without: v.exactOptional(v.lazy((value) => (value === 'all' ? v.literal(value) : eventTypes))),
   // These are checked later, because their shapes depend on the nodes and on the protocol.
   faults: v.exactOptional(v.unknown()),
   settings: v.exactOptional(v.unknown()),
@@ -44,10 +59,10 @@ export function readScenario(file: string, protocol: Protocol): Scenario {
 
 /** Validates the JSON of a scenario. Throws `UsageError`. */
 export function scenarioOf(where: string, value: unknown, protocol: Protocol): Scenario {
-  const { faults: given, ...scenario } = parse(where, shape, value)
+  const { faults: uncheckedFaults, ...scenario } = parse(where, scenarioShape, value)
   const { nodes, duration = Infinity, without, settings } = scenario
   if (settings !== undefined) checkSettings(`${where}.settings`, settings, protocol, nodes)
-  if (given === undefined) return scenario
+  if (uncheckedFaults === undefined) return scenario
 
   if (without !== undefined)
     throw mismatch(where, 'either "without" or "faults" (explicit faults replace the random ones)', value)
@@ -58,24 +73,27 @@ export function scenarioOf(where: string, value: unknown, protocol: Protocol): S
       value,
     )
 
-  // Draw any plan of this size, only to learn the names of its nodes.
-  const nodeNames = protocol.draw(1, { nodes, duration: 1 }).nodes
-  const faults = parse(`${where}.faults`, faultsOn(nodeNames), given)
-  const late = faults.findIndex(({ at }) => at >= duration)
-  if (late < 0) return { ...scenario, faults }
+  // The faults name nodes, and only a plan says what the nodes are called. Any seed and any duration will do for that.
+  const anySeed = 1
+  const nodeNames = protocol.draw(anySeed, { nodes, duration: 1 }).nodes
+  const faults = parse(`${where}.faults`, faultsOn(nodeNames), uncheckedFaults)
+  const lateIndex = faults.findIndex(({ at }) => at >= duration)
+  if (lateIndex < 0) return { ...scenario, faults }
 
   throw mismatch(
-    `${where}.faults[${late}]`,
+    `${where}.faults[${lateIndex}]`,
     `a fault that begins before ${duration} ms, the end of the run`,
-    faults[late],
+    faults[lateIndex],
   )
 }
 
-/** Reports settings that the protocol rejects before the campaign starts. */
+/** Throws `UsageError` if the protocol rejects these settings, so that the user finds out before any seed has run. */
 function checkSettings(where: string, settings: unknown, protocol: Protocol, nodes: number | undefined): void {
-  if (protocol.settings !== undefined) parse(where, like(protocol.settings), settings)
+  // A built-in protocol has sample settings, whose structure the given ones must have.
+  if (protocol.settings !== undefined) parse(where, shapeFromSample(protocol.settings), settings)
 
-  // A run of one millisecond, without faults, operations or a liveness check (`patience`), only starts the nodes.
+  // Only the protocol itself can tell whether the values make sense, so start its nodes in a trial run. That run lasts
+  // one millisecond, and has no faults and no operations. A `patience` of 0 turns off its check for progress.
   const fixed = nodes === undefined ? {} : { nodes }
   const plan = planOf(protocol, 1, { ...fixed, duration: 1, without: 'all', settings })
 
@@ -91,8 +109,8 @@ export function planOf(protocol: Protocol, seed: number, scenario: Scenario): Pl
   let plan = protocol.draw(seed, fixed)
 
   if (faults !== undefined) {
-    // If the duration is not fixed, it is long enough for all faults.
-    // A clock jump has no duration, and counts as one millisecond.
+    // Unless the scenario fixes the duration, the run must be long enough for all faults to end. If the seed has drawn
+    // a shorter one, draw the plan again. A clock jump is the one fault without a duration (`for`), and counts as 1 ms.
     const end = Math.max(0, ...faults.map((fault) => fault.at + ('for' in fault ? fault.for : 1)))
     const isTooShort = scenario.duration === undefined && plan.duration < end
     if (isTooShort) plan = protocol.draw(seed, { ...fixed, duration: end })

@@ -2,17 +2,22 @@ import type { SeedRange } from './campaign.ts'
 import { introductions } from './introductions.ts'
 import type { SimulateOptions } from './settings.ts'
 
-/** The number of seeds that `synod simulate` runs by default, unless it is a first look. */
+/** The number of seeds that `synod simulate` normally runs if no flag says otherwise. */
 export const usualSeeds = 100
 
-/** A first look is a command that leaves the size of the campaign open, and prints only text for a person to read. */
+/**
+ * Whether the command looks like a newcomer's first try, such as a plain `synod simulate raft`. Such a command chooses
+ * no seeds, names no files, and does not ask for JSON.
+ */
 export function isFirstLook({ seeds, seed, hours, scenario, artefact, svg, json }: SimulateOptions): boolean {
   return json !== true && [seeds, seed, hours, scenario, artefact, svg].every((value) => value === undefined)
 }
 
 /**
- * The seeds that `synod simulate` runs. `argument` is the protocol's name or file. Only a first look at a built-in
- * protocol is shortened: a script that reads `--json`, or tests its own protocol, relies on the usual number.
+ * The seeds that `synod simulate` runs. `argument` is the protocol's name or file.
+ *
+ * A first look should finish quickly, so each built-in protocol has an introduction that sets its own number of seeds.
+ * Everything else keeps the usual number, on which scripts rely that read `--json` or test their own protocol.
  */
 export function seedRangeOf(argument: string, options: SimulateOptions): SeedRange {
   const { seeds, seed, hours } = options

@@ -29,22 +29,31 @@ export interface ServerRun {
 }
 
 /**
- * The main function of a worker thread of `synod simulate server`. It runs the parent thread's seeds, one at a time. It
- * increments `beats` every second, so the parent can tell from that counter if a simulated callback never returns.
+ * The main function of a worker thread of `synod simulate server`. It runs the parent thread's seeds, one at a time.
+ *
+ * `beats` is a counter in shared memory, which this thread increments every second. If simulated code gets stuck in a
+ * loop, the counter stops, and the parent knows that the thread hangs.
  */
 export function serveServer(beats: Int32Array): void {
   setInterval(() => Atomics.add(beats, 0, 1), 1000)
+
+  // From here on, a simulated process gets simulated timers, clocks, random numbers and sockets.
   intercept()
-  // A rejection ends the thread, and the parent reports it with the seed.
-  parentPort?.on('message', (task: ServerTask) => void play(task).then((run) => parentPort?.postMessage(run, [])))
+
+  parentPort?.on('message', (task: ServerTask) => {
+    // A rejection is left unhandled on purpose. It ends the thread, and the parent reports that with the seed.
+    void simulateSeed(task).then((run) => parentPort?.postMessage(run, []))
+  })
 }
 
-async function play({ seed, withTimeline }: ServerTask): Promise<ServerRun> {
+async function simulateSeed({ seed, withTimeline }: ServerTask): Promise<ServerRun> {
+  // The run fills in these two collections as it makes its checks.
   const checks = new Map<string, number>()
   const inForce = new Set<Guarantee>()
   const run = await runSeed(campaignSetup(planOf(seed), checks, inForce), seed)
 
-  // Shrinking repeats a failed seed with fewer faults. Those runs must not add to the counts, so it gets its own.
+  // Shrinking repeats a failed seed with fewer and fewer faults. Those runs must not add to the counts in `checks`, so
+  // they count in a new map, which is thrown away.
   const failure = run.failure && (await shrinkFailure(campaignSetup(planOf(seed), new Map()), run))
 
   return {

@@ -12,7 +12,8 @@ export function serve(protocol: Protocol, data: ThreadData): void {
 }
 
 function execute(protocol: Protocol, { scenario, beats }: ThreadData, task: Task): Reply {
-  // The parent takes the thread for hung if this counter stops changing.
+  // The simulator calls `beat` for each event. It increments a counter in shared memory. If that counter stops
+  // changing, the parent thread concludes that this thread hangs.
   const beat = (): void => void Atomics.add(beats, 0, 1)
   switch (task.type) {
     case 'run':
@@ -29,6 +30,7 @@ function runPlan(protocol: Protocol, plan: Plan, withTimeline: boolean, beat: ()
   const onEntry = withTimeline ? (entry: TimelineEntry) => void timeline.push(entry) : undefined
   const outcome = protocol.run(plan, { onEntry, beat })
 
+  // Copy only the fields that the parent thread needs.
   return {
     plan,
     violation: outcome.violation,
@@ -58,13 +60,16 @@ export function shrinkRun(
   task: Extract<Task, { type: 'shrink' }>,
   beat: () => void,
 ): ShrunkRun | undefined {
-  let work = 0
+  let eventsSimulated = 0
   const shrunk = protocol.shrink(task.plan, task.invariant, {
     beat: () => {
-      work++
+      eventsSimulated++
       beat()
     },
-    enough: () => work > task.work || Atomics.load(task.enough, 0) !== 0,
+    enough: () => {
+      const isOverLimit = eventsSimulated > task.work
+      return isOverLimit || Atomics.load(task.enough, 0) !== 0
+    },
     progress: (plan, runs) => {
       parentPort?.postMessage({ type: 'smaller', events: sizeOf(plan), runs } satisfies Reply, [])
     },

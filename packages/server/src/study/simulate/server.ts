@@ -19,7 +19,7 @@ class Totals implements Tally<ServerRun> {
   faults = 0
   /** How often each check was made. */
   readonly checks = new Map<string, number>()
-  /** For each guarantee, the runs in which its precondition held. */
+  /** For each guarantee, the number of runs in which its precondition held, so that it could have failed. */
   readonly inForce = new CheckCounts()
   /** The last run's timeline. There is one only if a single seed was asked for. */
   timeline: string | undefined
@@ -38,18 +38,23 @@ class Totals implements Tally<ServerRun> {
   }
 }
 
-/** How many worker threads to start, their module, and the milliseconds of silence after which one counts as hung. */
-interface Threads {
+interface ThreadOptions {
+  /** How many worker threads to start. */
   readonly jobs: number
+  /** The module that each of them runs. */
   readonly program: URL
+  /** A thread counts as hung after this many milliseconds without a sign of life. */
   readonly hangsAfter: number
 }
 
-/** `synod simulate server`: runs real clients against real members in the simulated world. Throws `UsageError`. */
+/**
+ * `synod simulate server`: runs the code of the real server and its clients in a simulated world, once for each seed in
+ * the range. Prints the totals and the first failure, and returns the exit code. Throws `UsageError`.
+ */
 export async function simulateServer(
   options: SimulateOptions,
   seedRange: SeedRange,
-  { jobs, program, hangsAfter }: Threads,
+  { jobs, program, hangsAfter }: ThreadOptions,
 ): Promise<number> {
   const unsupported = (['scenario', 'artefact', 'svg'] as const).find((flag) => options[flag] !== undefined)
   if (unsupported !== undefined)
@@ -64,8 +69,9 @@ export async function simulateServer(
     { length: jobs },
     () => new TaskThread<ServerTask, ServerRun>(program, { protocol: 'server' }, hangsAfter),
   )
-  const stop = async (): Promise<unknown> => Promise.all(threads.map(async (thread) => thread.stop()))
-  interruption.endBy(() => void stop())
+  const stopThreads = async (): Promise<unknown> => Promise.all(threads.map(async (thread) => thread.stop()))
+  // Ctrl-C stops the threads, which ends the campaign.
+  interruption.endBy(() => void stopThreads())
   const runners = threads.map((thread) => ({
     run: async (seed: number, withTimeline: boolean) => thread.ask({ seed, withTimeline }),
   }))
@@ -75,7 +81,7 @@ export async function simulateServer(
     finding = await campaign(runners, seedRange, totals, showsTimeline)
   } finally {
     progress.end()
-    await stop()
+    await stopThreads()
     interruption.release()
   }
 

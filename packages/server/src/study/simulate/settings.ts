@@ -19,7 +19,10 @@ export interface SimulateOptions {
 
 export const seedMax: number = 2 ** 31 - 1
 
-/** These are flags only: environment variables should not change a campaign unnoticed. */
+/**
+ * The flags of `synod simulate`. Other commands also read their settings from environment variables. That is turned off
+ * for all of these (`environment: false`, at the end), so that a variable cannot change a campaign unnoticed.
+ */
 export const simulateSettings: readonly Setting[] = [
   {
     flag: '--seeds',

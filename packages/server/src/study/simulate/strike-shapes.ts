@@ -4,16 +4,22 @@ import { time } from './fault-shapes.ts'
 import { integer, list, object, oneOf, tagged } from './json-shape.ts'
 import type { Shape } from './json-shape.ts'
 
-// Validators for the strikes in a replay file. A strike is a sequence of faults that are aimed at a member by its role,
-// such as the leader. Each step can wait for a moment (`on`), such as the end of an election, and for a delay
-// (`after`). The simulator's type `Strike` explains the other fields.
+// Validators for the strikes in a replay file. An ordinary fault hits a fixed node at a fixed time. A strike is instead
+// a sequence of steps that are aimed at a role and a moment, such as "crash the leader just after its election".
+// All times are in milliseconds.
 
 const role = oneOf(roles)
 const flag = v.boolean('true or false')
 
-const step = { on: v.optional(oneOf(moments)), of: v.optional(role), after: v.optional(time) }
-const lasting = { ...step, for: time }
+/**
+ * When a step happens: it waits for the moment `on` at the member with the role `of`, and then for the delay `after`.
+ */
+const trigger = { on: v.optional(oneOf(moments)), of: v.optional(role), after: v.optional(time) }
+/** A step whose effect lasts `for` some time. */
+const lasting = { ...trigger, for: time }
+/** A step that hits the member with the role `target`. */
 const onMember = { ...lasting, target: role }
+/** A step that hits the links between the members in `group` and the others. `only` and `except` narrow those down. */
 const onLinks = {
   ...lasting,
   group: list(role),
@@ -22,25 +28,31 @@ const onLinks = {
   except: v.optional(role),
 }
 
-const steps = tagged('type', {
+const stepShape = tagged('type', {
   crash: onMember,
   powerCut: onMember,
   stall: onMember,
   stalledDisk: onMember,
   stalledApply: onMember,
+  // Cuts the links. With `resets`, their connections are closed first.
   partition: { ...onLinks, resets: flag },
+  // Holds back the messages that are sent during `window`. With `copies`, they also arrive on time.
   hold: { ...onLinks, window: time, copies: flag },
-  heal: step,
-  release: step,
+  // `heal` ends the strike's partitions early, and `release` ends its holds.
+  heal: trigger,
+  release: trigger,
+  // These three steps work on the disk of the strike's `frail` member. They make it lose its last `syncs` syncs, take a
+  // copy of it, and put that copy back.
   truncation: { ...lasting, syncs: integer(1, 1000) },
   copy: lasting,
   revert: lasting,
-  transfer: { ...step, target: role },
-  requests: { ...step, target: role, count: integer(1, 1000), every: time },
+  // The leader transfers its leadership, and clients send extra requests or reads.
+  transfer: { ...trigger, target: role },
+  requests: { ...trigger, target: role, count: integer(1, 1000), every: time },
   reads: lasting,
 })
 
-/** A list of strikes that could hit these nodes. */
+/** A list of strikes that could hit these nodes. `frail` is the one node whose disk a strike may damage. */
 export function strikesOn(nodes: readonly string[]): Shape {
-  return list(object({ at: time, for: time, frail: v.optional(oneOf(nodes)), steps: list(steps) }))
+  return list(object({ at: time, for: time, frail: v.optional(oneOf(nodes)), steps: list(stepShape) }))
 }

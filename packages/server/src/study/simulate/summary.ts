@@ -6,9 +6,16 @@ import type { Coverage } from './coverage.ts'
 import { faultMeaning } from './fault-text.ts'
 import { median, rough } from './numbers.ts'
 
-// The detailed reports on a campaign of `synod simulate`: `--verbose`, `--json`, and the progress line. overview.ts has
-// the default report. A campaign runs a range of seeds. In `Coverage` and in the JSON output, `situations` are coverage
-// goals, `errands` are admin operations, and a fault has `fired` if it took effect.
+// The detailed reports on a campaign of `synod simulate`, which runs a range of seeds: `--verbose`, `--json`, and the
+// progress line. overview.ts has the shorter default report.
+//
+// All of them print the campaign's totals, which `Coverage` holds. The main terms are these:
+// - A coverage goal is something that should happen in some run, such as an election. The JSON calls it a situation.
+// - An admin operation is a request such as adding a member. The JSON calls it an errand.
+// - `fired` counts how often a fault took effect, and `silentRuns` the runs in which it was planned but had no effect.
+// - The liveness check measures how long the nodes take to make progress after the faults end (`recoveryTimes`).
+// - `overlap` counts the runs in which a fault hit while the protocol was at work, out of those that `measured` this.
+// - `figures` are the protocol's own measurements, such as a failure detector's detection time.
 
 /** The facts about a campaign that `Coverage` does not hold. */
 export interface CampaignInfo {
@@ -28,32 +35,31 @@ export function summaryJson(
   return {
     protocol,
     interrupted,
-    seeds: { run: coverage.seeds, first, last: coverage.last ?? null },
+    seeds: { run: coverage.seeds, first, last: coverage.lastSeed ?? null },
     underWay: coverage.inProgress.map(({ seed }) => seed),
     threads,
     seconds: Math.round(seconds * 10) / 10,
-    simulatedHours: rounded(coverage.hours),
-    hoursPerSecond: rounded(coverage.hours / seconds),
+    simulatedHours: toSixDecimals(coverage.hours),
+    hoursPerSecond: toSixDecimals(coverage.hours / seconds),
     events: coverage.events,
     operations: coverage.operations,
-    errands: coverage.errands,
-    faults: Object.fromEntries(byName(coverage.faults)),
+    errands: coverage.adminOperations,
+    faults: Object.fromEntries(sortedByName(coverage.faults)),
     withoutEffect: withoutEffect(coverage),
     ...(coverage.overlap.measured === 0 ? {} : { faultOverlap: coverage.overlap }),
-    situations: Object.fromEntries(coverage.situations),
+    situations: Object.fromEntries(coverage.runsByGoal),
     unreached: unreached(coverage),
     ...coverage.checks.json(),
     ...(coverage.figures.isEmpty ? {} : { figures: coverage.figures.json() }),
     liveness: {
-      runs: coverage.progress.length,
-      medianMs: median(coverage.progress) ?? null,
-      worstMs: coverage.progress.length === 0 ? null : Math.max(...coverage.progress),
+      runs: coverage.recoveryTimes.length,
+      medianMs: median(coverage.recoveryTimes) ?? null,
+      worstMs: coverage.recoveryTimes.length === 0 ? null : Math.max(...coverage.recoveryTimes),
     },
   }
 }
 
-/** Rounds to six decimals. */
-function rounded(value: number): number {
+function toSixDecimals(value: number): number {
   return Math.round(value * 1e6) / 1e6
 }
 
@@ -62,16 +68,16 @@ export function summaryText(
   coverage: Coverage,
   { protocol, first, threads, seconds, interrupted }: CampaignInfo,
 ): string {
-  const { seeds, hours, events, operations, errands, last, overlap } = coverage
+  const { seeds, hours, events, operations, adminOperations, lastSeed, overlap } = coverage
   const runs = `${counted(seeds, 'run')} in ${grouped(seconds, 1)} s on ${counted(threads, 'thread')}`
-  const heading = `${protocol}, ${seedsText(first, last)}: ${runs} (${rough(seeds / seconds)} runs/s)`
+  const heading = `${protocol}, ${seedsText(first, lastSeed)}: ${runs} (${rough(seeds / seconds)} runs/s)`
 
   const lines = interrupted ? [`Interrupted. ${heading}`, inProgressText(coverage)] : [heading]
   lines.push(`${grouped(hours, 2)} simulated hours (${rough(hours / seconds)} hours/s), ${counted(events, 'event')}`)
-  lines.push(`Client operations: ${tallyText(operations)}`)
+  lines.push(`Client operations: ${outcomesText(operations)}`)
 
-  const hasAdminOperations = Object.values(errands).some((count) => count > 0)
-  if (hasAdminOperations) lines.push(`Admin operations: ${tallyText(errands)}`)
+  const hasAdminOperations = Object.values(adminOperations).some((count) => count > 0)
+  if (hasAdminOperations) lines.push(`Admin operations: ${outcomesText(adminOperations)}`)
 
   if (overlap.measured > 0) {
     const share = `${grouped(overlap.overlapped)} of ${counted(overlap.measured, 'run')}`
@@ -83,12 +89,12 @@ export function summaryText(
   return `${lines.join('\n')}\n${tables.join('')}`
 }
 
-function livenessText({ progress }: Coverage): string {
-  if (progress.length === 0) return 'not confirmed in any run'
+function livenessText({ recoveryTimes }: Coverage): string {
+  if (recoveryTimes.length === 0) return 'not confirmed in any run'
 
-  const typical = milliseconds(median(progress) ?? 0)
-  const worst = milliseconds(Math.max(...progress))
-  return `checked in ${counted(progress.length, 'run')}; progress took ${typical} (median), ${worst} (worst)`
+  const typical = milliseconds(median(recoveryTimes) ?? 0)
+  const worst = milliseconds(Math.max(...recoveryTimes))
+  return `checked in ${counted(recoveryTimes.length, 'run')}; progress took ${typical} (median), ${worst} (worst)`
 }
 
 export function seedsText(first: number, last: number | undefined): string {
@@ -97,8 +103,8 @@ export function seedsText(first: number, last: number | undefined): string {
 }
 
 /**
- * Returns a warning if most runs have passed only because their faults missed the protocol's work. There is none if the
- * faults overlapped that work in at least a third of the runs.
+ * A run tests little if the protocol has finished its work before the first fault, or starts it after the last. Returns
+ * a warning if the faults overlapped the work in fewer than a third of the runs.
  */
 export function overlapWarning({ overlap }: Coverage, isBuiltIn: boolean): string | undefined {
   const { measured, overlapped } = overlap
@@ -120,7 +126,7 @@ export function inProgressText({ inProgress }: Coverage): string {
   return `Still running: ${runs.length === 0 ? 'none' : runs.join(', ')}`
 }
 
-function tallyText({ ok, rejected, unknown, unsent }: Coverage['operations']): string {
+function outcomesText({ ok, rejected, unknown, unsent }: Coverage['operations']): string {
   return `${grouped(ok)} ok, ${grouped(rejected)} rejected, ${grouped(unknown)} unknown, ${grouped(unsent)} unsent`
 }
 
@@ -131,7 +137,7 @@ function milliseconds(value: number): string {
 function faultsTable(coverage: Coverage): string {
   if (coverage.faults.size === 0) return '\nNo faults or admin operations were planned.\n'
 
-  const rows = byName(coverage.faults).map(([name, { runs, fired, silentRuns }]) => [
+  const rows = sortedByName(coverage.faults).map(([name, { runs, fired, silentRuns }]) => [
     name,
     grouped(runs),
     grouped(fired),
@@ -151,10 +157,11 @@ function checksTable({ checks }: Coverage): string {
   return runsTable(heading, counts, checkText)
 }
 
-function goalsTable({ situations, reached }: Coverage): string {
-  return runsTable(`Coverage goals (${reached} of ${situations.size} reached)`, [...situations], goalText)
+function goalsTable({ runsByGoal, goalsReached }: Coverage): string {
+  return runsTable(`Coverage goals (${goalsReached} of ${runsByGoal.size} reached)`, [...runsByGoal], goalText)
 }
 
+/** A table that shows, for each check or goal, the number of runs that exercised it. */
 function runsTable(
   heading: string,
   counts: readonly (readonly [name: string, runs: number])[],
@@ -168,30 +175,31 @@ function runsTable(
 
 /** The faults and admin operations that were planned, but took effect in no run. */
 function withoutEffect({ faults }: Coverage): string[] {
-  return byName(faults).flatMap(([name, { fired, silentRuns }]) => (fired === 0 && silentRuns > 0 ? [name] : []))
+  return sortedByName(faults).flatMap(([name, { fired, silentRuns }]) => (fired === 0 && silentRuns > 0 ? [name] : []))
 }
 
 /** The coverage goals that no run has reached. */
-function unreached({ situations }: Coverage): string[] {
-  return [...situations].flatMap(([name, runs]) => (runs === 0 ? [name] : []))
+function unreached({ runsByGoal }: Coverage): string[] {
+  return [...runsByGoal].flatMap(([name, runs]) => (runs === 0 ? [name] : []))
 }
 
-function byName<Item>(items: ReadonlyMap<string, Item>): [string, Item][] {
+function sortedByName<Item>(items: ReadonlyMap<string, Item>): [string, Item][] {
   return [...items].toSorted(([a], [b]) => (a < b ? -1 : 1))
 }
 
 /** The progress of a campaign, in a line. */
 export function progressText(coverage: Coverage): string {
-  const { seeds, seconds, hours, fired, reached, situations } = coverage
-  const [longest] = coverage.inProgress
+  const { seeds, seconds, hours, faultsFired, goalsReached, runsByGoal } = coverage
+  const [longestRun] = coverage.inProgress
   const parts = [
     `${counted(seeds, 'seed')}, ${rough(seeds / seconds)}/s`,
     `${grouped(hours, 2)} simulated hours, ${rough(hours / seconds)}/s`,
-    `${counted(fired, 'fault')} injected`,
-    `${reached} of ${situations.size} goals`,
+    `${counted(faultsFired, 'fault')} injected`,
+    `${goalsReached} of ${runsByGoal.size} goals`,
   ]
 
-  if (longest !== undefined && longest.seconds > 10)
-    parts.push(`seed ${longest.seed} for ${Math.round(longest.seconds)} s`)
+  // Name a run that is taking unusually long, so that the user can tell which seed holds up the campaign.
+  if (longestRun !== undefined && longestRun.seconds > 10)
+    parts.push(`seed ${longestRun.seed} for ${Math.round(longestRun.seconds)} s`)
   return parts.join(' · ')
 }

@@ -22,7 +22,9 @@ export type Task =
       readonly plan: Plan
       /** A smaller plan is kept only if it still violates this invariant. */
       readonly invariant: string
-      /** The limit on simulated events and steps of the final checks, over all runs. */
+      /**
+       * Shrinking stops once all its runs together have simulated this many events, including steps of final checks.
+       */
       readonly work: number
       /**
        * A nonzero value stops shrinking with the best result so far. It is shared memory, because a thread cannot
@@ -35,7 +37,7 @@ export type Task =
 export interface Result {
   readonly plan: Plan
   readonly violation: Violation | undefined
-  /** The trace hash. */
+  /** A hash of all events of the run. Two runs with the same hash were identical. */
   readonly trace: string
   readonly events: number
   /** The simulated time, in milliseconds. */
@@ -44,7 +46,7 @@ export interface Result {
   readonly answers: Outcome['answers']
   /** The admin operations, counted by outcome. */
   readonly errands: Outcome['errands']
-  /** The names of all coverage goals. */
+  /** The names of all coverage goals: things that should happen in some run, such as an election. */
   readonly situations: readonly string[]
   /** The coverage goals that this run reached. */
   readonly reached: readonly string[]
@@ -58,7 +60,7 @@ export interface Result {
   readonly progress: Outcome['progress']
   /** The protocol's own measurements. */
   readonly figures: Outcome['figures']
-  /** Each check by name, with whether it was in force. */
+  /** Each check by name, with whether its precondition held in this run, so that it could have failed. */
   readonly checks?: Outcome['checks']
   readonly timeline: readonly TimelineEntry[]
 }

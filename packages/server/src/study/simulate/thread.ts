@@ -1,7 +1,10 @@
 import { TaskThread } from '../../simulation/task-thread.ts'
 import type { Reply, Result, ShrunkRun, Task } from './tasks.ts'
 
-/** The main thread's handle on a worker thread of a protocol's campaign. The worker's program gets a `ThreadData`. */
+/**
+ * The main thread's handle on a worker thread that simulates a protocol. The base class provides `ask`, which sends the
+ * worker a task and resolves to its reply, or to undefined if the worker is stopped first.
+ */
 export class Thread extends TaskThread<Task, Reply> {
   /** Resolves to undefined if the thread was stopped. Rejects with `ThreadDied`. */
   async run(seed: number, withTimeline: boolean): Promise<Result | undefined> {

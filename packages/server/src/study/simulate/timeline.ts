@@ -15,14 +15,19 @@ import type { Bottleneck, Plan } from 'synod/internal/simulator'
 import type { Protocol, TimelineEntry } from './protocols.ts'
 import type { Result } from './tasks.ts'
 
-// Describes one run of `synod simulate` for people: its setup, its events, and how it ended. A plan lists what is to
-// happen in the run. Besides faults and requests it has `errands` (admin operations), `strikes` (faults aimed at a
-// moment) and `deviations` (single messages that are lost, duplicated or corrupted).
+// Describes one run of `synod simulate` for people: its setup, its events, and how it ended.
+//
+// The run's plan lists what is to happen. Besides `faults` and the clients' `operations`, a plan can have:
+// - `errands`: admin operations, such as adding a member.
+// - `strikes`: faults that are aimed at a moment, such as the end of an election.
+// - `deviations`: single messages that are lost, duplicated or corrupted. They have no time, so they are listed last.
+// - `bottlenecks`: links, disks and state machines that are slow for the whole run.
+// - An `outage` of a minority, and a `slowdown` of all disks, which are extra phases at the end of the run.
 
 /** Above this many events, client operations are counted instead of listed. */
-const listedEvents = 200
+const listedEventsMax = 200
 /** Above this many bottlenecks, only their ranges are shown. A random plan has one for every link. */
-const listedBottlenecks = 12
+const listedBottlenecksMax = 12
 
 /** The heading of a run: its nodes, network and disk speeds, and settings. */
 export function headingText(
@@ -49,12 +54,12 @@ function indented(lines: readonly string[]): string {
 }
 
 /** Describes the links, disks and state machines that are slow for the whole run. */
-function bottleneckLines(all: readonly Bottleneck[]): string[] {
-  if (all.length <= listedBottlenecks) return all.map(bottleneckText)
+function bottleneckLines(bottlenecks: readonly Bottleneck[]): string[] {
+  if (bottlenecks.length <= listedBottlenecksMax) return bottlenecks.map(bottleneckText)
 
-  const links = all.filter((bottleneck) => bottleneck.type === 'link')
-  const syncs = all.flatMap((bottleneck) => (bottleneck.type === 'sync' ? bottleneck.time : []))
-  const steps = all.flatMap((bottleneck) => (bottleneck.type === 'apply' ? bottleneck.time : []))
+  const links = bottlenecks.filter((bottleneck) => bottleneck.type === 'link')
+  const syncTimes = bottlenecks.flatMap((bottleneck) => (bottleneck.type === 'sync' ? bottleneck.time : []))
+  const applyTimes = bottlenecks.flatMap((bottleneck) => (bottleneck.type === 'apply' ? bottleneck.time : []))
 
   const lines: string[] = []
   if (links.length > 0) {
@@ -62,9 +67,10 @@ function bottleneckLines(all: readonly Bottleneck[]): string[] {
     const bandwidth = rangeText(links.map(({ megabits }) => megabits))
     lines.push(`round trips take ${delay} ms longer on ${counted(links.length, 'link')} of ${bandwidth} Mbit/s`)
   }
-  if (syncs.length > 0) lines.push(`syncs take ${rangeText(syncs)} ms longer on ${counted(syncs.length, 'disk')}`)
-  if (steps.length > 0)
-    lines.push(`applying takes about ${rangeText(steps)} ms per step at ${counted(steps.length, 'node')}`)
+  if (syncTimes.length > 0)
+    lines.push(`syncs take ${rangeText(syncTimes)} ms longer on ${counted(syncTimes.length, 'disk')}`)
+  if (applyTimes.length > 0)
+    lines.push(`applying takes about ${rangeText(applyTimes)} ms per step at ${counted(applyTimes.length, 'node')}`)
   return lines
 }
 
@@ -74,14 +80,14 @@ function rangeText(values: readonly number[]): string {
   return min === max ? `${min}` : `${min} to ${max}`
 }
 
-/** Lists the plan's faults and operations in time order, one per line. */
+/** The short list of events: only what the plan prescribes, in time order, one per line. */
 export function eventsText(plan: Plan, protocol: Protocol): string {
   const { nodes, faults, strikes = [], errands, operations, deviations } = plan
   const requests = operations.map(({ at, client, node, operation }) => ({
     at,
     text: `${client} asks ${node}: ${protocol.describe(operation)}`,
   }))
-  const listsRequests = requests.length + faults.length + errands.length <= listedEvents
+  const listsRequests = requests.length + faults.length + errands.length <= listedEventsMax
 
   const events = [
     ...faults.map((fault) => ({ at: fault.at, text: faultText(fault, nodes) })),
@@ -100,7 +106,7 @@ export function eventsText(plan: Plan, protocol: Protocol): string {
   return indented([...lines, ...deviations.map((deviation) => deviationText(deviation))])
 }
 
-/** The full timeline: faults, client and admin requests with their responses, and the members' logs. */
+/** The long list of events: the plan's faults and admin requests, merged with the `timeline` that the run recorded. */
 export function fullTimelineText({ plan, timeline }: Result, protocol: Protocol): string {
   const faults = plan.faults.map((fault): TimelineEntry => ({
     at: fault.at,
@@ -142,7 +148,11 @@ export function endingText(result: Result): string {
   return `No violation in ${grouped(Math.round(result.simulated))} ms; ${livenessText(result)}.`
 }
 
-/** The liveness check heals a core of nodes, and gives it `patience` milliseconds to make progress. 0 turns it off. */
+/**
+ * After the faults, the liveness check heals a quorum of the nodes (the core), which must make progress within
+ * `plan.patience` milliseconds. `progress` is its result. There is none if too few nodes were left to form a core, or
+ * if the check was turned off by a patience of 0.
+ */
 function livenessText({ progress, plan }: Result): string {
   if (progress !== undefined)
     return `the healed core (${progress.core.join(', ')}) made progress within ${grouped(Math.ceil(progress.took))} ms`

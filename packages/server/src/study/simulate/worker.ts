@@ -3,8 +3,11 @@ import { findProtocol } from './protocols.ts'
 import { serve } from './serve.ts'
 import type { ThreadData } from './tasks.ts'
 
-// The program of each worker thread of `synod simulate`. It loads what it is to simulate, and then serves the parent's
-// tasks. It uses `then`, because the command is bundled as CommonJS, which has no top-level `await`. A rejection ends
+// The program of each worker thread of `synod simulate`. It loads what it is to simulate, either the whole server or
+// one protocol, and then serves the parent thread's tasks. `beats` is a counter that shows the parent that it is not
+// hung.
+//
+// The code uses `then`, because the command is bundled as CommonJS, which has no top-level `await`. A rejection ends
 // the thread, and the parent reports that.
 const data = workerData as ThreadData
 

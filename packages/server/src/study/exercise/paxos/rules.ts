@@ -1,16 +1,21 @@
 import { majority, type NodeId } from 'synod/internal/core'
 import type { Rule, Step } from '../exercise.ts'
-import { isSame, proposalText, type Message, type Proposal, type State } from './contract.ts'
+import { isSameProposal, proposalText, type Message, type Proposal, type State } from './contract.ts'
 
-// The rules of "Paxos Made Simple". The monitor of `synod exercise paxos` calls each `check` after every step of a
-// student's node, with the node's state `before` and `after` it. It returns the mistake, or undefined if there is none.
-// `history` has the steps of all nodes, and ends with the current one.
+// The rules of "Paxos Made Simple", against which `synod exercise paxos` checks a student's solution.
+//
+// A step is one call of a handler at one node, whose name is `id`. It has the node's state `before` and `after` the
+// call, the message that the node `received` and its sender (`from`), and the messages that the node `sent`.
+//
+// After every step, each rule's `check` gets that step and the `history`: the steps of all nodes so far, including the
+// current one. It returns a description of the mistake, or undefined if the rule was kept. The student also sees the
+// rule's `text`, and its `source` in the paper.
 
 type PaxosRule = Rule<State, Message>
 type PaxosStep = Step<State, Message>
 
 /** Returns the first message of this type that the step sent. */
-function sentBy<Type extends Message['type']>(
+function firstSent<Type extends Message['type']>(
   step: PaxosStep,
   type: Type,
 ): Extract<Message, { type: Type }> | undefined {
@@ -19,12 +24,13 @@ function sentBy<Type extends Message['type']>(
 }
 
 /**
- * The acceptors that have promised this ballot to the proposer `id`, each with the proposal that it had accepted, or
- * null. The proposer may get its own acceptor's promise without a message.
+ * Collects the promises that the proposer `id` has received for a ballot. Maps each acceptor to the proposal that its
+ * promise reported as accepted, or to null if it reported none.
  */
-function promisesFor(id: NodeId, ballot: number, history: readonly PaxosStep[]): Map<NodeId, Proposal | null> {
+function promisesReceived(id: NodeId, ballot: number, history: readonly PaxosStep[]): Map<NodeId, Proposal | null> {
   const promises = new Map<NodeId, Proposal | null>()
   for (const { from, received, before, after } of history.filter((step) => step.id === id)) {
+    // The proposer is an acceptor too, and may promise its own ballot without sending itself a message.
     const hasPromisedItself = before.promised < ballot && after.promised === ballot
     if (hasPromisedItself) promises.set(id, before.accepted)
 
@@ -35,7 +41,7 @@ function promisesFor(id: NodeId, ballot: number, history: readonly PaxosStep[]):
 }
 
 /** Returns the position in `history` at which the step's node last started. */
-function lastStart(step: PaxosStep, history: readonly PaxosStep[]): number {
+function lastStartIndex(step: PaxosStep, history: readonly PaxosStep[]): number {
   return history.findLastIndex(({ id, handler }) => id === step.id && handler === 'start')
 }
 
@@ -45,12 +51,15 @@ const acceptorState: PaxosRule = {
   check(step) {
     const { id, after } = step
 
-    const promise = sentBy(step, 'promise')
+    const promise = firstSent(step, 'promise')
     if (promise !== undefined && after.promised < promise.ballot)
       return `${id} promised ballot ${promise.ballot}, but its state.promised is ${after.promised}.`
 
-    const accepted = sentBy(step, 'accepted')
-    if (accepted === undefined || (after.accepted?.ballot ?? 0) >= accepted.ballot) return undefined
+    const accepted = firstSent(step, 'accepted')
+    if (accepted === undefined) return undefined
+
+    const recordedBallot = after.accepted?.ballot ?? 0
+    if (recordedBallot >= accepted.ballot) return undefined
     return `${id} announced that it accepted ${proposalText(accepted)}, but its state.accepted holds ${proposalText(after.accepted)}.`
   },
 }
@@ -60,13 +69,13 @@ const majorityOfPromises: PaxosRule = {
   text: 'A proposer sends accept only after a majority of different acceptors have promised that very ballot. Promises can arrive late, or twice.',
   check(step, history) {
     const { id, nodes, from, received } = step
-    const ballot = sentBy(step, 'accept')?.ballot
+    const ballot = firstSent(step, 'accept')?.ballot
     if (ballot === undefined) return undefined
 
-    const promised = [...promisesFor(id, ballot, history).keys()]
-    if (promised.length >= majority(nodes.length)) return undefined
+    const promisers = [...promisesReceived(id, ballot, history).keys()]
+    if (promisers.length >= majority(nodes.length)) return undefined
 
-    const text = `${id} sent accept for ballot ${ballot} with ${promised.length} of ${nodes.length} promises (${promised.join(', ') || 'none'}).`
+    const text = `${id} sent accept for ballot ${ballot} with ${promisers.length} of ${nodes.length} promises (${promisers.join(', ') || 'none'}).`
     const isStale = received?.type === 'promise' && received.ballot !== ballot
     return isStale ? `${text} It counted ${from}’s promise for ballot ${received.ballot}.` : text
   },
@@ -76,11 +85,12 @@ const oneValuePerBallot: PaxosRule = {
   source: '§2.2, phase 2a',
   text: 'A ballot has one value. Once a proposer has sent accept, neither a later promise nor another client changes that value.',
   check(step, history) {
-    const accept = sentBy(step, 'accept')
+    const accept = firstSent(step, 'accept')
     if (accept === undefined) return undefined
 
-    const sinceStart = history.slice(lastStart(step, history)).filter(({ id }) => id === step.id)
-    const accepts = sinceStart.map((earlier) => sentBy(earlier, 'accept'))
+    // Only the steps since the last restart matter here. A ballot from before it is the subject of `freshBallots`.
+    const ownSteps = history.slice(lastStartIndex(step, history)).filter(({ id }) => id === step.id)
+    const accepts = ownSteps.map((ownStep) => firstSent(ownStep, 'accept'))
     const first = accepts.find((earlier) => earlier?.ballot === accept.ballot)
     if (first?.value === accept.value) return undefined
     return `${step.id} proposed both "${first?.value}" and "${accept.value}" in ballot ${accept.ballot}.`
@@ -91,18 +101,13 @@ const decideWhatIsChosen: PaxosRule = {
   source: '§2.3',
   text: 'A value is chosen when a majority of different acceptors have accepted it in the same ballot. A node that learns this calls env.decide once, with index 1.',
   check({ id, nodes, decided, decidedBefore }, history) {
+    // `decided` lists the decisions of this step, and `decidedBefore` counts the node's earlier ones since it started.
     const [decision] = decided
     if (decision === undefined) return undefined
     if (decidedBefore + decided.length > 1) return `${id} decided a second time.`
     if (decision.index !== 1) return `${id} decided at index ${decision.index}.`
 
-    // For each ballot, collect the nodes that have ever accepted the decided value in it.
-    const acceptors = new Map<number, Set<NodeId>>()
-    for (const step of history) {
-      const { accepted } = step.after
-      if (accepted !== null && accepted.value === decision.value)
-        acceptors.set(accepted.ballot, new Set(acceptors.get(accepted.ballot)).add(step.id))
-    }
+    const acceptors = acceptorsByBallot(decision.value, history)
     const isChosen = [...acceptors.values()].some(({ size }) => size >= majority(nodes.length))
     if (isChosen) return undefined
 
@@ -111,9 +116,26 @@ const decideWhatIsChosen: PaxosRule = {
   },
 }
 
-/** Finds an earlier use of the ballot that this step prepares. A prepare that nobody received does not count. */
-function earlierUse(step: PaxosStep, history: readonly PaxosStep[]): PaxosStep | undefined {
-  const ballot = sentBy(step, 'prepare')?.ballot
+/** For each ballot, the nodes that have ever accepted this value in that ballot. */
+function acceptorsByBallot(value: unknown, history: readonly PaxosStep[]): Map<number, Set<NodeId>> {
+  const acceptors = new Map<number, Set<NodeId>>()
+  for (const step of history) {
+    const { accepted } = step.after
+    if (accepted === null || accepted.value !== value) continue
+
+    const ids = acceptors.get(accepted.ballot) ?? new Set<NodeId>()
+    ids.add(step.id)
+    acceptors.set(accepted.ballot, ids)
+  }
+  return acceptors
+}
+
+/**
+ * If this step sends a prepare, finds the first step in which any node received a prepare with the same ballot. Such a
+ * step shows that the ballot has been used before. An earlier prepare that nobody received does not count as a use.
+ */
+function firstDeliveryOfPrepare(step: PaxosStep, history: readonly PaxosStep[]): PaxosStep | undefined {
+  const ballot = firstSent(step, 'prepare')?.ballot
   if (ballot === undefined) return undefined
   return history.find(({ received }) => received?.type === 'prepare' && received.ballot === ballot)
 }
@@ -122,10 +144,10 @@ const uniqueBallots: PaxosRule = {
   source: '§2.2 and §2.5',
   text: 'No two proposers use the same ballot. For example, use round * nodes.length + nodes.indexOf(env.self).',
   check(step, history) {
-    const earlierProposer = earlierUse(step, history)?.from
+    const earlierProposer = firstDeliveryOfPrepare(step, history)?.from
     if (earlierProposer === undefined || earlierProposer === step.id) return undefined
 
-    return `${earlierProposer} and ${step.id} both used ballot ${sentBy(step, 'prepare')?.ballot}.`
+    return `${earlierProposer} and ${step.id} both used ballot ${firstSent(step, 'prepare')?.ballot}.`
   },
 }
 
@@ -135,14 +157,19 @@ const keepPromises: PaxosRule = {
   check(step) {
     const { id, before, after } = step
     const { promised, accepted } = after
-    if (accepted !== null && !isSame(accepted, before.accepted) && accepted.ballot < before.promised)
+    const hasJustAccepted = accepted !== null && !isSameProposal(accepted, before.accepted)
+    if (hasJustAccepted && accepted.ballot < before.promised)
       return `${id} accepted ${proposalText(accepted)}, although it had promised ballot ${before.promised}.`
 
-    const lowest = Math.min(promised, sentBy(step, 'promise')?.ballot ?? promised)
-    if (lowest < before.promised) return `${id} promised ballot ${lowest} after ballot ${before.promised}.`
+    // A node can go back on its promise in two ways: by lowering `state.promised`, or by sending a lower promise.
+    const sentPromise = firstSent(step, 'promise')?.ballot ?? promised
+    const lowestPromise = Math.min(promised, sentPromise)
+    if (lowestPromise < before.promised)
+      return `${id} promised ballot ${lowestPromise} after ballot ${before.promised}.`
 
-    if (accepted === null || accepted.ballot <= promised) return undefined
-    return `${id} accepted ${proposalText(accepted)}, but left state.promised at ${promised}.`
+    if (accepted !== null && accepted.ballot > promised)
+      return `${id} accepted ${proposalText(accepted)}, but left state.promised at ${promised}.`
+    return undefined
   },
 }
 
@@ -154,8 +181,8 @@ const reportAccepted: PaxosRule = {
     if (before.accepted !== null && after.accepted === null)
       return `${id} forgot that it had accepted ${proposalText(before.accepted)}.`
 
-    const promise = sentBy(step, 'promise')
-    if (promise === undefined || isSame(promise.accepted, before.accepted)) return undefined
+    const promise = firstSent(step, 'promise')
+    if (promise === undefined || isSameProposal(promise.accepted, before.accepted)) return undefined
     return `${id}’s promise reports ${proposalText(promise.accepted)}, but it had accepted ${proposalText(before.accepted)}.`
   },
 }
@@ -164,15 +191,18 @@ const adoptHighest: PaxosRule = {
   source: '§2.2, P2c and phase 2a',
   text: 'A proposer takes the value with the highest ballot among the promises, because that value may already be chosen. It uses its own value only if no promise reports one.',
   check(step, history) {
-    const accept = sentBy(step, 'accept')
+    const accept = firstSent(step, 'accept')
     if (accept === undefined) return undefined
 
-    const promises = promisesFor(step.id, accept.ballot, history)
+    const promises = promisesReceived(step.id, accept.ballot, history)
     const ascending = [...promises.values()].toSorted((a, b) => (a?.ballot ?? 0) - (b?.ballot ?? 0))
-    // The proposer may use any majority of the promises. A report can be the highest in some majority if at least a
-    // majority minus one of the others are no higher. Null means that the proposer may use its own value.
-    const highest = ascending.slice(majority(step.nodes.length) - 1)
-    const isAllowed = highest.some((report) => report === null || report.value === accept.value)
+
+    // The proposer may base its choice on any majority of the promises, so several values can be right. For example,
+    // let three be a majority, and let four promises report the ballots 1, 2, 3 and 4. The highest is 3 in the majority
+    // {1, 2, 3}, and 4 in any other. In general, every report from the majority-th lowest on is the highest of some
+    // majority. If such a report is null, that majority has accepted nothing, and the proposer may use any value.
+    const usableReports = ascending.slice(majority(step.nodes.length) - 1)
+    const isAllowed = usableReports.some((report) => report === null || report.value === accept.value)
     if (isAllowed) return undefined
 
     const reports = [...promises].map(([id, report]) => `${id} had accepted ${proposalText(report)}`)
@@ -184,6 +214,7 @@ const persistBeforeSending: PaxosRule = {
   source: '§2.5',
   text: 'An acceptor’s promise and accepted proposal must be on disk before it responds. Call env.persist before env.send, and rebuild both in restore.',
   check({ id, sent }) {
+    // `durable` is the state that the node would restore from its disk if it crashed just as it sent the message.
     for (const { message, durable } of sent) {
       if (message.type !== 'promise' && message.type !== 'accepted') continue
 
@@ -200,15 +231,17 @@ const freshBallots: PaxosRule = {
   source: '§2.5',
   text: 'A proposer persists its ballot before it sends prepare, and uses a higher one after a restart. Otherwise old promises could let it propose a second value in the same ballot.',
   check(step, history) {
-    const use = earlierUse(step, history)
-    if (use === undefined) return undefined
+    const delivery = firstDeliveryOfPrepare(step, history)
+    if (delivery === undefined) return undefined
 
-    const isSinceRestart = history.indexOf(use) > lastStart(step, history)
+    // Sending a prepare again is fine, as long as the node has not restarted since the ballot was first used.
+    const isSinceRestart = history.indexOf(delivery) > lastStartIndex(step, history)
     if (isSinceRestart) return undefined
-    return `${step.id} used ballot ${sentBy(step, 'prepare')?.ballot} again after a restart.`
+    return `${step.id} used ballot ${firstSent(step, 'prepare')?.ballot} again after a restart.`
   },
 }
 
+// The rules that each of the exercise's three stages adds.
 export const phaseRules: readonly PaxosRule[] = [acceptorState, majorityOfPromises, decideWhatIsChosen]
 export const competitionRules: readonly PaxosRule[] = [
   uniqueBallots,

@@ -3,12 +3,18 @@ import type { Scripted } from '../exercise.ts'
 import { among, type Filter, type Script } from '../script.ts'
 import type { Message, State } from './contract.ts'
 
-// The scripts of the Paxos exercise. Each leads the student's nodes into a situation that invites one mistake. They
-// assert only progress, because the monitor checks every step against rules.ts. The nodes are named a to e.
+// The scripts of the Paxos exercise. Each script leads a student's nodes, named a to e, into a situation that invites
+// one particular mistake. A script itself asserts only that the nodes make progress. The mistake is caught by the rules
+// in rules.ts, which are checked after every step of every node.
 //
-// `script.run` lets time pass at the nodes in `clocks`, and delivers the messages that match `network`, until `until`
-// holds. If it never does, the check fails with `otherwise`. `deliver` lets no time pass, and loses the messages that
-// do not match. `deliverLate` delivers earlier messages, late or as duplicates. `note` tells the student what happens.
+// Nothing happens in the cluster unless the script asks for it:
+// - `script.run` lets time pass at the nodes in `clocks`, and delivers the messages that match `network`, until `until`
+//   returns true. If that never happens, the script fails, and the student sees `otherwise` and `hint`.
+// - `script.deliver` delivers the messages that match a filter, and loses the others. No time passes. The filter
+//   `among('a', 'b')` matches the messages within that group, so `among('a')` matches only those from a to itself.
+// - `script.sent(from, type, to)` lists the messages that were sent so far, and `script.deliverLate` delivers such
+//   messages, late or as duplicates.
+// - `script.note` tells the student what happens next.
 
 type PaxosScript = Script<State, Message>
 type Scripts = readonly Scripted<State, Message>[]
@@ -21,8 +27,8 @@ function phaseOneAmong(...ids: NodeId[]): Filter<Message> {
     among(...ids)(envelope) && envelope.message.type !== 'accept' && envelope.message.type !== 'accepted'
 }
 
-/** Returns the highest ballot that these nodes have sent in such a message, or 0. */
-function highestBallot(script: PaxosScript, type: 'prepare' | 'accept', ids = script.nodes): number {
+/** Returns the highest ballot that the nodes `ids` have sent in a message of this type, or 0 if they have sent none. */
+function highestBallotSent(script: PaxosScript, type: 'prepare' | 'accept', ids = script.nodes): number {
   const sent = ids.flatMap((id) => script.sent(id, type))
   return Math.max(0, ...sent.map(({ message }) => message.ballot))
 }
@@ -33,30 +39,30 @@ function hasDecided(script: PaxosScript, id: NodeId): boolean {
 
 /** Gives a node a value. Its prepare messages stay in flight. */
 function propose(script: PaxosScript, id: NodeId, value: string): void {
-  const before = script.sent(id, 'prepare').length
+  const preparesBefore = script.sent(id, 'prepare').length
   script.propose(id, value)
   script.run({
     clocks: [id],
-    until: () => script.sent(id, 'prepare').length > before || hasDecided(script, id),
+    until: () => script.sent(id, 'prepare').length > preparesBefore || hasDecided(script, id),
     otherwise: `${id} did not send prepare.`,
     hint: 'In propose, choose a ballot, and send prepare to all nodes (§2.2, phase 1a).',
   })
 }
 
 /** Runs until a proposer has completed phase 1 with the highest ballot so far. Its accept messages stay in flight. */
-function prepare(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void {
-  const before = highestBallot(script, 'accept')
+function completePhaseOne(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void {
+  const earlierBallot = highestBallotSent(script, 'accept')
   script.run({
     clocks: [id],
     network: phaseOneAmong(id, ...acceptors),
-    until: () => highestBallot(script, 'accept', [id]) > before || hasDecided(script, id),
+    until: () => highestBallotSent(script, 'accept', [id]) > earlierBallot || hasDecided(script, id),
     otherwise: `${id} did not get to phase 2, although it could reach ${acceptors.join(' and ')}.`,
     hint: `An acceptor answers prepare with promise. With promises from a majority, which may include its own, the proposer sends accept (§2.2). ${retryHint}`,
   })
 }
 
 /** Runs until a proposer that can reach only these acceptors has decided. */
-function decide(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void {
+function runUntilDecided(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void {
   script.run({
     clocks: [id],
     network: among(id, ...acceptors),
@@ -66,34 +72,39 @@ function decide(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void {
   })
 }
 
-/** Gets a value chosen by `id` and one other acceptor. That acceptor is not told, or it could pass on the decision. */
-function choose(script: PaxosScript, id: NodeId, value: string, acceptor: NodeId): void {
+/**
+ * Gets a value chosen by a majority of two: the proposer `id` and one other acceptor. That acceptor must not learn that
+ * the value is chosen, because it could then simply pass on the decision to the next proposer. So in phase 2, it
+ * receives nothing but the accept message.
+ */
+function getChosen(script: PaxosScript, id: NodeId, value: string, acceptor: NodeId): void {
   propose(script, id, value)
-  prepare(script, id, acceptor)
-  script.deliver(
-    (envelope) => among(id, acceptor)(envelope) && (envelope.to === id || envelope.message.type === 'accept'),
-  )
+  completePhaseOne(script, id, acceptor)
+  script.deliver((envelope) => {
+    const isToProposer = envelope.to === id
+    return among(id, acceptor)(envelope) && (isToProposer || envelope.message.type === 'accept')
+  })
 }
 
 /** Leaves a with "red" from an older ballot, while b and c have chosen "blue". */
-function overtake(script: PaxosScript): void {
+function overtakeRedWithBlue(script: PaxosScript): void {
   script.note('a completes phase 1 for "red", but its accept reaches no other node.')
   propose(script, 'a', 'red')
-  prepare(script, 'a', 'b')
+  completePhaseOne(script, 'a', 'b')
 
   script.note('c gets "blue" chosen with b, in a higher ballot.')
-  choose(script, 'c', 'blue', 'b')
+  getChosen(script, 'c', 'blue', 'b')
 }
 
 /** An acceptor gets an old ballot's accept after it has promised a higher one. It may restart in between. */
 function lateAccept(script: PaxosScript, { restarts }: { readonly restarts: boolean }): void {
   script.note('a completes phase 1 for "red" with b, but its accept is delayed.')
   propose(script, 'a', 'red')
-  prepare(script, 'a', 'b')
+  completePhaseOne(script, 'a', 'b')
 
   script.note('c completes phase 1 for "blue" with b, in a higher ballot.')
   propose(script, 'c', 'blue')
-  prepare(script, 'c', 'b')
+  completePhaseOne(script, 'c', 'b')
 
   script.note(`${restarts ? 'b restarts. ' : ''}A duplicate of a’s prepare reaches b, and then a’s accept.`)
   if (restarts) script.restart('b')
@@ -102,20 +113,21 @@ function lateAccept(script: PaxosScript, { restarts }: { readonly restarts: bool
 
   script.note('c’s accept reaches b.')
   script.deliverLate(script.sent('c', 'accept', 'b'))
-  decide(script, 'c', 'b')
+  runUntilDecided(script, 'c', 'b')
 }
 
 /** A second proposer meets an acceptor of the chosen value. With `restarts`, that acceptor has restarted. */
 function secondProposer(script: PaxosScript, { restarts }: { readonly restarts: boolean }): void {
   script.note('a gets "red" chosen with b.')
-  choose(script, 'a', 'red', 'b')
+  getChosen(script, 'a', 'red', 'b')
 
   script.note(`${restarts ? 'b restarts. ' : ''}c proposes "blue", and can reach only b.`)
   if (restarts) script.restart('b')
   propose(script, 'c', 'blue')
-  decide(script, 'c', 'b')
+  runUntilDecided(script, 'c', 'b')
 }
 
+/** Stage 1: a single proposer runs both phases. */
 export const phaseScripts: Scripts = [
   {
     name: 'first-value',
@@ -124,8 +136,8 @@ export const phaseScripts: Scripts = [
     play(script) {
       script.note('A client proposes "red" at a, which can reach b, but not c.')
       propose(script, 'a', 'red')
-      prepare(script, 'a', 'b')
-      decide(script, 'a', 'b')
+      completePhaseOne(script, 'a', 'b')
+      runUntilDecided(script, 'a', 'b')
     },
   },
   {
@@ -136,11 +148,11 @@ export const phaseScripts: Scripts = [
       script.note('a proposes "red". Its first prepare messages are lost.')
       propose(script, 'a', 'red')
       script.deliver(among('a'))
-      prepare(script, 'a', 'b', 'c')
+      completePhaseOne(script, 'a', 'b', 'c')
 
       script.note('Its first accept messages are lost too.')
       script.deliver(among('a'))
-      decide(script, 'a', 'b', 'c')
+      runUntilDecided(script, 'a', 'b', 'c')
       script.deliver(among('a', 'b', 'c'))
     },
   },
@@ -155,13 +167,14 @@ export const phaseScripts: Scripts = [
       script.deliverLate(script.sent('b', 'promise', 'a'))
 
       script.note('a completes phase 1. Its accept reaches only b, whose response arrives twice.')
-      prepare(script, 'a', 'b', 'c')
+      completePhaseOne(script, 'a', 'b', 'c')
       script.deliver(among('a', 'b'))
       script.deliverLate(script.sent('b', 'accepted', 'a'))
     },
   },
 ]
 
+/** Stage 2: several proposers compete. */
 export const competitionScripts: Scripts = [
   {
     name: 'second-proposer',
@@ -180,10 +193,10 @@ export const competitionScripts: Scripts = [
     title: 'The highest ballot wins if it is reported last',
     nodes: 3,
     play(script) {
-      overtake(script)
+      overtakeRedWithBlue(script)
 
       script.note('a tries again, and can reach b.')
-      decide(script, 'a', 'b')
+      runUntilDecided(script, 'a', 'b')
     },
   },
   {
@@ -191,11 +204,11 @@ export const competitionScripts: Scripts = [
     title: 'The highest ballot wins if it is reported first',
     nodes: 3,
     play(script) {
-      overtake(script)
+      overtakeRedWithBlue(script)
 
       script.note('b proposes "green", and can reach a.')
       propose(script, 'b', 'green')
-      decide(script, 'b', 'a')
+      runUntilDecided(script, 'b', 'a')
     },
   },
   {
@@ -203,21 +216,21 @@ export const competitionScripts: Scripts = [
     title: 'A promise for an earlier ballot does not count',
     nodes: 3,
     play(script) {
-      overtake(script)
-      const old = script.sent('b', 'promise', 'a')
-      const ballot = highestBallot(script, 'accept')
+      overtakeRedWithBlue(script)
+      const firstPromises = script.sent('b', 'promise', 'a')
+      const ballot = highestBallotSent(script, 'accept')
 
       script.note('a tries again with a higher ballot. Then a duplicate of b’s first promise arrives.')
       script.run({
         clocks: ['a'],
         network: among('a', 'b'),
-        until: () => highestBallot(script, 'prepare', ['a']) > ballot || hasDecided(script, 'a'),
+        until: () => highestBallotSent(script, 'prepare', ['a']) > ballot || hasDecided(script, 'a'),
         otherwise: `a did not try a ballot above ${ballot}.`,
         hint: retryHint,
       })
 
-      script.deliverLate(old)
-      decide(script, 'a', 'b')
+      script.deliverLate(firstPromises)
+      runUntilDecided(script, 'a', 'b')
     },
   },
   {
@@ -225,7 +238,7 @@ export const competitionScripts: Scripts = [
     title: 'A ballot keeps its value in phase 2',
     nodes: 3,
     play(script) {
-      overtake(script)
+      overtakeRedWithBlue(script)
 
       script.note('c’s prepare now reaches a, whose promise reports "red".')
       script.deliverLate(script.sent('c', 'prepare', 'a'))
@@ -239,16 +252,16 @@ export const competitionScripts: Scripts = [
     play(script) {
       script.note('a completes phase 1 for "red" with b and c. Its accept messages are delayed.')
       propose(script, 'a', 'red')
-      prepare(script, 'a', 'b', 'c')
+      completePhaseOne(script, 'a', 'b', 'c')
 
       script.note('e completes phase 1 for "blue" with c and d. Its accept reaches b, which missed the prepare, and d.')
       propose(script, 'e', 'blue')
-      prepare(script, 'e', 'c', 'd')
+      completePhaseOne(script, 'e', 'c', 'd')
       script.deliver(among('e', 'b', 'd'))
 
       script.note('a’s old accept reaches b. Then a tries again with b and c.')
       script.deliverLate(script.sent('a', 'accept', 'b'))
-      decide(script, 'a', 'b', 'c')
+      runUntilDecided(script, 'a', 'b', 'c')
     },
   },
   {
@@ -258,23 +271,24 @@ export const competitionScripts: Scripts = [
     play(script) {
       script.note('a proposes "red", which only a and b accept.')
       propose(script, 'a', 'red')
-      prepare(script, 'a', 'b', 'c')
+      completePhaseOne(script, 'a', 'b', 'c')
       script.deliver(among('a', 'b'))
 
       script.note('e proposes "blue" in a higher ballot, which only e accepts.')
       propose(script, 'e', 'blue')
-      prepare(script, 'e', 'c', 'd')
+      completePhaseOne(script, 'e', 'c', 'd')
 
       script.note('a tries "red" again in a still higher ballot, which only a and c accept.')
-      prepare(script, 'a', 'c', 'd')
+      completePhaseOne(script, 'a', 'c', 'd')
       script.deliver(among('a', 'c'))
 
       script.note('e tries again with b and d.')
-      decide(script, 'e', 'b', 'd')
+      runUntilDecided(script, 'e', 'b', 'd')
     },
   },
 ]
 
+/** Stage 3: nodes restart, and keep only what they have persisted. */
 export const persistenceScripts: Scripts = [
   {
     name: 'restart-promised',
@@ -294,6 +308,7 @@ export const persistenceScripts: Scripts = [
     nodes: 3,
     play(script) {
       script.note('a proposes "red", and restarts before it has received any message, even its own.')
+      // Unlike the helper `propose`, this lets no time pass, so the crash comes immediately after the proposal.
       script.propose('a', 'red')
       script.crash('a')
       script.deliver(among('a', 'b'))
@@ -301,7 +316,7 @@ export const persistenceScripts: Scripts = [
 
       script.note('A client proposes "blue" at a.')
       propose(script, 'a', 'blue')
-      decide(script, 'a', 'b')
+      runUntilDecided(script, 'a', 'b')
     },
   },
 ]

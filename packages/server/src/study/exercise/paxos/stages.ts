@@ -5,8 +5,12 @@ import { competitionRules, persistenceRules, phaseRules } from './rules.ts'
 import { competitionScripts, persistenceScripts, phaseScripts } from './scripts.ts'
 
 /**
- * The Paxos exercise: single-decree Paxos from Lamport's "Paxos Made Simple", in three stages. Each stage has rules
- * that are checked after every step, scripted runs, and random runs. `Exercise` describes the fields.
+ * The Paxos exercise, in which a student implements single-decree Paxos from Lamport's "Paxos Made Simple".
+ *
+ * The work is divided into three stages. Each stage tests the solution in `scripts`, which are fixed scenarios, and in
+ * `random` runs of the simulator. Throughout, it checks `rules` about each step of one node, and `invariants` about the
+ * whole cluster. A stage lists only the rules and invariants that it adds to those of the earlier stages. Its `lessons`
+ * name the lessons of the playground that teach it.
  */
 export const paxos: Exercise<State, Message> = {
   name: 'paxos',
@@ -14,7 +18,9 @@ export const paxos: Exercise<State, Message> = {
   stateShape,
   messageShape,
   stateText,
+  // A script waits this many simulated milliseconds for progress.
   timeLimit: 30_000,
+  // The time scale of the random runs in milliseconds, which is close to the protocol's timeouts.
   pace: 400,
   decidesOnce: true,
   drawValue: (stream) => pick(stream, ['red', 'green', 'blue']),
@@ -31,7 +37,8 @@ export const paxos: Exercise<State, Message> = {
         name: 'random-network',
         title: 'One proposer under network faults',
         crashes: false,
-        // Keep only the first client's proposal. A `patience` of 0 turns off the check for progress.
+        // This stage has one proposer, so a run keeps only the first client's proposal. `patience` is the time limit
+        // of the check for progress, and 0 turns that check off.
         restrict: (plan) => ({ ...plan, operations: plan.operations.slice(0, 1), patience: 0 }),
       },
     },

@@ -1,10 +1,8 @@
 import * as v from 'valibot'
 
-// The parts of skeletons/raft.mts that a student's solution must keep, because the checks read them. A solution may
-// add fields. The names are those of Figure 2 in the Raft paper.
-
-const count = v.pipe(v.number(), v.integer(), v.minValue(0))
-const entries = v.array(v.object({ term: count, command: v.nullish(v.unknown(), null) }))
+// In the Raft exercise, a student fills in a skeleton (skeletons/raft.mts), and our checks read the state and the
+// messages of the student's nodes. This file defines the fields that the checks rely on, and validates them at run
+// time. A solution may add other fields. The names are those of Figure 2 in the Raft paper.
 
 export interface Entry {
   readonly term: number
@@ -33,28 +31,43 @@ export type Message = { readonly term: number } & (
   | { readonly type: 'AppendEntriesReply'; readonly success: boolean; readonly matchIndex: number }
 )
 
+const naturalNumber = v.pipe(v.number(), v.integer(), v.minValue(0))
+/** A list of log entries. An entry without a command, such as a no-op, gets the command null. */
+const entries = v.array(v.object({ term: naturalNumber, command: v.nullish(v.unknown(), null) }))
+
 /** Validates a node's state, and copies the fields that the checks read. */
 export const stateShape: v.GenericSchema<unknown, State> = v.object({
   role: v.picklist(['follower', 'candidate', 'leader']),
-  currentTerm: count,
+  currentTerm: naturalNumber,
   votedFor: v.nullish(v.string(), null),
   log: entries,
-  commitIndex: count,
-  matchIndex: v.record(v.string(), count),
+  commitIndex: naturalNumber,
+  matchIndex: v.record(v.string(), naturalNumber),
 })
 
+/** Validates a message, and keeps any fields that the student has added. */
 export const messageShape: v.GenericSchema<unknown, Message> = v.variant('type', [
-  v.looseObject({ type: v.literal('RequestVote'), term: count, lastLogIndex: count, lastLogTerm: count }),
-  v.looseObject({ type: v.literal('RequestVoteReply'), term: count, voteGranted: v.boolean() }),
+  v.looseObject({
+    type: v.literal('RequestVote'),
+    term: naturalNumber,
+    lastLogIndex: naturalNumber,
+    lastLogTerm: naturalNumber,
+  }),
+  v.looseObject({ type: v.literal('RequestVoteReply'), term: naturalNumber, voteGranted: v.boolean() }),
   v.looseObject({
     type: v.literal('AppendEntries'),
-    term: count,
-    prevLogIndex: count,
-    prevLogTerm: count,
+    term: naturalNumber,
+    prevLogIndex: naturalNumber,
+    prevLogTerm: naturalNumber,
     entries,
-    leaderCommit: count,
+    leaderCommit: naturalNumber,
   }),
-  v.looseObject({ type: v.literal('AppendEntriesReply'), term: count, success: v.boolean(), matchIndex: v.number() }),
+  v.looseObject({
+    type: v.literal('AppendEntriesReply'),
+    term: naturalNumber,
+    success: v.boolean(),
+    matchIndex: v.number(),
+  }),
 ])
 
 /**
@@ -66,12 +79,13 @@ export function termAt({ log }: State, index: number): number | undefined {
 
 /** The number of entries at the start of both lists that are equal. */
 export function commonLength(a: readonly Entry[], b: readonly Entry[]): number {
-  const firstDifference = a.findIndex(({ term, command }, i) => b[i]?.term !== term || !isEqual(b[i].command, command))
+  const firstDifference = a.findIndex((entry, i) => !isSameEntry(entry, b[i]))
   return firstDifference < 0 ? a.length : firstDifference
 }
 
-function isEqual(a: unknown, b: unknown): boolean {
-  return a === b || JSON.stringify(a) === JSON.stringify(b)
+function isSameEntry(a: Entry, b: Entry | undefined): boolean {
+  if (b?.term !== a.term) return false
+  return b.command === a.command || JSON.stringify(b.command) === JSON.stringify(a.command)
 }
 
 export function logText(log: readonly Entry[]): string {

@@ -2,9 +2,13 @@ import { majority, type NodeId } from 'synod/internal/core'
 import type { Rule } from '../exercise.ts'
 import { termAt, type Message, type State } from './contract.ts'
 
-// The rules of the Raft paper about terms and votes. The monitor of `synod exercise raft` calls each `check` after
-// every step of a student's node, with the node's state `before` and `after` it. It returns the mistake, or undefined
-// if there is none. `received` and `sent` are the step's messages, and `inbox` has all received since the node started.
+// The rules of the Raft paper about terms and votes, against which `synod exercise raft` checks a student's solution.
+//
+// A step is one call of a `handler` at one node, whose name is `id`. It has the node's state `before` and `after` the
+// call, the message that the node `received` and its sender (`from`), and the messages that the node `sent`.
+//
+// After every step, each rule's `check` returns a description of the mistake, or undefined if the rule was kept. The
+// student also sees the rule's `text`, and its `source` in the paper.
 
 type RaftRule = Rule<State, Message>
 
@@ -51,6 +55,7 @@ const oneVote: RaftRule = {
 
     if (after.role === 'candidate' && votedFor !== id) return `${id} is a candidate, but its votedFor is ${votedFor}.`
 
+    // If a vote request has raised the node's term, the only vote that it can have in the new term is for the sender.
     const hasKeptOldVote = !isSameTerm && received?.type === 'RequestVote' && votedFor !== null && votedFor !== from
     if (hasKeptOldVote)
       return `${id} entered term ${term}, but kept its vote for ${votedFor} from term ${before.currentTerm}.`
@@ -72,6 +77,7 @@ const majorityOfVotes: RaftRule = {
     const wasAlreadyLeader = before.role === 'leader' && before.currentTerm === term
     if (wasAlreadyLeader) return undefined
 
+    // The node has won in this step. Count its votes again from `inbox`: all that it has received since it started.
     const votes = inbox
       .filter(({ message }) => message.type === 'RequestVoteReply' && message.voteGranted && message.term === term)
       .map((vote) => vote.from)
@@ -100,32 +106,38 @@ const onlyLeadersAppend: RaftRule = {
   },
 }
 
+/** The rules of the first stage, in which the logs are still empty. */
 export const electionRules: readonly RaftRule[] = [newerTerm, olderTerm, oneVote, majorityOfVotes, onlyLeadersAppend]
 
+/** This rule compares logs, so it applies only from the second stage on. */
 export const electionRestriction: RaftRule = {
   source: 'Figure 2, RequestVote step 2; §5.4.1',
   text: 'A node gives its free vote to a candidate exactly if the candidate’s log is at least as up to date as its own. Compare the terms of the last entries first, and the lengths only if those terms are equal.',
   check({ id, from, received, before, after, sent }) {
-    const index = after.log.length
-    const term = termAt(after, index) ?? 0
-    const ownLog = `Its own log ends at index ${index} with term ${term}.`
+    const ownIndex = after.log.length
+    const ownTerm = termAt(after, ownIndex) ?? 0
+    const ownLogText = `Its own log ends at index ${ownIndex} with term ${ownTerm}.`
 
     for (const { message } of sent) {
-      if (message.type === 'RequestVote' && (message.lastLogIndex !== index || message.lastLogTerm !== term))
-        return `${id} asked for votes with lastLogIndex ${message.lastLogIndex} and lastLogTerm ${message.lastLogTerm}. ${ownLog}`
+      // As a candidate, the node must describe its log truthfully.
+      if (message.type === 'RequestVote' && (message.lastLogIndex !== ownIndex || message.lastLogTerm !== ownTerm))
+        return `${id} asked for votes with lastLogIndex ${message.lastLogIndex} and lastLogTerm ${message.lastLogTerm}. ${ownLogText}`
 
-      if (message.type !== 'RequestVoteReply' || received?.type !== 'RequestVote') continue
-      const { lastLogIndex, lastLogTerm } = received
-      const isUpToDate = lastLogTerm === term ? lastLogIndex >= index : lastLogTerm > term
-      const candidate = `${from}, whose log ends at index ${lastLogIndex} with term ${lastLogTerm}`
+      // As a voter, the node must compare the candidate's log with its own.
+      if (message.type === 'RequestVoteReply' && received?.type === 'RequestVote') {
+        const { lastLogIndex, lastLogTerm } = received
+        const isCandidateUpToDate = lastLogTerm === ownTerm ? lastLogIndex >= ownIndex : lastLogTerm > ownTerm
+        const candidateText = `${from}, whose log ends at index ${lastLogIndex} with term ${lastLogTerm}`
 
-      // A node may repeat a vote that it has already given, even if its log has grown since.
-      const isRepeated = before.votedFor === from && before.currentTerm === received.term
-      if (message.voteGranted && !isUpToDate && !isRepeated) return `${id} voted for ${candidate}. ${ownLog}`
+        // A node may repeat a vote that it has already given, even if its log has grown since.
+        const isRepeatedVote = before.votedFor === from && before.currentTerm === received.term
+        if (message.voteGranted && !isCandidateUpToDate && !isRepeatedVote)
+          return `${id} voted for ${candidateText}. ${ownLogText}`
 
-      const hasFreeVote = after.votedFor === null && received.term === after.currentTerm
-      if (!message.voteGranted && isUpToDate && hasFreeVote)
-        return `${id} had not voted yet, but refused ${candidate}. ${ownLog}`
+        const hasFreeVote = after.votedFor === null && received.term === after.currentTerm
+        if (!message.voteGranted && isCandidateUpToDate && hasFreeVote)
+          return `${id} had not voted yet, but refused ${candidateText}. ${ownLogText}`
+      }
     }
     return undefined
   },

@@ -4,12 +4,20 @@ import type { Message, State } from './contract.ts'
 import { campaign, depose, elect, votesAmong } from './moves.ts'
 
 /**
- * The scripts of the Raft exercise's first stage. Each leads the student's nodes into a situation that invites one
- * mistake. Most of them assert nothing, because the monitor checks every step against election-rules.ts.
+ * The scripts of the Raft exercise's first stage. Each script leads a student's nodes, named a to e, into a situation
+ * that invites one particular mistake. Most scripts assert nothing themselves. The mistake is caught by the rules in
+ * election-rules.ts, which are checked after every step of every node.
  *
- * The nodes are named a to e. `campaign(script, 'a')` lets a time out and send its vote requests, and
- * `elect(script, 'a', 'b')` runs until a has won with b's vote. Time passes only at the nodes in `clocks`, and only the
- * messages that match `network` arrive. `deliverLate` delivers earlier messages, late or as duplicates.
+ * Nothing happens in the cluster unless the script asks for it:
+ * - `campaign(script, 'a')` lets node a time out. Its vote requests are sent, but not yet delivered.
+ * - `elect(script, 'a', 'b')` runs until node a has won an election, while it can reach only node b.
+ * - `depose(script, 'a', 'c')` runs until the old leader a has learned of a later term from node c.
+ * - `script.run` lets time pass at the nodes in `clocks`, and delivers the messages that match `network`, until `until`
+ *   returns true. If that never happens, the script fails, and the student sees `otherwise` and `hint`.
+ * - `script.runFor` does the same for at most some milliseconds, and returns whether `until` became true.
+ * - `script.deliver` delivers the messages that match a filter, and loses the others.
+ * - `script.deliverLate` delivers messages that were sent earlier, late or as duplicates.
+ * - `script.note` tells the student what happens next.
  */
 export const electionScripts: readonly Scripted<State, Message>[] = [
   {
@@ -31,14 +39,18 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
     play(script) {
       script.note('a is elected. Then time passes at all nodes, and no message is lost.')
       elect(script, 'a', 'b', 'c')
-      const { currentTerm } = script.state('a')
-      const candidate = (): string | undefined => script.nodes.find((id) => script.state(id).currentTerm > currentTerm)
+      const leaderTerm = script.state('a').currentTerm
+      const nodeInLaterTerm = (): string | undefined =>
+        script.nodes.find((id) => script.state(id).currentTerm > leaderTerm)
 
-      const phase = { clocks: script.nodes, network: everything, until: () => candidate() !== undefined }
-      const hasCampaigned = script.runFor(3000, phase)
-      if (hasCampaigned) {
+      const hasNewElection = script.runFor(3000, {
+        clocks: script.nodes,
+        network: everything,
+        until: () => nodeInLaterTerm() !== undefined,
+      })
+      if (hasNewElection) {
         script.fail(
-          `${candidate()} started an election, although a was leader and no message was lost.`,
+          `${nodeInLaterTerm()} started an election, although a was leader and no message was lost.`,
           'A leader sends AppendEntries several times per election timeout, and does not time out itself. A timer fires only once, so set it again. A follower restarts its election timer whenever it hears from the leader (§5.2).',
         )
       }
@@ -69,6 +81,7 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
       script.note('a and c stand in the same term. b hears from a first.')
       campaign(script, 'c')
       elect(script, 'a', 'b')
+      // Let a's heartbeats reach b, which must not forget its vote because of them.
       script.runFor(100, { clocks: ['a'], network: among('a', 'b') })
 
       script.note('Now c’s request reaches b.')

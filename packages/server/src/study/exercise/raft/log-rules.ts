@@ -2,13 +2,18 @@ import { majority, type NodeId } from 'synod/internal/core'
 import type { Rule, Step } from '../exercise.ts'
 import { commonLength, logText, termAt, type Message, type State } from './contract.ts'
 
-// The rules of the Raft paper about logs, committing and persistence. The monitor of `synod exercise raft` calls each
-// `check` after every step of a student's node, with the node's state `before` and `after` it. It returns the mistake,
-// or undefined if there is none. `received` and `sent` are the step's messages. Indexes count from 1, so the entry with
-// index i is `log[i - 1]`.
+// The rules of the Raft paper about logs, committing and persistence, against which `synod exercise raft` checks a
+// student's solution. Log indexes count from 1, so the entry with index i is `log[i - 1]`.
+//
+// A step is one call of a `handler` at one node, whose name is `id`. It has the node's state `before` and `after` the
+// call, the message that the node `received`, and the messages that the node `sent`.
+//
+// After every step, each rule's `check` returns a description of the mistake, or undefined if the rule was kept. The
+// student also sees the rule's `text`, and its `source` in the paper.
 
 type RaftRule = Rule<State, Message>
 
+/** It is tempting to start the log with a dummy entry of term 0, but the other rules would then misread every index. */
 export const noPlaceholder: RaftRule = {
   source: 'the skeleton',
   text: 'The log starts empty, and the entry with index i is log[i - 1].',
@@ -22,8 +27,10 @@ const clientCommands: RaftRule = {
     if (handler !== 'propose') return undefined
 
     const isLeader = before.role === 'leader'
+    // `result` is what the student's `propose` returned.
     if (result !== isLeader) return `${id} is a ${before.role}, and its propose returned ${String(result)}.`
 
+    // A leader must have appended an entry, and any other node must not have.
     const hasAppended = after.log[before.log.length]?.term === after.currentTerm
     if (hasAppended === isLeader) return undefined
     return `${id} is a ${before.role}, and appended ${hasAppended ? 'an' : 'no'} entry of term ${after.currentTerm} for a client.`
@@ -51,24 +58,27 @@ const deleteOnlyConflicts: RaftRule = {
   source: 'Figure 2, AppendEntries step 3; §5.3',
   text: 'A follower deletes entries only from the first conflict on: the same index with a different term. It then deletes all later ones too. A late request may carry fewer entries than the follower has already acknowledged.',
   check({ id, received, before, after }) {
-    const kept = commonLength(before.log, after.log)
-    if (kept === before.log.length) return undefined
+    const keptCount = commonLength(before.log, after.log)
+    if (keptCount === before.log.length) return undefined
 
-    const firstDeleted = kept + 1
-    if (received?.type === 'AppendEntries' && received.term === after.currentTerm) {
-      // The request gives the leader's term at that index either as `prevLogTerm` or in an entry, if at all.
-      const { prevLogIndex, prevLogTerm, entries } = received
-      const leaderTerm = firstDeleted === prevLogIndex ? prevLogTerm : entries[kept - prevLogIndex]?.term
-      const isConflict = leaderTerm !== undefined && leaderTerm !== termAt(before, firstDeleted)
+    const firstDeleted = keptCount + 1
+    const isFromLeader = received?.type === 'AppendEntries' && received.term === after.currentTerm
+    if (!isFromLeader || !conflictsAt(firstDeleted, received, before))
+      return `${id} deleted its entry ${firstDeleted}, although no entry from the leader conflicted with it.`
 
-      if (isConflict) {
-        if (after.log.length <= prevLogIndex + entries.length) return undefined
-        return `${id} replaced its entry ${firstDeleted}, but kept old entries after it. It now has ${logText(after.log)}.`
-      }
-    }
-
-    return `${id} deleted its entry ${firstDeleted}, although no entry from the leader conflicted with it.`
+    // The deletion was right. All later entries had to go as well, so the log cannot extend beyond the request.
+    const requestEnd = received.prevLogIndex + received.entries.length
+    if (after.log.length <= requestEnd) return undefined
+    return `${id} replaced its entry ${firstDeleted}, but kept old entries after it. It now has ${logText(after.log)}.`
   },
+}
+
+/** Whether a request shows that the leader's entry at `index` has a different term than the follower's. */
+function conflictsAt(index: number, request: Extract<Message, { type: 'AppendEntries' }>, follower: State): boolean {
+  // A request gives the leader's terms for `prevLogIndex` and for the entries after it, and says nothing about others.
+  const { prevLogIndex, prevLogTerm, entries } = request
+  const leaderTerm = index === prevLogIndex ? prevLogTerm : entries[index - prevLogIndex - 1]?.term
+  return leaderTerm !== undefined && leaderTerm !== termAt(follower, index)
 }
 
 const consistencyCheck: RaftRule = {
@@ -79,21 +89,25 @@ const consistencyCheck: RaftRule = {
     if (received?.type !== 'AppendEntries' || reply?.success !== true) return undefined
 
     const { prevLogIndex, prevLogTerm, entries, term } = received
-    const end = prevLogIndex + entries.length
+    const requestEnd = prevLogIndex + entries.length
     if (termAt(before, prevLogIndex) !== prevLogTerm)
       return `${id} accepted a request with prevLogIndex ${prevLogIndex} and prevLogTerm ${prevLogTerm}, although it had ${logText(before.log)}.`
 
-    if (after.log.length > Math.max(before.log.length, end))
-      return `${id}’s log grew to ${after.log.length} entries, although the request ended at index ${end}.`
+    if (after.log.length > Math.max(before.log.length, requestEnd))
+      return `${id}’s log grew to ${after.log.length} entries, although the request ended at index ${requestEnd}.`
 
-    const stored = prevLogIndex + commonLength(entries, after.log.slice(prevLogIndex))
-    if (stored < Math.min(end, reply.matchIndex))
-      return `${id} acknowledged entry ${stored + 1}, but does not have the leader’s entry at that index.`
+    // The follower may acknowledge the request's entries only as far as its log now really has them.
+    const lastStored = prevLogIndex + commonLength(entries, after.log.slice(prevLogIndex))
+    if (lastStored < Math.min(requestEnd, reply.matchIndex))
+      return `${id} acknowledged entry ${lastStored + 1}, but does not have the leader’s entry at that index.`
 
-    // A follower may report another index than the end of the request, if that entry is committed or from this leader.
+    if (reply.matchIndex === requestEnd) return undefined
+
+    // Another index after `prevLogIndex` is also correct if the follower knows that the leader has the same entry
+    // there. That is so if the entry is committed, or if it has the leader's term, so that this leader created it.
     const isKnownToMatch = reply.matchIndex <= before.commitIndex || termAt(after, reply.matchIndex) === term
-    if (reply.matchIndex === end || (isKnownToMatch && reply.matchIndex > prevLogIndex)) return undefined
-    return `${id} replied with matchIndex ${reply.matchIndex}, but the request shows that the logs match up to index ${end}.`
+    if (isKnownToMatch && reply.matchIndex > prevLogIndex) return undefined
+    return `${id} replied with matchIndex ${reply.matchIndex}, but the request shows that the logs match up to index ${requestEnd}.`
   },
 }
 
@@ -105,30 +119,36 @@ const followerCommit: RaftRule = {
     if (handler === 'start' || commitIndex === before.commitIndex) return undefined
 
     if (commitIndex < before.commitIndex) {
-      // Step 5 sets commitIndex to the lower of leaderCommit and the request's last index. Taken literally, that lowers
-      // it if the request ends early, which does no harm.
-      const isLiteral = received?.type === 'AppendEntries' && received.leaderCommit > before.commitIndex
-      return isLiteral ? undefined : `${id} lowered its commitIndex from ${before.commitIndex} to ${commitIndex}.`
+      // The paper says: if leaderCommit > commitIndex, set commitIndex to the lower of leaderCommit and the request's
+      // last index. For a request that ends early, this lowers commitIndex. That does no harm, so it is allowed.
+      const followsPaper = received?.type === 'AppendEntries' && received.leaderCommit > before.commitIndex
+      return followsPaper ? undefined : `${id} lowered its commitIndex from ${before.commitIndex} to ${commitIndex}.`
     }
 
+    // The node has raised its commitIndex. For a leader, the rule `majorityCommit` checks that.
     if (after.role === 'leader') return undefined
+
     const text = `${id} raised its commitIndex to ${commitIndex}`
     if (received?.type !== 'AppendEntries') return `${text} as a ${after.role}, without a request from the leader.`
 
     const { prevLogIndex, prevLogTerm, entries, leaderCommit, term } = received
     if (commitIndex > leaderCommit) return `${text}, but leaderCommit was ${leaderCommit}.`
 
-    // An entry from this leader's term implies that the whole log before it matches.
+    // If the follower's last entry has the leader's term, its whole log matches the leader's, and any entry of it may
+    // be committed. Otherwise the logs are known to match only as far as this request proves it.
     if (commitIndex <= after.log.length && after.log.at(-1)?.term === term) return undefined
 
     if (termAt(before, prevLogIndex) !== prevLogTerm) return `${text} for a request that does not match its log.`
-    const end = prevLogIndex + entries.length
-    if (commitIndex <= end) return undefined
-    return `${text}, but its log is known to match the leader’s only up to index ${end}.`
+    const requestEnd = prevLogIndex + entries.length
+    if (commitIndex <= requestEnd) return undefined
+    return `${text}, but its log is known to match the leader’s only up to index ${requestEnd}.`
   },
 }
 
-/** Whether the leader has learned in its current term that a node stores an entry. */
+/**
+ * Whether the leader that made this step has learned, in its current term, that `node` stores the entry at `index`.
+ * `inbox` holds all messages that the leader has received since it started.
+ */
 function isAcknowledged({ id, after, inbox }: Step<State, Message>, node: NodeId, index: number): boolean {
   if (node === id || index === 0) return true
 
@@ -182,19 +202,23 @@ const applyInOrder: RaftRule = {
   source: 'Figure 2, All Servers; §5.3',
   text: 'A node passes each committed entry to env.decide once, in log order, including no-ops. After a restart it begins again at index 1.',
   check({ id, after, decided, decidedBefore }) {
+    // `decided` lists this step's calls of `env.decide`, and `decidedBefore` counts the earlier ones since the start.
+    // A no-op is decided without a value, and has the command null in the log.
     for (const [i, { index, value = null }] of decided.entries()) {
       const next = decidedBefore + i + 1
       if (index !== next) return `${id} decided index ${index}, but the next index to apply was ${next}.`
       if (index > after.commitIndex) return `${id} decided index ${index}, but its commitIndex is ${after.commitIndex}.`
 
-      const given = JSON.stringify(value)
-      const stored = JSON.stringify(after.log[index - 1]?.command)
-      if (given !== stored) return `${id} decided ${given} at index ${index}, but its log has ${stored} there.`
+      const decidedJson = JSON.stringify(value)
+      const loggedJson = JSON.stringify(after.log[index - 1]?.command)
+      if (decidedJson !== loggedJson)
+        return `${id} decided ${decidedJson} at index ${index}, but its log has ${loggedJson} there.`
     }
     return undefined
   },
 }
 
+/** The rules of the second stage. The two rules below belong to the third and the fourth. */
 export const replicationRules: readonly RaftRule[] = [
   clientCommands,
   requestsMatchLog,
@@ -210,6 +234,7 @@ export const persistBeforeSending: RaftRule = {
   source: 'Figure 2, Persistent state',
   text: 'currentTerm, votedFor and the log must be on disk before a message relies on them. Call env.persist before env.send, and rebuild all three in restore.',
   check({ id, after, sent }) {
+    // `durable` is the state that the node would restore from its disk if it crashed just as it sent the message.
     for (const { to, message, durable } of sent) {
       // A refusal promises nothing.
       if (message.type === 'RequestVoteReply' && !message.voteGranted) continue
@@ -225,11 +250,14 @@ export const persistBeforeSending: RaftRule = {
         continue
       }
 
-      // The disk must have the entries that the message relies on, and none that the node has deleted.
-      const needed =
+      // What remains is an AppendEntries or its acknowledgment. The disk must have every entry that the message relies
+      // on, and must not still have entries that the node has deleted from its log.
+      const lastReliedOn =
         message.type === 'AppendEntries' ? message.prevLogIndex + message.entries.length : message.matchIndex
-      if (commonLength(durable.log, after.log) < Math.max(needed, durable.log.length))
-        return `${text} ${logText(durable.log)} instead of ${logText(after.log)}.`
+      const correctOnDisk = commonLength(durable.log, after.log)
+      const lacksEntries = correctOnDisk < lastReliedOn
+      const hasDeletedEntries = correctOnDisk < durable.log.length
+      if (lacksEntries || hasDeletedEntries) return `${text} ${logText(durable.log)} instead of ${logText(after.log)}.`
     }
     return undefined
   },

@@ -4,17 +4,25 @@ import { among } from '../script.ts'
 import { commonLength, type Message, type State } from './contract.ts'
 import { campaign, commit, depose, elect, replicate, replicationHint, votesAmong, type RaftScript } from './moves.ts'
 
-// The scripts for stages 2 to 4 of the Raft exercise. Each leads the student's nodes into a situation that invites one
-// mistake. They assert only progress, because the monitor checks every step against log-rules.ts.
+// The scripts for stages 2 to 4 of the Raft exercise. Each script leads a student's nodes, named a to e, into a
+// situation that invites one particular mistake. A script itself asserts only that the nodes make progress. The mistake
+// is caught by the rules in log-rules.ts, which are checked after every step of every node.
 //
-// The nodes are named a to e. In `elect`, `replicate` and `commit`, the first node is the leader, and the others are
-// the only ones that it can reach: `commit(script, 'x', 'a', 'b')` runs until a and b have applied the command "x".
-// `deliverLate` delivers earlier messages, late or as duplicates.
+// Nothing happens in the cluster unless the script asks for it. In the following moves, the first node can reach only
+// the other nodes that are named. So a node is "cut off" simply by leaving it out.
+// - `elect(script, 'a', 'b')` runs until node a has won an election.
+// - `replicate(script, 'a', 'b')` runs until the leader a knows that node b has its whole log.
+// - `commit(script, 'x', 'a', 'b')` proposes the command "x" at the leader a, and runs until both have applied it.
+// - `depose(script, 'a', 'b')` runs until the old leader a has learned of a later term.
+//
+// `campaign` only lets a node time out and send its vote requests. `script.propose` only hands commands to a node.
+// `script.runFor` lets some milliseconds pass at the nodes in `clocks`, and delivers the messages that match `network`.
+// `script.deliverLate` delivers messages that were sent earlier, late or as duplicates.
 
 type Scripts = readonly Scripted<State, Message>[]
 
 /** Leaves a with the longest log, and b as the leader of a later term. */
-function diverge(script: RaftScript): void {
+function makeLogsDiverge(script: RaftScript): void {
   script.note('a is elected, and commits "x" on all nodes.')
   elect(script, 'a', 'b', 'c')
   commit(script, 'x', 'a', 'b', 'c')
@@ -27,7 +35,10 @@ function diverge(script: RaftScript): void {
   commit(script, 'y', 'b', 'c')
 }
 
-/** Replicates the log only up to an index, as a leader does that limits the size of its requests. */
+/**
+ * Replicates the leader's log only up to `index`. The network removes all later entries from each request (`alter`), so
+ * the follower sees what a leader would send that limits the size of its requests.
+ */
 function replicateUpTo(script: RaftScript, index: number, leader: NodeId, follower: NodeId): void {
   script.run({
     clocks: [leader],
@@ -44,6 +55,7 @@ function replicateUpTo(script: RaftScript, index: number, leader: NodeId, follow
   })
 }
 
+/** Stage 2: log replication. */
 export const replicationScripts: Scripts = [
   {
     name: 'first-commands',
@@ -79,7 +91,7 @@ export const replicationScripts: Scripts = [
     title: 'A leader replaces conflicting entries',
     nodes: 3,
     play(script) {
-      diverge(script)
+      makeLogsDiverge(script)
 
       script.note('c is elected, can reach a again, and gets the command "z".')
       elect(script, 'c', 'b')
@@ -110,7 +122,7 @@ export const replicationScripts: Scripts = [
     title: 'A later term beats a longer log',
     nodes: 3,
     play(script) {
-      diverge(script)
+      makeLogsDiverge(script)
 
       script.note('a can reach c again. It steps down, times out, and asks c for its vote.')
       depose(script, 'a', 'c')
@@ -129,12 +141,12 @@ export const replicationScripts: Scripts = [
       script.note('a is elected. It commits "x" on all nodes, and replicates "y" to b.')
       elect(script, 'a', 'b', 'c')
       commit(script, 'x', 'a', 'b', 'c')
-      const early = script.sent('a', 'AppendEntries', 'b').filter(({ message }) => message.entries.length > 0)
+      const earlierRequests = script.sent('a', 'AppendEntries', 'b').filter(({ message }) => message.entries.length > 0)
       script.propose('a', 'y')
       replicate(script, 'a', 'b')
 
       script.note('Duplicates of a’s earlier requests reach b.')
-      script.deliverLate(early.toReversed())
+      script.deliverLate(earlierRequests.toReversed())
 
       script.note('c times out, and asks b for its vote.')
       campaign(script, 'c')
@@ -146,11 +158,11 @@ export const replicationScripts: Scripts = [
     title: 'A follower commits only entries that match',
     nodes: 3,
     play(script) {
-      diverge(script)
+      makeLogsDiverge(script)
 
       script.note('b reaches a again. Its requests are cut short, and end before the first entry that differs.')
-      const matching = commonLength(script.state('a').log, script.state('b').log)
-      replicateUpTo(script, matching, 'b', 'a')
+      const lastMatchingIndex = commonLength(script.state('a').log, script.state('b').log)
+      replicateUpTo(script, lastMatchingIndex, 'b', 'a')
     },
   },
   {
@@ -164,6 +176,7 @@ export const replicationScripts: Scripts = [
 
       script.note('Only the first two entries reach b. (Without a comparison function, sort puts 12 before 2.)')
       replicateUpTo(script, 2, 'a', 'b')
+      // A leader may update its commitIndex on a timer, so give it the time to make the mistake.
       script.runFor(100, { clocks: ['a'] })
 
       script.note('b is elected by c.')
@@ -215,6 +228,7 @@ export const replicationScripts: Scripts = [
   },
 ]
 
+/** Stage 3: nodes restart, and keep only what they have persisted. */
 export const persistenceScripts: Scripts = [
   {
     name: 'restart-voter',
@@ -250,7 +264,7 @@ export const persistenceScripts: Scripts = [
     title: 'Deleted entries do not come back',
     nodes: 3,
     play(script) {
-      diverge(script)
+      makeLogsDiverge(script)
 
       script.note('b repairs a’s log.')
       replicate(script, 'b', 'a')
@@ -263,13 +277,17 @@ export const persistenceScripts: Scripts = [
   },
 ]
 
-/** Parts (a) to (c) of Figure 8. */
+/**
+ * Plays parts (a) to (c) of Figure 8 in the Raft paper. In the end, a majority stores "x", an entry from an earlier
+ * term of the leader a. But "x" is not committed: node e has a conflicting entry from a later term, and can still be
+ * elected.
+ */
 function spreadOldEntry(script: RaftScript): void {
   script.note('a is elected, replicates "x" to b only, and restarts.')
   elect(script, 'a', 'b', 'c')
   script.propose('a', 'x')
   replicate(script, 'a', 'b')
-  const index = script.state('a').log.length
+  const indexOfX = script.state('a').log.length
   script.restart('a')
 
   script.note('e is elected by c and d. It appends "y", which reaches nobody, and restarts.')
@@ -282,10 +300,12 @@ function spreadOldEntry(script: RaftScript): void {
   script.propose('a', 'z')
 
   script.note('a’s requests are cut short after "x". So b and c have "x", but no entry of a’s new term.')
-  for (const id of ['b', 'c']) replicateUpTo(script, index, 'a', id)
+  for (const id of ['b', 'c']) replicateUpTo(script, indexOfX, 'a', id)
+  // A leader may update its commitIndex on a timer, so give it the time to commit "x" by mistake.
   script.runFor(100, { clocks: ['a'] })
 }
 
+/** Stage 4: a leader commits entries from earlier terms only together with one from its own. */
 export const commitScripts: Scripts = [
   {
     name: 'figure-8',

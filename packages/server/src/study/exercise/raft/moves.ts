@@ -2,11 +2,13 @@ import type { NodeId } from 'synod/internal/core'
 import { among, type Filter, type Script } from '../script.ts'
 import { commonLength, type Message, type State } from './contract.ts'
 
-// The building blocks of Raft's scripts. Each one waits for a state instead of counting messages, so that it works
-// whether or not a solution appends no-ops, sends batches, or waits for the next heartbeat.
+// The building blocks of the scripts that test a student's Raft. Correct solutions differ in the messages that they
+// send: some append no-ops, send batches, or wait for the next heartbeat. So each move runs until the nodes reach a
+// certain state, instead of counting messages.
 //
 // `script.run` lets time pass at the nodes in `clocks`, and delivers the messages that match `network`, until `until`
-// holds. If it never does, the check fails, and shows the student `otherwise` and `hint`.
+// returns true. If that never happens, the script fails, and the student sees `otherwise` and `hint`. The filter
+// `among('a', 'b')` matches all messages within that group of nodes.
 
 export type RaftScript = Script<State, Message>
 
@@ -15,7 +17,7 @@ export function votesAmong(...ids: NodeId[]): Filter<Message> {
   return (envelope) => among(...ids)(envelope) && envelope.message.type.startsWith('RequestVote')
 }
 
-/** Lets a node time out. Its requests stay in flight. */
+/** Runs until a node times out and starts an election. Its vote requests are sent, but not yet delivered. */
 export function campaign(script: RaftScript, id: NodeId): void {
   const { currentTerm } = script.state(id)
   script.run({
@@ -26,7 +28,7 @@ export function campaign(script: RaftScript, id: NodeId): void {
   })
 }
 
-/** Lets a node stand for election until it wins. Nobody receives its AppendEntries yet. */
+/** Lets a node stand for election until `voters` have elected it. Nobody receives its AppendEntries yet. */
 export function elect(script: RaftScript, id: NodeId, ...voters: NodeId[]): void {
   script.run({
     clocks: [id],
@@ -37,7 +39,7 @@ export function elect(script: RaftScript, id: NodeId, ...voters: NodeId[]): void
   })
 }
 
-/** Lets an old leader send heartbeats to a node that knows a later term. */
+/** Runs until the old leader `id` steps down, because its heartbeats reach a `peer` that knows a later term. */
 export function depose(script: RaftScript, id: NodeId, peer: NodeId): void {
   script.run({
     clocks: [id],
@@ -54,16 +56,17 @@ export const replicationHint =
 /** Runs until the leader knows that the followers have its whole log. */
 export function replicate(script: RaftScript, leader: NodeId, ...followers: NodeId[]): void {
   const { log } = script.state(leader)
-  const phase = { clocks: [leader], network: among(leader, ...followers), hint: replicationHint }
+  const runOptions = { clocks: [leader], network: among(leader, ...followers), hint: replicationHint }
 
   for (const id of followers) {
+    // Wait in two steps, so that a failure says whether the follower or the leader is stuck.
     script.run({
-      ...phase,
+      ...runOptions,
       until: () => commonLength(log, script.state(id).log) === log.length,
       otherwise: `${id} did not get all entries of its leader ${leader}.`,
     })
     script.run({
-      ...phase,
+      ...runOptions,
       until: () => (script.state(leader).matchIndex[id] ?? 0) >= log.length,
       otherwise: `${id} has all entries, but ${leader}’s matchIndex for it did not reach ${log.length}.`,
     })

@@ -3,7 +3,8 @@ import { commonLength, type State } from './contract.ts'
 
 /**
  * Clients keep sending commands, so even in a healthy cluster a follower's log lags behind the leader's, and committing
- * lags behind the log. A lag of more entries than this counts as stuck. By the time a run fails, it is dozens.
+ * lags behind the log. Only a lag of more than this many entries counts as stuck. When a cluster is really stuck, the
+ * lag has grown to dozens of entries by the time that the run fails.
  */
 const backlogMax = 5
 
@@ -18,8 +19,9 @@ const followerAdvice =
 const applyAdvice = 'Whenever commitIndex advances, a node calls env.decide for each entry up to it (§5.3).'
 
 /**
- * Explains a random run that made no progress, from the final states of the nodes that could reach each other. It
- * follows a command from the election to the state machine, and names the first step that is stuck.
+ * Tells a student why a random run of their Raft made no progress. `states` has the final states of the nodes that
+ * could reach each other. A command needs five steps: a leader is elected, replicates the command, and commits it, then
+ * the followers learn of the commit, and all nodes apply the command. The hint names the first step that is stuck.
  */
 export function progressHint(states: ReadonlyMap<NodeId, State>): string {
   const latestTerm = Math.max(...Array.from(states.values(), ({ currentTerm }) => currentTerm))

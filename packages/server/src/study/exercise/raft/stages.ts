@@ -15,8 +15,12 @@ const figure3 = raftInvariants(({ role, currentTerm, log, commitIndex }: State) 
 })
 
 /**
- * The Raft exercise: Figure 2 of Ongaro and Ousterhout's paper, in four stages. Each stage has rules that are checked
- * after every step, scripted runs, and random runs. `Exercise` describes the fields.
+ * The Raft exercise, in which a student implements Figure 2 of Ongaro and Ousterhout's paper.
+ *
+ * The work is divided into four stages. Each stage tests the solution in `scripts`, which are fixed scenarios, and in
+ * `random` runs of the simulator. Throughout, it checks `rules` about each step of one node, and `invariants` about the
+ * whole cluster. A stage lists only the rules and invariants that it adds to those of the earlier stages. Its `lessons`
+ * name the lessons of the playground that teach it.
  */
 export const raft: Exercise<State, Message> = {
   name: 'raft',
@@ -24,9 +28,12 @@ export const raft: Exercise<State, Message> = {
   stateShape,
   messageShape,
   stateText,
+  // A script waits this many simulated milliseconds for progress.
   timeLimit: 5000,
+  // The time scale of the random runs in milliseconds, which is close to the election timeout.
   pace: 300,
   decidesOnce: false,
+  // In a random run, each command is a random integer.
   drawValue: (stream) => choose(stream, 1_000_000),
   progressHint,
   stages: [
@@ -40,7 +47,8 @@ export const raft: Exercise<State, Message> = {
         name: 'random-elections',
         title: 'Elections under network faults',
         crashes: false,
-        // This stage has no log yet, so there are no commands. A `patience` of 0 turns off the check for progress.
+        // This stage has no log yet, so a run has no client commands. `patience` is the time limit of the check for
+        // progress, and 0 turns that check off.
         restrict: (plan) => ({ ...plan, operations: [], patience: 0 }),
       },
     },
@@ -54,7 +62,8 @@ export const raft: Exercise<State, Message> = {
         name: 'random-network',
         title: 'Commands under network faults',
         crashes: false,
-        // The commit rule belongs to the last stage. Until then, a run that breaks it counts neither way.
+        // The student implements `commitOwnTerm` only in the last stage, but a random run can already break that rule.
+        // Such a run ends without a verdict.
         postponed: commitOwnTerm,
       },
     },
