@@ -51,6 +51,7 @@ export function pbftEngineWith(
       })
     },
     undecided: undecidedCommands,
+    // For a cluster that is restored from a backup: the snapshot and the first journal record of each member.
     restored: (id, stateDigest) => {
       // A PBFT snapshot is identified by its index and the hash of its state, so its term is always 0.
       const snapshot = { ...id, term: 0, digest: stateDigest() }

@@ -8,8 +8,8 @@
  * These terms are used below:
  *
  * - An _engine_ is a protocol that decides a log of commands. "Decided" and "committed" mean the same.
- * - The _member_ is the code that hosts an engine on one node, and connects it to the disk, the network and the
- *   clients.
+ * - A _member_ is one node of a cluster. Where it is contrasted with the engine, "the member" means the code around the
+ *   engine on that node, which connects the engine to the disk, the network and the clients.
  * - The _journal_ is a node's write-ahead log on disk. The type parameter `Durable` is the type of its records.
  * - "Ongaro" is Diego Ongaro's dissertation on Raft.
  */
@@ -212,13 +212,14 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
    */
   suspectLeader?(): void
   /**
-   * Whether a message that `peer` sends in the current term confirms this member's leadership, as a read would. That is
-   * so if this member leads, has decided everything that earlier leaders decided, and forms a quorum with `peer` alone.
+   * Whether a message that `peer` sends in the current term proves that this member still leads, so that a read needs
+   * no round of heartbeats. That is so if this member leads, has decided everything that earlier leaders decided, and
+   * forms a quorum together with `peer` alone.
    */
   isConfirmedBy?(peer: NodeId): boolean
   /**
-   * Handles a follower's report that it has received the heartbeat numbered `round` (`SlowSyncs.sendSignOfLife`). The
-   * report acknowledges no entry.
+   * Handles a follower's report that it has received the heartbeat numbered `round`. A follower sends such a report
+   * while its real response waits for a slow disk (`SlowSyncs.sendSignOfLife`). The report acknowledges no entry.
    */
   receiveSignOfLife?(from: NodeId, term: Term, round: number): void
   /**
@@ -273,8 +274,8 @@ export interface ByzantineEngine<State, Message, Durable> extends LogEngine<Stat
    */
   membershipAt(index: Index): Membership | undefined
   /**
-   * Called when the member deletes a snapshot that it had passed to `compact`. The member does so only while the engine
-   * does not rely on that snapshot yet (`EngineStatus.snapshot`).
+   * Called when the member deletes a snapshot that it had passed to `compact`. That can happen only before the engine
+   * has begun to rely on the snapshot, which it shows by reporting the snapshot in `EngineStatus.snapshot`.
    */
   abandonSnapshot(index: Index): void
   /**
@@ -316,7 +317,7 @@ export interface EngineStatus {
   readonly leading: boolean
   /** The last index known to be decided. */
   readonly decided: Index
-  /** True if the journal recorded the commit index, so that `start` has reported those decisions again. */
+  /** True if the journal records how far the log is decided, so that `decided` survives a restart. */
   readonly remembersDecided?: boolean
   /** The index of the last log entry, which may not be decided yet. */
   readonly lastIndex: Index
@@ -350,7 +351,7 @@ export interface EngineStatus {
   readonly snapshot: SnapshotId | undefined
   /**
    * True while the log has a hole that the peers have not repaired yet. The repair may need further entries, so the
-   * host should propose empty commands while the cluster is idle.
+   * member should propose empty commands while the cluster is idle.
    */
   readonly repairing: boolean
   /** What the repair is waiting for, as text for an operator. */

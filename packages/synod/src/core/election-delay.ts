@@ -5,6 +5,8 @@ import type { Milliseconds } from './contract.ts'
 // Normally it waits for a whole election timeout. But a follower may have reason to suspect that the leader is gone,
 // for example because the leader's connections have closed. It then makes a first attempt almost at once
 // (`firstElectionDelay`), and a few early retries (`electionDelay`), before it returns to the normal timeout.
+//
+// The end of the file has the extra time that elections get when disks are slow.
 
 /** The range of the normal election timeout. The maximum defaults to twice the minimum. */
 export interface ElectionTimeouts {
@@ -26,7 +28,7 @@ export function electionDelay(timeouts: ElectionTimeouts, earlyRetriesLeft = 0, 
   const { electionTimeoutMin: min, electionTimeoutMax: max = 2 * min } = timeouts
   if (earlyRetriesLeft === 0) return [min, max]
 
-  // With four retries left, wait a sixteenth of the timeout, with three an eighth, and so on.
+  // With four retries left, start from a sixteenth of the timeout, with three from an eighth, and so on.
   const shortened = min / 2 ** earlyRetriesLeft
   const timeForVotesToReturn = 1.5 * roundTrip
   const early = Math.min(min, shortened + timeForVotesToReturn)
@@ -48,8 +50,9 @@ export function firstElectionDelay(
   // before the later voter can become a candidate too.
   const headStart = Math.min(rank * roundTrip, electionTimeoutMin)
 
-  // On a fast network, the round trip counts as 0. So the turns are also five steps apart, and each is one step long.
-  // A step is 5 ms for a timeout of one second: rank 0 then waits 5 to 10 ms, and rank 1 waits 30 to 35 ms.
+  // On a fast network, `roundTrip` is given as 0, so there is no head start. The turns are therefore also five steps
+  // apart, and each is one step long. A step is 5 ms for a timeout of one second: rank 0 then waits 5 to 10 ms, and
+  // rank 1 waits 30 to 35 ms.
   const step = electionTimeoutMin / 200
   return [headStart + (1 + 5 * rank) * step, headStart + (2 + 5 * rank) * step]
 }

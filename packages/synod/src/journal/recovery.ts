@@ -95,7 +95,8 @@ interface Piece<Durable> extends ByteRange {
  * synced position. The second, `cutTornTail`, decides which invalid pieces are holes.
  *
  * `expected` is a position that is known to have been synced, so a journal that ends before it has a hole at its end.
- * It is `Infinity` if the files are known to be an older copy.
+ * The caller passes `Infinity` if the files are known to be an older copy: the journal then went further than they do,
+ * but it is unknown how far.
  */
 export function* scanInSteps<Durable>(
   files: readonly SegmentFile[],
@@ -107,45 +108,39 @@ export function* scanInSteps<Durable>(
   const segments: SegmentHead[] = []
   const pieces: Piece<Durable>[] = []
   const state: ScanState = { synced: 0, epoch: 0, files }
-  // Where the previous segment ended. It is undefined until the first segment in use is found.
-  let position: number | undefined
+  // The position at which the previous segment ended, or undefined until the first segment in use is found.
+  let previousEnd: number | undefined
   let checkpoint: Item<Durable> | undefined
   let fileBytes = 0
 
   for (const file of files.toSorted((a, b) => a.id - b.id)) {
     const before = segments.at(-1)
     let head = readHead(file.bytes, file.id, checksum)
-    if (head === undefined && before !== undefined && position !== undefined) {
-      head = reconstructHead(file, before, position, state.epoch, checksum)
+    if (head === undefined && before !== undefined && previousEnd !== undefined) {
+      head = reconstructHead(file, before, previousEnd, state.epoch, checksum)
     }
     // The segment was never started, or it is entirely lost, which shows as a gap before the next one.
     if (head === undefined) continue
 
     // A head that had to be reconstructed has no checkpoint, and `checkpointLost` as its index.
     const record = head.index === checkpointLost ? undefined : readCheckpoint(head.checkpoint, head.version)
-    if (position === undefined) {
-      // This would be the first segment, which needs a checkpoint. Without one, the file is of a released segment, and
-      // is only waiting to be reused or removed.
+    if (previousEnd === undefined) {
+      // The journal cannot begin without a checkpoint. So a file without one is left over from a segment that is no
+      // longer needed, and is only waiting to be reused or removed.
       if (head.index === checkpointLost) continue
       if (record !== undefined) checkpoint = { type: 'checkpoint', record }
     } else {
-      // The segment should start where the previous one ended. Drop any overlap, and note any gap as invalid.
-      dropPiecesAfter(pieces, head.start)
-      const gap = { from: position, to: head.start, offset: 0, isUnreadable: false }
-      if (head.start > position) pieces.push({ ...gap, records: undefined })
-      // The checkpoint becomes a piece of length 0. After a hole, it restores the term and vote that may have been
-      // lost.
-      if (record !== undefined) pieces.push({ ...gap, from: head.start, records: [record] })
+      joinSegment(pieces, previousEnd, head, record)
     }
 
     fileBytes = file.bytes.length
     state.synced = Math.max(state.synced, head.start)
     state.epoch = Math.max(state.epoch, head.epoch)
     segments.push(head)
-    position = yield* scanSegment(file, head, codec, checksum, pieces, state)
+    previousEnd = yield* scanSegment(file, head, codec, checksum, pieces, state)
   }
 
-  const end = position ?? 0
+  const end = previousEnd ?? 0
   const last = segments.at(-1)
   const lostEnd = last && whyEndIsLost(files, last, end, expected, checksum)
 
@@ -154,6 +149,25 @@ export function* scanInSteps<Durable>(
   // the end a hole. The next segment then starts after a gap, so later startups see the loss too.
   if (lostEnd !== undefined) state.synced = aligned(Math.max(state.synced, end) + 1)
   return { ...cutTornTail(checkpoint, pieces, segments, state, end, fileBytes), lostEnd }
+}
+
+/**
+ * Prepares `pieces` for the records of a further segment, which should start where the previous one ended. An overlap
+ * is dropped, and a gap becomes an invalid piece.
+ */
+function joinSegment<Durable>(
+  pieces: Piece<Durable>[],
+  previousEnd: number,
+  head: SegmentHead,
+  checkpoint: Durable | undefined,
+): void {
+  dropPiecesAfter(pieces, head.start)
+  const gap = { from: previousEnd, to: head.start, offset: 0, isUnreadable: false }
+  if (head.start > previousEnd) pieces.push({ ...gap, records: undefined })
+
+  // The segment's checkpoint becomes a piece of length 0. After a hole, it restores the term and vote that may have
+  // been lost.
+  if (checkpoint !== undefined) pieces.push({ ...gap, from: head.start, records: [checkpoint] })
 }
 
 /** Says why the journal must once have gone further than `end`, or returns undefined if nothing suggests that. */
@@ -193,7 +207,7 @@ export function scan<Durable>(
   return finish(scanInSteps(files, codec, readCheckpoint, checksum))
 }
 
-/** The highest synced position and epoch that the heads and records so far have reported. */
+/** The highest synced position and epoch that the heads and records so far have reported, and the files being read. */
 interface ScanState {
   synced: number
   epoch: number
@@ -220,17 +234,18 @@ function dropPiecesAfter<Durable>(pieces: Piece<Durable>[], end: number): void {
  * segment was being started. Returns undefined if the segment was never in use.
  *
  * Only the checkpoint cannot be reconstructed, and the earlier segments make up for it. `before` is the previous
- * segment's head, and `position` is where that segment ended.
+ * segment's head, and `previousEnd` is the position at which that segment ended.
  */
 function reconstructHead(
   file: SegmentFile,
   before: SegmentHead,
-  position: number,
+  previousEnd: number,
   epoch: number,
   checksum: Checksum,
 ): SegmentHead | undefined {
   const { id, bytes } = file
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  // Look for the first valid record. The seed of a segment's checksums follows from the previous head.
   const seed = seedOf(id, before)
   const header = (at: number): RecordHeader | undefined => decodeRecordHeader(bytes, view, at, seed, checksum)
   const at = nextRecord(bytes, headAlignment, bytes.length, header)
@@ -242,15 +257,19 @@ function reconstructHead(
   if (at === undefined || first === undefined) {
     // Without any record, the segment was never started, unless unreadable blocks hide its records.
     if (!mayHideRecords(file)) return undefined
-    return { ...replacement, start: position, length: headAlignment }
+    return { ...replacement, start: previousEnd, length: headAlignment }
   }
 
-  // The record that was found ties offsets to positions: `origin` is the position that offset 0 would have. If the
-  // segment starts where the previous one ended, the head's length is therefore `position - origin`.
+  // Two fields remain: the head's `length`, which is the offset at which the records begin, and `start`, their
+  // position. The record that was found gives the difference between the two. If it has position 50,000 at offset
+  // 9,000, then every position in this file is its offset plus 41,000. That difference is `origin`.
   const origin = first.position - at
-  // But `position` is too high if discarded records were still readable after the previous segment's real end. So limit
-  // the length: the head cannot extend beyond the record. Its length is also a positive multiple of `headAlignment`.
-  const lengthMax = Math.min(position - origin, at)
+
+  // Normally the segment starts at `previousEnd`, which makes the length `previousEnd - origin`. But `previousEnd` is
+  // too high if discarded records were still readable after the previous segment's real end. So two more facts are
+  // used: the head ends no later than the record that was found, and its length is a positive multiple of
+  // `headAlignment`.
+  const lengthMax = Math.min(previousEnd - origin, at)
   const length = Math.max(headAlignment, Math.floor(lengthMax / headAlignment) * headAlignment)
   return { ...replacement, start: origin + length, length }
 }
@@ -259,13 +278,14 @@ function reconstructHead(
  * Whether a file without a valid head or record may still have been in use, judging by the blocks that are unreadable.
  */
 function mayHideRecords({ id, bytes, unreadable }: SegmentFile): boolean {
-  const [first, second] = unreadable
-  if (first === undefined) return false
+  const [firstRange, secondRange] = unreadable
+  if (firstRange === undefined) return false
 
-  // If the head's block is unreadable, records can only be hidden in a further block.
-  if (first.from === 0) return first.to > headAlignment || second !== undefined
+  // The head takes at least the first `headAlignment` bytes. If nothing else is unreadable, no record can be hidden.
+  const isStartUnreadable = firstRange.from === 0
+  if (isStartUnreadable) return firstRange.to > headAlignment || secondRange !== undefined
 
-  // The head's block is readable. If the segment was started, that block at least begins like its head.
+  // The start of the file is readable. If the segment was ever started, those bytes at least begin like its head.
   return isHeadOf(bytes, id)
 }
 
@@ -312,6 +332,7 @@ function* scanSegment<Durable>(
       pieces.push({ from, to, records: isMark ? [] : undefined, offset: at, isUnreadable })
       at = next
     }
+    // Only for the type checker: `nextRecord` has found a live header at this offset.
     if (header === undefined) break
 
     epoch = header.epoch
@@ -343,9 +364,12 @@ function overlapsAny(ranges: readonly ByteRange[], from: number, to: number): bo
 /**
  * Whether the invalid range from position `from` up to the record `next` can only have held a mark.
  *
- * A batch of records is written only when all earlier batches are synced, and its header reports that. Marks are not
- * synced. So whatever lies before `next`, but is not reported as synced by it, is a mark. This does not hold for the
- * first record after a startup, which has a new epoch and knows less about the earlier writes.
+ * The journal writes a batch of records only when all earlier data is synced, and the batch's header says so. A mark is
+ * the only thing for which it does not wait. So if `next` says that the range was not synced yet, the range held no
+ * data.
+ *
+ * That reasoning needs `next` to have the same `epoch` as the record before the range. The first record after a startup
+ * has a new epoch, and may report less as synced than really was.
  */
 function heldOnlyMark(from: number, next: RecordHeader, epoch: number): boolean {
   return next.synced <= from && next.epoch === epoch
@@ -382,6 +406,7 @@ function cutTornTail<Durable>(
   fileBytes: number,
 ): Scan<Durable> {
   const items: Item<Durable>[] = checkpoint === undefined ? [] : [checkpoint]
+  // An unreadable range is never taken for a torn write, so the tail begins after the last one.
   const lost = pieces.findLast(({ isUnreadable }) => isUnreadable)?.to ?? 0
   const tailStart = Math.max(state.synced, lost)
 
@@ -390,8 +415,9 @@ function cutTornTail<Durable>(
     if (piece.records !== undefined) {
       if (!isLostMark(piece)) items.push({ type: 'records', records: piece.records })
     } else if (piece.from >= tailStart) {
-      // The piece is torn. If a lost mark precedes it, cut that off too. Otherwise the record that this startup writes
-      // next would follow the lost mark, and with its new epoch, a later startup would take the mark for a hole.
+      // The piece is torn, so the journal is cut off here. If a lost mark precedes the piece, cut that off too.
+      // Otherwise this startup's first record would directly follow the lost mark. That record has a new epoch, so at a
+      // later startup, `heldOnlyMark` would not recognize the mark, and would report a hole.
       const before = pieces[i - 1]
       cut = before !== undefined && isLostMark(before) ? before.from : piece.from
       break

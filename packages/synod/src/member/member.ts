@@ -45,9 +45,9 @@ import type { Timers } from './timers.ts'
  * - The state machine applies the entries that the engine has decided.
  *
  * The program that runs the member, such as the server, is called the host. It submits client requests through the
- * methods of `Replica`, each with a `Context` that the state machine gets back in order to respond. Events from the
- * network and the clock arrive through the interface `Host`. All I/O goes through `ports`, so a simulator can replace
- * it.
+ * methods of `Replica`, each with a `Context` that the state machine gets back in order to respond. The interface
+ * `Host` is something else: it has the methods by which the network and the clock deliver their events to this class.
+ * All I/O goes through `ports`, so a simulator can replace it.
  *
  * Work is batched by tick, which is one turn of the event loop. At the end of each tick, `flush` proposes one command
  * for all the writes that arrived, and writes all new journal records with one sync.
@@ -129,7 +129,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.reads = reads
 
     const space = new DiskSpace()
-    // While the journal waits for the disk, this returns how many records are synced so far.
+    // While a sync is in progress, this returns how many records were synced before it. The health check knows that the
+    // disk hangs if the number stays the same.
     const syncingAfter = (): number | undefined => (this.disk.isSyncing ? this.journal.durable : undefined)
     const candidacy = (): Leadership['candidacy'] => this.leadership.candidacy
     const health = new Health(core, { reads, space, syncingAfter, candidacy })
@@ -237,7 +238,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     return this.core.syncTimes.own.usual
   }
 
-  // The life cycle: opening, joining, running, and then stopping or halted
+  // The life cycle
+  //
+  // A member is `opening` while it reads its data directory, `joining` until its engine starts, and then `running`. A
+  // graceful stop makes it `stopping`, or `cancelled` if the engine has not started. It is `removed` once it has left
+  // the cluster, and `reverted` if its directory turns out to be an older copy. `halted` is final.
 
   /**
    * Starts the member from its data directory. `done` is called when the host may open the network links, which can be
@@ -284,8 +289,9 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       this.disk.syncWatch.begin()
     }
 
+    // Watermarks record how far the journal was written, so that an older copy of the directory is detected. For the
+    // same purpose, a run's sequence numbers begin at a random point. Without watermarks, neither is needed.
     if (this.options.watermarks !== true) {
-      // A random starting point for the sequence numbers only serves to detect an older copy of the directory.
       const startingPoint = 0
       core.sequences.begin(epoch, startingPoint)
       writeFirstRecord()
@@ -296,12 +302,15 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const { knownDisks } = this.membership
     this.watermarks = new Watermarks(core, { journal, knownDisks, reverted }, history, epoch)
     core.sequences.begin(epoch, this.ports.random())
+    // Save where the previous run ended first, or after a crash the new records would count as part of that run.
     this.watermarks.closePreviousRun(writeFirstRecord)
   }
 
   /**
-   * Opens the links to the peers, and starts the engine. A member with a new data directory must not vote yet: it could
-   * be one whose disk was wiped, and which has forgotten its votes. It waits until the other initial members accept it.
+   * Lets the host open the links to the peers, and starts the engine if the peers already know this member's disk.
+   *
+   * A member with a new data directory must not vote yet: it could be one whose disk was wiped, and which has forgotten
+   * its votes. It waits until the other initial members accept it, and `join` is called then.
    */
   private beginJoining(opened: Opened, done: (opened: Opened | undefined) => void): void {
     const { state } = this
@@ -329,6 +338,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       return
     }
 
+    // The health checks already run while the member waits.
     this.health.begin()
     this.ports.log.info(
       'this member has a new data directory: waiting until all other initial members have accepted it',
@@ -679,7 +689,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
     this.applyLoop.resumeIfSynced()
     requests.deliverRejections()
-    if (state.runsEngine) this.sendRequests()
+    if (state.runsEngine) this.flushParts()
     // The state machine may halt the member whenever it is called.
     if (state.isHalted) return
 
@@ -694,6 +704,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
     // The write comes last, so that one sync covers all records of this tick.
     this.disk.flush()
+    // The state machine may run only for a limited time in each tick. Renew that allowance.
     this.core.applyTime.beginSlice()
 
     this.gracefulStop.flush()
@@ -701,8 +712,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.core.hooks.flushed?.()
   }
 
-  /** Gives the requests of this tick to the engine or the leader, and carries out what follows from that. */
-  private sendRequests(): void {
+  /**
+   * Lets each part send what it has gathered in this tick, to the engine or to the peers. That includes the client
+   * requests. Then carries out what follows from that.
+   */
+  private flushParts(): void {
     this.health.announce()
     this.leadership.flush()
     this.membership.changes.flush()

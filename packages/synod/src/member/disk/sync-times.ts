@@ -5,7 +5,7 @@ import type { MemberOptions } from '../options.ts'
 export interface SyncTime {
   /** How long the sync in progress has taken so far. */
   readonly current: Milliseconds
-  /** How long the slowest of its recent syncs took. */
+  /** What to expect of this disk as a rule. To be cautious, it is the time of the slowest recent sync. */
   readonly usual: Milliseconds
 }
 
@@ -18,8 +18,8 @@ interface Core {
 const fast: SyncTime = { current: 0, usual: 0 }
 
 /**
- * The most syncs that a request may wait for. PBFT needs the most: four for the command before it, and four for its
- * own.
+ * The most syncs in a row that a client request may have to wait for. PBFT needs the most: four to decide the command
+ * that is ahead of the request, and four to decide the request's own command.
  */
 const requestSyncsMax = 8
 

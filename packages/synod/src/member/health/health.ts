@@ -47,8 +47,8 @@ export class Health {
   /** Each peer's track record as a possible leader. */
   readonly candidates: Candidates = new Candidates()
   /**
-   * Whether members exchange health reports, which they do if the option `watermarks` is on. If they do not, the host
-   * program calls `check` instead of a timer, and the condition of a peer is `unknown`.
+   * Whether members exchange health reports. That has no option of its own, and is turned on by `watermarks`. Without
+   * reports, the condition of a peer is `unknown`, and no timer calls `check`: the host program must do that.
    */
   readonly isShared: boolean
   /** Increases whenever a peer's condition may have changed. An observer needs to call `view` again only then. */
@@ -59,7 +59,7 @@ export class Health {
   private readonly lastAnsweredSurvey = new Map<NodeId, number>()
   /** The members that have sent a survey, and whose response is waiting for this member's disk. */
   private readonly waitingForSync = new Set<NodeId>()
-  /** The highest index that was known to be committed at the last check. */
+  /** The highest index that was known to be committed at the last check. A peer's lag is measured against it. */
   private committedAtCheck: Index = 0
   private lastAnnouncedCondition: ReportedCondition = 'healthy'
   private lastLoggedProblem: string | undefined
@@ -194,7 +194,8 @@ export class Health {
     const { timers, options, engine, status } = this.core
     this.revision++
     this.own.check()
-    // The probe asks the leader to confirm a read. The next check sees whether a response came.
+    // Test the link to the leader by asking it to confirm a read. The next check sees whether a response came. A member
+    // that exchanges no reports skips this while its disk is full, which is its problem whatever the probe would find.
     if (this.isShared || this.parts.space.hasSpaceHere) this.parts.reads.probe()
     this.logProblem()
     if (!this.isShared) return
@@ -202,9 +203,9 @@ export class Health {
     timers.set('health', options.electionTimeout)
     this.committedAtCheck = this.own.committed
 
-    // A peer of an earlier release answers no query, so it is judged by its consensus messages. Those can be expected
-    // only if this member leads, because peers respond to heartbeats, or if there is no leader, because peers then
-    // campaign.
+    // A peer of an earlier release answers no query, so it is judged by its consensus messages. Silence means a failure
+    // only while every working peer sends those to this member. That is so if this member leads, because peers respond
+    // to its heartbeats, and if there is no leader, because peers then campaign.
     const engineHearsAll = !engine.faultModel.isByzantine && (status.leading || status.leader === undefined)
     this.peers.check(this.others, engineHearsAll)
     this.candidates.check(this.others, (id) => this.conditionOf(id) === 'healthy')
@@ -258,7 +259,10 @@ export class Health {
     else this.core.transmit(id, { type: 'healthQuery', survey })
   }
 
-  /** Whether this member has yet to answer the survey, and can. A disconnected member or an earlier release cannot. */
+  /**
+   * Whether a response to the survey is still expected from the member `id`. None is expected from a member that is
+   * disconnected, or that runs an earlier release.
+   */
   awaits(id: NodeId, survey: number): boolean {
     const canRespond = id === this.core.options.self || this.peers.exchangesReports(id)
     return canRespond && (this.lastAnsweredSurvey.get(id) ?? routineQuery) < survey
@@ -267,6 +271,8 @@ export class Health {
   /**
    * Responds to a routine query at once, and to a survey only after a sync. If this member's condition already keeps it
    * from voting, it has nothing to prove, and responds to a survey at once too.
+   *
+   * A survey is ignored while an earlier one from the same sender waits for the disk. The sender must then ask again.
    */
   handleQuery(from: NodeId, survey: number): void {
     if (survey === routineQuery || !conditions[this.condition].votes) {
@@ -293,8 +299,9 @@ export class Health {
 
   handleReport(from: NodeId, report: HealthReport): void {
     const { survey = routineQuery } = report
-    // Ignore a survey ID that this member has not issued (`isForeign`). If its directory was replaced by an older copy,
-    // a late response to the forgotten process could have a higher ID, and would seem to answer all current surveys.
+    // Ignore a survey ID that this member has not issued (`isForeign`). This member's directory may have been replaced
+    // by an older copy, which has forgotten the IDs that were used since. A late response with such an ID could be
+    // higher than the current ones, and would then seem to answer them all.
     if (survey !== routineQuery && !this.core.sequences.isForeign(survey)) this.lastAnsweredSurvey.set(from, survey)
 
     this.peers.reported(from, report, this.committedAtCheck)

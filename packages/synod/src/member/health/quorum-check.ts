@@ -15,7 +15,8 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'engine' | 'timers
 /** A round of health queries, for which each voter must sync its disk before it responds. */
 interface Survey {
   readonly id: number
-  readonly deadline: Milliseconds
+  /** When the survey times out if all disks are fast. */
+  readonly baseDeadline: Milliseconds
   /** When to send the query again to the voters that have not responded. */
   nextQueryAt: Milliseconds
 }
@@ -43,44 +44,45 @@ export class QuorumCheck {
   /** Call this again for as long as it returns `waiting`. The result holds only for the current membership. */
   advance(): 'passed' | 'waiting' | ChangeRefused {
     const { status } = this.core
-    // The callback could object to promoting a learner. Here it never does, because only the resulting voters matter.
-    const plan = planChanges(status.membership, this.changes, () => undefined)
+    // Work out the membership after the change. Only its voters matter here, not whether a learner is ready to be one.
+    const neverRefusePromotion = (): undefined => undefined
+    const plan = planChanges(status.membership, this.changes, neverRefusePromotion)
 
     // Nothing can be checked if the members exchange no health reports. And a change that is invalid anyway, which the
     // plan shows by an error code, is left to the consensus engine to refuse.
     if (!this.health.isShared || 'code' in plan) return 'passed'
 
-    // Only a change of the voters affects the quorum. Adding a member does not, because it begins as a learner.
-    const { voters } = plan.result
-    if (voters.length === 0 || voters.join() === status.membership.voters.join()) return 'passed'
+    // There is a new quorum to check only if the change leaves voters, and different ones. Adding a member does not
+    // change the voters, because the member begins as a learner.
+    const newVoters = plan.result.voters
+    if (newVoters.length === 0 || newVoters.join() === status.membership.voters.join()) return 'passed'
 
-    return this.surveyVoters(voters)
+    return this.surveyVoters(newVoters)
   }
 
-  /** Starts or continues the survey of `voters`, which are the voters after the change. */
+  /** Starts or continues the survey. Here and below, `voters` are the voters after the change. */
   private surveyVoters(voters: readonly NodeId[]): 'passed' | 'waiting' | ChangeRefused {
     const { ports, options, timers, sequences } = this.core
     const now = ports.clock.now()
     const timeout = this.surveyTimeout()
-    this.survey ??= { id: sequences.take(), deadline: now + timeout, nextQueryAt: now }
+    this.survey ??= { id: sequences.take(), baseDeadline: now + timeout, nextQueryAt: now }
     const { survey } = this
 
     // Slow disks get more time. A voter may have to finish one sync before it begins the one for the survey.
     const timeForDisks = 2 * this.core.syncTimes.ofQuorum
-    const deadline = survey.deadline + timeForDisks
+    const deadline = survey.baseDeadline + timeForDisks
 
-    // A voter whose release knows no health reports cannot respond, and its condition is `unknown`. It is trusted only
-    // if it is still `unknown` at the survey's deadline. Had it failed, it would have become `unreachable` by then.
-    const isUnproven = (id: NodeId): boolean => now < survey.deadline && this.health.conditionOf(id) === 'unknown'
-    const awaited = voters.filter((id) => this.health.awaits(id, survey.id) || isUnproven(id))
+    // See whether the change is safe even if none of the voters that we are still waiting for ever responds.
+    const awaited = voters.filter((id) => this.health.awaits(id, survey.id) || this.isUnproven(id, survey, now))
     const refusal = this.findRefusal(voters, awaited)
     if (refusal === undefined) return 'passed'
 
-    // Keep waiting while a response could still change the result. That includes one from a voter that is disconnected,
-    // but has not been missing for long.
+    // Keep waiting while a response could still change the result. Besides the awaited voters, one that is disconnected
+    // may yet respond, unless it is _silent_: it has already missed several routine health queries.
     const mayReconnect = (id: NodeId): boolean =>
       this.health.conditionOf(id) === 'unreachable' && !this.health.peers.isSilent(id)
-    if ((awaited.length === 0 && !voters.some(mayReconnect)) || now >= deadline) return refusal
+    const isResultFinal = awaited.length === 0 && !voters.some(mayReconnect)
+    if (isResultFinal || now >= deadline) return refusal
 
     if (now >= survey.nextQueryAt) {
       // A query may be lost, so it is sent at least four times before the timeout.
@@ -93,7 +95,18 @@ export class QuorumCheck {
     return 'waiting'
   }
 
-  /** The survey may take two election timeouts and a response, but at most half of the change's own timeout. */
+  /**
+   * Whether this voter runs an older release, and it is too soon to count on it. Such a release cannot answer a survey.
+   * Its condition is `unknown` while it seems to work, and turns to `unreachable` some time after it has failed. So the
+   * voter counts only if it is still `unknown` at the survey's base deadline.
+   */
+  private isUnproven(id: NodeId, survey: Survey, now: Milliseconds): boolean {
+    return now < survey.baseDeadline && this.health.conditionOf(id) === 'unknown'
+  }
+
+  /**
+   * The survey may take two election timeouts and a response, but at most half of the change's timeout (`patience`).
+   */
   private surveyTimeout(): Milliseconds {
     const { options } = this.core
     const responseTime = options.retry + 2 * this.health.longestRoundTrip

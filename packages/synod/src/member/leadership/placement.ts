@@ -7,7 +7,7 @@ import { readContact } from '../membership/contact.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'sequences' | 'faultModel'>
 
-// These times count the calls of `Placement.check`. There are two per election timeout.
+// The next three limits count the calls of `Placement.check`, of which there are two per election timeout.
 
 /** A new leader stays for at least this many checks, so that it first serves the requests that have waited for it. */
 const tenureChecks = 6
@@ -16,13 +16,16 @@ const chosenTenureChecks = 600
 /** A transfer has failed if this member still leads after this many checks. */
 const transferChecks = 6
 
-/** A voter's probation is this many election timeouts longer while a voter with a higher priority is in sight. */
+/**
+ * Before a voter may take over, it must have been healthy for a number of election timeouts, its _probation_. That
+ * takes this many timeouts longer if another voter with a higher priority could soon take over instead.
+ */
 const waitForBetter = 10
 
-/** How far this leader has got in passing on its leadership. */
+/** How far this leader has got in passing on its leadership. `startedAtCheck` is its `tenure` at the start. */
 type Move =
   | { readonly type: 'none' }
-  /** The successor was sent a survey. By the deadline, it must respond, and report that it has applied `index`. */
+  /** The successor was asked to prove its health. By the deadline, it must respond, and have applied `index`. */
   | Readonly<{ type: 'surveying'; to: NodeId; survey: number; index: Index; deadline: Milliseconds }>
   /** The successor has passed the survey, and was asked to take over. */
   | Readonly<{ type: 'transferring'; to: NodeId; startedAtCheck: number }>
@@ -36,8 +39,7 @@ const none: Move = { type: 'none' }
  * delay or prevent one. Instead, the elected leader hands over afterwards. It does so only to a voter with a higher
  * priority than its own, so leadership cannot go round in a circle.
  *
- * 1. Once the leader has served a minimum tenure, `check` picks a successor. That voter must have passed its probation,
- *    which means that it has been healthy for a while.
+ * 1. Once the leader has served a minimum tenure, `check` picks a successor that has passed its probation.
  * 2. The successor gets a survey: a health query for which it must sync its disk, to prove that the disk works.
  * 3. When the response arrives, `watchSurvey` begins the transfer.
  *
@@ -79,7 +81,10 @@ export class Placement {
     this.notifyPeers()
   }
 
-  /** If an operator had requested the move, the peers must hear that it is over, or they would excuse a later crash. */
+  /**
+   * Ends the move. If an operator had requested it, the peers are told that it is over. Otherwise, if this member later
+   * crashed as the leader, they would take that for the requested transfer, and not count it as a failure.
+   */
   private endMove(): void {
     const { wasAskedToTransfer } = this
     this.move = none
@@ -98,7 +103,8 @@ export class Placement {
     const { leader, leading } = this.core.status
     if (leader === undefined || leader === this.leader) return
 
-    const { move, leader: predecessor } = this
+    const { move } = this
+    const predecessor = this.leader
     if (move.type === 'transferring' && move.to !== leader) this.transferFailed(move.to)
     // An operator's request is remembered for as long as another member leads. Any other move is over.
     if (move.type !== 'requested' || leading) this.endMove()
@@ -110,7 +116,10 @@ export class Placement {
     this.tenureMin = tenureChecks
   }
 
-  /** A leader that was replaced by one with a lower priority must have failed, unless an operator asked it to leave. */
+  /**
+   * Records a failure of the predecessor if the new leader has a lower priority. A working leader would not have handed
+   * over to such a member, unless an operator had asked it to.
+   */
   private judgePredecessor(predecessor: NodeId, leader: NodeId): void {
     const record = this.health.candidates.of(predecessor)
     if (record.priority > this.health.priorityOf(leader) && !record.candidacy.wasAskedToTransfer) record.failed()
@@ -188,14 +197,15 @@ export class Placement {
     const highest = Math.max(...better.map((id) => health.priorityOf(id)))
     return better.find((id) => {
       // The best voter may still be on probation. The others wait a little for it, so that leadership moves only once.
-      const extraChecks = health.priorityOf(id) < highest ? waitForBetter : 0
-      return health.candidates.of(id).hasPassedProbation(extraChecks)
+      const extraProbation = health.priorityOf(id) < highest ? waitForBetter : 0
+      return health.candidates.of(id).hasPassedProbation(extraProbation)
     })
   }
 
   /** Whether a peer can reach every healthy voter, so that none of them would be cut off if that peer led. */
   private reachesAll(id: NodeId): boolean {
     const { voters } = this.core.status.membership
+    // A report lists as `silent` the members that do not respond to its sender.
     const silent = this.health.peers.reportOf(id)?.silent ?? []
     return !silent.some((other) => voters.includes(other) && isHealthy(this.health.conditionOf(other)))
   }

@@ -21,7 +21,7 @@ export interface Contact {
    * that has the member's ID but another disk ID is refused, because it has lost what the member had stored.
    */
   readonly disk: string | undefined
-  /** The formats that this member supports and earlier releases do not. A format is used once all members list it. */
+  /** The features that this member supports and earlier releases do not. One is used once all members list it. */
   readonly features?: readonly string[]
 }
 

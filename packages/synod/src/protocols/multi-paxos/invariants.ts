@@ -51,33 +51,42 @@ function isQuorum({ voters, outgoing }: Electorate, ids: readonly NodeId[]): boo
   return isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing))
 }
 
-type Accepting = Pick<MultiPaxosState, 'log' | 'compacted' | 'decided'>
+/** A member's accepted values. `log` has the slots after `compacted`, and the slots up to `decided` are decided. */
+type AcceptorLog = Pick<MultiPaxosState, 'log' | 'compacted' | 'decided'>
 
 /** Checks one accepted value, and returns a description of the violation or undefined. */
 type AcceptedCheck = (slot: Index, accepted: Accepted) => string | undefined
 
+/** What `trackNewlyAccepted` remembers about one node, until that node restarts. */
+interface TrackedNode {
+  readonly incarnation: number
+  /** The first slot that is still examined. The earlier ones are decided. */
+  firstUndecided: Index
+  /** The ballot that was last seen in each slot from `firstUndecided` on. */
+  readonly ballots: Map<Index, Ballot>
+}
+
 /**
- * Returns a function that calls `visit` for each pair of slot and ballot that a node has accepted since the previous
- * call, in slots that were not decided then. `stateOf` selects the node's memory or its disk.
+ * Saves an invariant from examining a node's whole log after each event. The returned function calls `visit` only for
+ * the values that the node has accepted since the previous call, and stops at the first violation. It skips the slots
+ * that were already decided at the previous call. `stateOf` selects the node's memory or its disk.
  */
 function trackNewlyAccepted(
-  stateOf: (node: MultiPaxosNode) => Accepting,
+  stateOf: (node: MultiPaxosNode) => AcceptorLog,
 ): (node: MultiPaxosNode, visit: AcceptedCheck) => string | undefined {
-  // For each node: the first slot that is still examined, and the ballot that was last seen in each slot from there on.
-  // A restart begins afresh.
-  const seen = new Map<NodeId, { incarnation: number; from: Index; ballots: Map<Index, Ballot> }>()
+  const trackedNodes = new Map<NodeId, TrackedNode>()
   return (node, visit) => {
     const state = stateOf(node)
-    let tracked = seen.get(node.id)
+    let tracked = trackedNodes.get(node.id)
     if (tracked?.incarnation !== node.incarnation) {
-      tracked = { incarnation: node.incarnation, from: 1, ballots: new Map() }
-      seen.set(node.id, tracked)
+      tracked = { incarnation: node.incarnation, firstUndecided: 1, ballots: new Map() }
+      trackedNodes.set(node.id, tracked)
     }
 
-    for (let slot = Math.max(tracked.from, state.compacted + 1); slot <= lastIndex(state); slot++) {
+    for (let slot = Math.max(tracked.firstUndecided, state.compacted + 1); slot <= lastIndex(state); slot++) {
       const accepted = acceptedAt(state, slot)
-      const known = tracked.ballots.get(slot)
-      if (accepted === undefined || (known !== undefined && isSame(known, accepted.ballot))) continue
+      const lastBallot = tracked.ballots.get(slot)
+      if (accepted === undefined || (lastBallot !== undefined && isSame(lastBallot, accepted.ballot))) continue
 
       tracked.ballots.set(slot, accepted.ballot)
       const violation = visit(slot, accepted)
@@ -85,8 +94,9 @@ function trackNewlyAccepted(
     }
 
     // Forget the decided slots, which later calls skip.
-    const settled = Math.min(state.decided, lastIndex(state))
-    for (; tracked.from <= settled; tracked.from++) tracked.ballots.delete(tracked.from)
+    const lastDecided = Math.min(state.decided, lastIndex(state))
+    for (; tracked.firstUndecided <= lastDecided; tracked.firstUndecided++)
+      tracked.ballots.delete(tracked.firstUndecided)
     return undefined
   }
 }
@@ -131,7 +141,7 @@ export const p2c: Invariant<MultiPaxosNode> = {
       chosen: Accepted | undefined
     }
     const slots = new Map<Index, Slot>()
-    // On disk, `claimed` is the decided slot.
+    // This invariant examines the disks. There, the last decided slot is in the field `claimed`.
     const visitNew = trackNewlyAccepted(({ durable: { log, compacted, claimed } }) => ({
       log,
       compacted,
@@ -182,23 +192,25 @@ export const oneValueASlot: Invariant<MultiPaxosNode> = {
   name: 'one value a slot',
   precondition: ({ state }) => state.role === 'follower' && state.decided > 0,
   watch: () => {
-    const decided = new Map<Index, Value>()
-    const seen = new Map<NodeId, { incarnation: number; decided: Index }>()
+    const decidedValues = new Map<Index, Value>()
+    // For each member, the last slot that was checked since its latest start.
+    const progress = new Map<NodeId, { incarnation: number; checkedThrough: Index }>()
+    // For each slot, the `decidedTerm` of the first member that had decided exactly that far.
     const decidedTerms = new Map<Index, Term>()
     return ({ id, state, incarnation }) => {
-      let before = seen.get(id)
-      if (before?.incarnation !== incarnation) {
-        before = { incarnation, decided: 0 }
-        seen.set(id, before)
+      let member = progress.get(id)
+      if (member?.incarnation !== incarnation) {
+        member = { incarnation, checkedThrough: 0 }
+        progress.set(id, member)
       }
-      const from = Math.max(before.decided, state.compacted) + 1
-      before.decided = state.decided
+      const firstUnchecked = Math.max(member.checkedThrough, state.compacted) + 1
+      member.checkedThrough = state.decided
 
-      for (let slot = from; slot <= state.decided; slot++) {
+      for (let slot = firstUnchecked; slot <= state.decided; slot++) {
         const value = acceptedAt(state, slot)?.value
         if (value === undefined) return `${id} decides slot ${slot}, but that slot is empty in its log`
-        const earlier = decided.get(slot)
-        if (earlier === undefined) decided.set(slot, value)
+        const earlier = decidedValues.get(slot)
+        if (earlier === undefined) decidedValues.set(slot, value)
         else if (!isSameValue(earlier, value))
           return `${id} decides ${valueText(value)} in slot ${slot}, where ${valueText(earlier)} was decided`
       }
@@ -224,10 +236,12 @@ export const monotonicity: Invariant<MultiPaxosNode> = {
       if (isLower(now.promised, now.durable)) return `${id} has a lower promise in memory than on disk`
       if (before === undefined) return undefined
 
-      // A member asks its peers for a promise that it has lost. Until they have answered, it promises and accepts
-      // nothing.
+      // The promise on disk may go back during a repair, because the record with the later promise may be lost. That is
+      // safe: the member promises and accepts nothing until it has learned that promise from its peers.
       if (isLower(now.durable, before.durable) && durable.repair === undefined)
         return `${id} went back from ${ballotText(before.durable)} on its disk`
+
+      // The state in memory may go back only at a restart.
       if (before.incarnation !== incarnation) return undefined
       if (!isLower(now.promised, before.promised) && now.decided >= before.decided) return undefined
       return `${id} went back from ${ballotText(before.promised)}, decided ${before.decided}`
@@ -244,8 +258,9 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
     let lastDecidedAnywhere = 0
     const seen = new Set<NodeId>()
     return ({ id, state, alpha }, nodes) => {
-      // How far any member had decided before this event. The model checker shows each state without its history, so on
-      // the first sight of a node, assume that every slot may have been decided elsewhere.
+      // The votes are counted more strictly for a slot that no member had decided before this event (`countsAsHolder`).
+      // On the first sight of a node, that is unknown, because the model checker shows each state without its history.
+      // `Infinity` then treats every slot as already decided elsewhere.
       const decidedBefore = seen.has(id) ? lastDecidedAnywhere : Infinity
       seen.add(id)
       lastDecidedAnywhere = Math.max(lastDecidedAnywhere, state.decided)
@@ -257,9 +272,11 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
         if (accepted === undefined || !isSame(accepted.ballot, state.promised)) continue
 
         const isFirstDecision = slot > decidedBefore
-        const others = nodes.filter((node) => node.id !== id && countsAsHolder(node, slot, accepted, isFirstDecision))
-        const leader = nodes.filter((node) => node.id === id && acceptedAt(node.durable, slot) !== undefined)
-        const holders = [...leader, ...others].map((node) => node.id)
+        const otherHolders = nodes.filter(
+          (node) => node.id !== id && countsAsHolder(node, slot, accepted, isFirstDecision),
+        )
+        const leaderIfHolder = nodes.filter((node) => node.id === id && acceptedAt(node.durable, slot) !== undefined)
+        const holders = [...leaderIfHolder, ...otherHolders].map((node) => node.id)
         if (!isQuorum(electorateAt(state, slot, alpha), holders))
           return `${id} decides slot ${slot}, which is on the disks of ${holders.join(', ')} only`
       }
@@ -287,15 +304,18 @@ function countsAsHolder(node: MultiPaxosNode, slot: Index, accepted: Accepted, i
 }
 
 /**
- * A new leader has the durable promises of a quorum of every electorate that its undecided slots may need. A promise
- * omits the slots that its sender has decided, so the leader must also have learned those.
+ * A new leader has the durable promises of a quorum of every electorate that its undecided slots may need.
+ *
+ * A promise reports the values that its sender has accepted, but omits the slots that the sender has decided. So the
+ * leader must also have decided those slots itself, or it could propose other values in them.
  */
 export const promisedByQuorum: Invariant<MultiPaxosNode> = {
   name: 'promised by a quorum',
   precondition: ({ state }) => state.role === 'leader',
   watch: () => {
+    // The last ballot in which each member was checked as the leader.
     const ledBallots = new Map<NodeId, Ballot>()
-    /** What each member had decided when it made its latest promise, which omits those slots. */
+    // Each member's latest promise, and the last slot that this promise omits.
     const omitted = new Map<NodeId, { readonly ballot: Ballot; readonly through: Index }>()
     return ({ id, state, alpha }, nodes) => {
       const last = omitted.get(id)
@@ -310,22 +330,33 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
       if (before !== undefined && isSame(before, state.promised)) return undefined
       ledBallots.set(id, state.promised)
 
+      // The leader must have decided what the promises omit. It counts a promise once all its parts have arrived.
       for (const [promiser, { ballot, through }] of omitted) {
         const isCounted = isSame(ballot, state.promised) && state.promises[promiser]?.complete === true
         if (isCounted && through > state.decided)
           return `${id} leads ${ballotText(ballot)} without slot ${through}, which the promise of ${promiser} omits`
       }
 
-      // A member under repair counts, because it may have promised this ballot before it lost its records.
-      const hasPromised = ({ durable }: MultiPaxosNode): boolean =>
-        durable.repair !== undefined || !isLower(durable.promised, state.promised)
-      const promised = nodes.filter((node) => hasPromised(node)).map((node) => node.id)
-      // An electorate that lacks a quorum of promises, if there is one.
-      const missing = openElectorates(state, alpha).find((electorate) => !isQuorum(electorate, promised))
-      if (missing === undefined) return undefined
-      return `${id} leads ${ballotText(state.promised)} with promises from ${promised.join(', ')}, which is not a quorum of ${missing.voters.join(', ')}`
+      return checkQuorumOfPromises(id, state, alpha, nodes)
     }
   },
+}
+
+/** Describes the violation if one of the leader's electorates lacks a quorum of durable promises for its ballot. */
+function checkQuorumOfPromises(
+  leader: NodeId,
+  state: MultiPaxosState,
+  alpha: number,
+  nodes: readonly MultiPaxosNode[],
+): string | undefined {
+  // A member under repair counts, because it may have promised this ballot before it lost its records.
+  const hasPromised = ({ durable }: MultiPaxosNode): boolean =>
+    durable.repair !== undefined || !isLower(durable.promised, state.promised)
+  const promisers = nodes.filter((node) => hasPromised(node)).map((node) => node.id)
+
+  const withoutQuorum = openElectorates(state, alpha).find((electorate) => !isQuorum(electorate, promisers))
+  if (withoutQuorum === undefined) return undefined
+  return `${leader} leads ${ballotText(state.promised)} with promises from ${promisers.join(', ')}, which is not a quorum of ${withoutQuorum.voters.join(', ')}`
 }
 
 /** Members use the round as the leader's term, so two ballots of one round must not both win (README, "Terms"). */
@@ -352,8 +383,9 @@ export const withinAlpha: Invariant<MultiPaxosNode> = {
   watch:
     () =>
     ({ id, state, alpha }) => {
-      if (state.role !== 'leader' || state.nextSlot <= state.decided + alpha + 1) return undefined
-      return `${id} has decided ${state.decided}, and proposed in slot ${state.nextSlot - 1}`
+      const lastProposed = state.nextSlot - 1
+      if (state.role !== 'leader' || lastProposed <= state.decided + alpha) return undefined
+      return `${id} has decided ${state.decided}, and proposed in slot ${lastProposed}`
     },
 }
 

@@ -27,12 +27,15 @@ import type { Progress } from './state.ts'
 // - A slot is _open_ from its proposal until it is decided. At most `options.alpha` slots are open at a time.
 // - A slot's _electorate_ is the set of voters whose majority chooses its value.
 // - An _adopted_ value is one that phase 1 found, and that this leader must propose again.
-// - A value's `term` is the round of the ballot in which it was first proposed, or 0 for a no-op that only fills a
-//   slot.
+// - A value's `term` is the number of the ballot (`ballot.round`) in which it was first proposed, or 0 for a no-op that
+//   only fills a slot.
 // - After the adopted values, a leader proposes a no-op of its own term. `state.termStart` is the slot of that no-op,
 //   or 0 until it is proposed. Clients' commands come after it.
-// - `state.round` numbers the heartbeats, and responses echo it. It is unrelated to the round of the ballot.
-// - `state.progress` has what the leader knows about each member.
+// - Every other `round` in this file numbers the heartbeats. The leader sends `state.round`, and responses echo it.
+// - `state.open` has an entry for each open slot. Its `accepted` lists the members that have accepted the value, and
+//   its `sent` is the round in which the value was last sent.
+// - `state.progress` has what the leader knows about each member. Its `accepted` is the highest slot that the member
+//   has accepted, and its `round` is the latest one that the member has echoed.
 
 /** The number of election timeouts for which a leader keeps sending to a removed member that does not respond. */
 const removedPeerTimeouts = 10
@@ -85,15 +88,17 @@ export function trackMembers({ state, env }: MultiPaxosContext): void {
   }
 }
 
-/** `accepted` is the last slot proposed so far. The member was not sent those slots, so none of them is awaited. */
-function newProgress(accepted: Index): Progress {
+/**
+ * The member was not sent the slots up to `lastProposed`. They count as accepted, so the leader does not await them.
+ */
+function newProgress(lastProposed: Index): Progress {
   return {
     recentActive: false,
     wasActive: false,
     round: 0,
     decided: 0,
     toldDecided: 0,
-    accepted,
+    accepted: lastProposed,
     removedPeer: undefined,
   }
 }
@@ -262,36 +267,40 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
   proposeRequiredValues(paxos)
   if (isChanging(paxos)) reportDecided(paxos)
 
-  // An open slot is _late_ if its value was last sent before the previous heartbeat.
-  const late = Object.keys(state.open)
-    .map(Number)
-    .filter((slot) => (state.open[slot]?.sent ?? 0) < state.heartbeatRounds.previous)
-
+  const late = lateSlots(paxos)
   // The late slots that some member may still be writing to its disk.
-  const awaited: Index[] = []
+  const maybeSyncing: Index[] = []
   for (const follower of followers(paxos)) {
     sendAccept(paxos, follower, [])
 
-    // If values are still queued on the link, this heartbeat overtakes them. Copies would be wasted on such a link, and
-    // also on a member that does not respond at all.
+    // If values are still queued on the link, this heartbeat overtakes them. `mayBeSyncing` must know that.
     const progress = progressOf(paxos, follower)
     if (isInTransit(paxos.env, follower)) progress.overtakingRound = state.round
+
+    // Copies would be wasted on a member that does not respond at all, and on a link that is still busy.
     if (!isActive(progress) || isInTransit(paxos.env, follower)) continue
 
-    const lost: Index[] = []
+    const toResend: Index[] = []
     for (const slot of late) {
-      if (mayBeSyncing(paxos, follower, slot)) awaited.push(slot)
-      else lost.push(slot)
+      if (mayBeSyncing(paxos, follower, slot)) maybeSyncing.push(slot)
+      else toResend.push(slot)
     }
-    sendAgain(paxos, follower, lost)
+    sendAgain(paxos, follower, toResend)
   }
 
-  // The late slots now count as freshly sent. The awaited ones stay late, so that the next heartbeat looks at them
-  // again.
+  // The late slots now count as freshly sent. Those in `maybeSyncing` were not sent to everyone, so they stay late, and
+  // the next heartbeat looks at them again.
   for (const slot of late) {
     const open = state.open[slot]
-    if (open !== undefined && !awaited.includes(slot)) open.sent = state.round
+    if (open !== undefined && !maybeSyncing.includes(slot)) open.sent = state.round
   }
+}
+
+/** Returns the open slots that are _late_: their values were last sent before the previous heartbeat. */
+function lateSlots({ state }: MultiPaxosContext): Index[] {
+  return Object.keys(state.open)
+    .map(Number)
+    .filter((slot) => (state.open[slot]?.sent ?? 0) < state.heartbeatRounds.previous)
 }
 
 /**
@@ -299,14 +308,16 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
  * order. So if it has responded to a heartbeat that was sent after the value, but not to the value, the value was lost.
  */
 function mayBeSyncing(paxos: MultiPaxosContext, follower: NodeId, slot: Index): boolean {
-  // A host that does not measure its links may lose messages at any time, so an early copy is worth its cost.
+  // Without `backlog`, the host does not measure its links. They may then lose messages at any time, so an early copy
+  // is worth its cost.
   if (paxos.env.backlog === undefined) return false
 
-  // `round` is the latest heartbeat to which the follower has responded. If that heartbeat may have overtaken the value
-  // on the link, the response proves nothing.
+  // The follower's latest response proves nothing if its heartbeat may have overtaken the value on the link. The value
+  // cannot still be on the link if the follower has accepted this slot or a later one.
   const { round, accepted, overtakingRound = 0 } = progressOf(paxos, follower)
   if (round <= overtakingRound && slot > accepted) return true
 
+  // Otherwise the value may be syncing until the follower responds to a heartbeat that was sent after it.
   return round <= (paxos.state.open[slot]?.sent ?? 0)
 }
 
@@ -330,7 +341,8 @@ function sendAgain(paxos: MultiPaxosContext, to: NodeId, late: readonly Index[])
 function resendSkipped(paxos: MultiPaxosContext, to: NodeId): void {
   const { state, env } = paxos
   const progress = progressOf(paxos, to)
-  // After resending, wait until the member has accepted a value that was sent behind the copies.
+  // Do not resend again while the previous copies may be on their way. `resentBefore` is the first slot that was
+  // proposed after them, so they have had their chance once the member has accepted that slot.
   if (progress.accepted < (progress.resentBefore ?? 0)) return
 
   const skipped: Index[] = []
@@ -339,6 +351,7 @@ function resendSkipped(paxos: MultiPaxosContext, to: NodeId): void {
     if (open?.chosen === false && !open.accepted.includes(to)) skipped.push(slot)
   }
 
+  // On an idle link, the resending is left to `sendHeartbeats`.
   if (skipped.length === 0 || !isInTransit(env, to)) return
   progress.resentBefore = state.nextSlot
   sendAgain(paxos, to, skipped)
@@ -399,8 +412,8 @@ function decideChosen(paxos: MultiPaxosContext): void {
 }
 
 /**
- * The last slot that a quorum of the newest voters has durably decided. Up to there, the old voters are no longer
- * needed.
+ * The last slot that a quorum of the newest voters has durably decided. Up to there, the voters of earlier memberships
+ * are no longer needed. The leader keeps this in `state.stable`, and sends it with every `accept`.
  */
 function stableIndex({ state }: MultiPaxosContext): Index {
   const { voters } = present(state.memberships.at(-1), 'a leader knows a membership').membership

@@ -133,7 +133,10 @@ export class Audit {
     return [...this.contradictionBySigner.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
   }
 
-  /** For each signer, whether its first vote has a valid signature. If not, the auditor may be missing its key. */
+  /**
+   * Everyone whose votes appear in the records, with whether the first of those votes has a valid signature. If it does
+   * not, the auditor may be missing that signer's key.
+   */
   get voters(): ReadonlyMap<NodeId, boolean> {
     const voters = new Map<NodeId, boolean>()
 
@@ -229,6 +232,7 @@ export class Audit {
    */
   private findConcealedCommit(viewChange: ViewChange): void {
     const { signer, view, stable, prepared, signature } = viewChange
+    // A certificate from a later view also reports the commit, because it replaces the one from the commit's own view.
     const isReported = (commit: SignedCommit): boolean =>
       prepared.some((certificate) => certificate.sequence === commit.sequence && certificate.view >= commit.view)
     const mustBeReported = (commit: SignedCommit): boolean =>

@@ -6,7 +6,7 @@ import type { Digest } from '../../core/index.ts'
 const wordsPerDigest = 8
 const digitsPerWord = 8
 
-/** The ASCII code of `A`. All digits have lower codes, and no letter does. */
+/** The ASCII code of `A`. The characters `0` to `9` have lower codes, and no letter does. */
 const codeOfFirstLetter = 65
 
 // A message that goes to all replicas is encoded once for each of them, so the last result is cached.

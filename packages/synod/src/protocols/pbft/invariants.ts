@@ -123,7 +123,7 @@ export const viewsStayTogether: Invariant<PbftNode> = {
       if (checkedViews.get(id) === state.view) return undefined
       checkedViews.set(id, state.view)
 
-      // Every replica starts in the first view, so it takes at least the third view to be too far ahead.
+      // No replica is in a view before the first, so a replica in the first or second view cannot be too far ahead.
       if (state.view <= firstViewOf(state.configuration) + 1) return undefined
 
       // A replica that is under repair after data loss has forgotten its view, so it is assumed to have been near.

@@ -39,8 +39,11 @@ export interface PbftOptions {
   readonly statusInterval: Milliseconds
   /**
    * Normally backups replace the primary only while a request is waiting. If true, they also do so in two other cases:
-   * a quorum has not heard from the primary for the view-change timeout, or a quorum has restarted and cannot vote in
-   * the current view, because it may have forgotten votes. Default: false.
+   *
+   * - A quorum has not heard from the primary for the view-change timeout.
+   * - A quorum has restarted. Those replicas may have forgotten votes, so they cannot vote in the current view.
+   *
+   * Default: false.
    */
   readonly fastFailover?: boolean
   /**

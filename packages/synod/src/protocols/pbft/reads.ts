@@ -13,14 +13,15 @@ import { decidedOf, type PbftState, type PendingRead } from './state.ts'
 // The PBFT paper has a different read-only optimization (§5.1). It is not used, because it lets a faulty replica stall
 // ordered requests (arXiv 2107.11144).
 //
-// Up to f replicas may be faulty. A "configuration" is a numbered period with one set of voters.
+// Up to f replicas may be faulty. A "configuration" is a numbered period with one set of voters. Each waiting read has
+// `answers`, the sequence number with which each replica has responded.
 
 /** Starts a read: notes this replica's own response, and asks the others for theirs. Always returns true. */
 export function read(pbft: PbftContext, id: ReadId): boolean {
   const { state, env } = pbft
   const { configuration } = state
-  const answers = mayAnswer(pbft, configuration) ? { [env.self]: committedOf(state) } : {}
-  // `request` is set when we next sign a request of our own. See `answerReadsBefore`.
+  const answers = mayRespond(pbft, configuration) ? { [env.self]: committedOf(state) } : {}
+  // `request` will be the number of the next request that this replica signs, whose decision also completes the read.
   state.reads.push({ id, answers, request: undefined })
   sendAheadToOthers(pbft, { type: 'askCommitted', id, configuration })
   return true
@@ -31,19 +32,25 @@ export function read(pbft: PbftContext, id: ReadId): boolean {
  * last request. By the time the next voters decide anything, a quorum of the old ones has stopped, so a reader that
  * still asks the old voters cannot get enough responses and miss that decision.
  */
-function mayAnswer({ state, env }: PbftContext, configuration: number): boolean {
+function mayRespond({ state, env }: PbftContext, configuration: number): boolean {
   return mayVote(state, env.self) && configuration === state.configuration && !hasConfigurationEnded(state)
 }
 
 /** Tells a reader how far this replica has voted to commit. */
 export function onAskCommitted(pbft: PbftContext, { id, configuration }: AskCommitted, from: string): void {
   const { state, env } = pbft
-  if (!mayAnswer(pbft, configuration)) return
+  if (!mayRespond(pbft, configuration)) return
 
-  // The reader needs our commits in order to execute as far as this response says, but some may have been held back to
-  // save messages. Sending an empty list sends just those.
-  sendTogether(pbft, from, [])
+  sendHeldBackCommits(pbft, from)
   env.sendAhead(from, { type: 'tellCommitted', id, sequence: committedOf(state) })
+}
+
+/**
+ * To save messages, a replica may hold its commits back until it has something else to send. But a reader needs them in
+ * order to execute as far as our response says. `sendTogether` adds them to any list of messages, even an empty one.
+ */
+function sendHeldBackCommits(pbft: PbftContext, to: string): void {
+  sendTogether(pbft, to, [])
 }
 
 /** Stores a replica's response to one of our reads. Only its first response counts. */
@@ -61,8 +68,8 @@ export function committedOf(state: PbftState): Sequence {
   // The new-view message that started the view has a pre-prepare for everything that earlier views may have decided.
   if (hasViewStarted) highest = Math.max(highest, newView?.prePrepares.at(-1)?.sequence ?? 0)
 
-  // A replica commits every request that it has prepared. Those from earlier views count only during a view change,
-  // when there is no new-view message to cover them.
+  // A replica sends a commit for every request that it has prepared. Once the view has started, only the requests of
+  // this view count, because the new-view message covers the earlier ones. During a view change, all of them count.
   for (const [sequence, { prepared }] of Object.entries(slots)) {
     const counts = prepared !== undefined && (!hasViewStarted || prepared.view === view)
     if (counts) highest = Math.max(highest, Number(sequence))
@@ -74,10 +81,14 @@ export function committedOf(state: PbftState): Sequence {
  * Returns a sequence number that covers everything decided before the read began, or undefined if there are too few
  * responses.
  *
- * A decided request has commits from a quorum, of which all but f are honest. If k replicas have not responded, at
- * least quorum − f − k responses still cover the request. So sort the responses from the highest down, and take the one
- * at that rank. With four replicas, for example, it is the second highest of four responses, or the highest of three.
- * Any higher ones, which faulty replicas may have invented, are skipped.
+ * The highest response would be safe, but a faulty replica could invent a huge one and stall the read. So this skips as
+ * many of the highest responses as is safe.
+ *
+ * A decided request has commits from a quorum, so at least quorum − f honest replicas would respond with its sequence
+ * number or a higher one. Each replica that has not responded may be one of those, and the remaining number is `rank`.
+ * With the responses sorted from the highest down, the one at that rank therefore still covers the request.
+ *
+ * With four replicas, for example, that is the second highest of four responses, or the highest of three.
  */
 export function readIndexOf(group: Group, answers: readonly Sequence[]): Sequence | undefined {
   const unanswered = group.replicas.length - answers.length

@@ -12,8 +12,11 @@ import { snapshotStatement, type Verifying } from './statements.ts'
 // count on f + 1 peers having the same one, because a replica that is busy or out of disk space skips a snapshot. With
 // f + 1 vouchers, a single peer can prove its snapshot. No replica discards requests until it has that many.
 //
-// The replica's own snapshots are in `state.taking` while they are written, in `state.taken` while they collect
-// vouchers, and finally in `state.snapshot`.
+// Each of the replica's own snapshots passes through three places:
+//
+// 1. `state.taking` lists those that are still being written.
+// 2. `state.taken` lists those that are written, and are collecting vouchers.
+// 3. `state.snapshot` is the newest one that has enough vouchers.
 
 /** The digest that a voucher signs. It covers the snapshot's description, without the vouchers themselves. */
 export function digestOfSnapshot({ env }: Verifying, snapshot: Snapshot): Digest {
@@ -55,10 +58,11 @@ export function repeatVouchers(pbft: PbftContext): void {
 }
 
 /**
- * Sends our voucher to all peers, and asks for theirs.
+ * Sends our voucher to all other nodes that follow the log, and asks for theirs.
  *
- * Nothing is sent until a quorum has voted for the checkpoint at the snapshot, which is then "stable". A peer that
- * installs the snapshot skips that checkpoint and never votes for it, so the quorum might otherwise never be reached.
+ * A snapshot is taken at a checkpoint, which becomes "stable" when a quorum has voted for it. Nothing is sent before
+ * then. With our voucher, a lagging peer could install the snapshot, and would never vote for that checkpoint. If too
+ * many peers did that, the checkpoint would never become stable.
  */
 function sendVoucher({ state, env }: PbftContext, { snapshot, vouchers }: OwnSnapshot): void {
   const voucher = vouchers[env.self]
@@ -81,8 +85,9 @@ export function onVouch(pbft: PbftContext, message: Vouch, from: NodeId): void {
   const { index, digest, asks } = message
   const { snapshot } = state
 
-  const hasAllVouchers = snapshot?.id.index === index
-  if (asks && hasAllVouchers)
+  // If our snapshot at this index already has enough vouchers, we need no more, and can give the peer all of them.
+  const hasEnoughVouchers = snapshot?.id.index === index
+  if (asks && hasEnoughVouchers)
     env.sendAhead(from, { type: 'vouch', index, digest, vouchers: snapshot.vouchers, asks: false })
   else collectVouchers(pbft, message)
 }

@@ -13,10 +13,11 @@ import type { RaftState } from './state.ts'
 // log, and the members that it knows. `state.repair` then tracks three steps. The member skips the first two if its
 // readable records already settle them.
 //
-// 1. It makes sure that a forgotten vote or term cannot matter. It then sets the flag `repair.hardState` (the _hard
-//    state_ is the term and vote). Until then, it acknowledges nothing.
-// 2. It learns the highest index that the lost log can have reached. That index is `repair.through`, and the flag
-//    `repair.bounded` says that it is final.
+// 1. It makes sure that a forgotten vote or term cannot matter. Until then, it acknowledges nothing. The flag
+//    `repair.hardState` says that this step is done. (The _hard state_ is the term and the vote. The function
+//    `hardState` returns those two values, for a journal record.)
+// 2. It learns the highest index that the lost log can have reached, which is `repair.through`. The flag
+//    `repair.bounded` says that this step is done.
 // 3. It gets those entries from the leader. Only then does it vote again.
 //
 // If most members have lost records, there is no leader to repair them. The operator can then allow a _recovery
@@ -33,7 +34,8 @@ export function isRepairing(raft: RaftContext): boolean {
  * term of such an election is later than any forgotten one.
  */
 export function mayAcknowledge({ state }: RaftContext): boolean {
-  return state.repair?.hardState !== false || state.votedInRecovery === true
+  const hasUnknownTerm = state.repair?.hardState === false
+  return !hasUnknownTerm || state.votedInRecovery === true
 }
 
 /** Whether the first two steps are done. */
@@ -57,17 +59,18 @@ export function repairWaitsFor({ repair, leader }: RaftState): string | undefine
 // Asking
 
 /**
- * Called at startup, once the journal is read. If records were lost, notes that in the journal, so that a later startup
- * does not take the following records as evidence of a complete log. Then starts step 1.
+ * Called at startup, once the journal is read. If records were lost, this starts step 1, and writes a note of the loss
+ * to the journal (`noted`). The records after the note are written without the lost data. The note keeps a later
+ * startup from taking those records as evidence that nothing is missing.
  */
 export function beginRepair(raft: RaftContext): void {
   const { state, env } = raft
   if (state.repair === undefined) return
 
   const known = knownMembers(state)
-  // The peers to hear from, given that none has reported yet.
+  // The peers whose reports step 1 needs. The empty object stands for the reports so far.
   const awaiting = state.repair.hardState ? [] : awaitedPeers(env.self, known, {})
-  // The last term in which something forgotten can have counted.
+  // The last term in which a forgotten vote or acknowledgement can have counted. An earlier startup may have set it.
   const term = state.repair.term ?? state.currentTerm
   // `told` lists the peers that have reported. `committed` is unused, but part of the format on disk.
   const repair = { ...state.repair, term, noted: true, awaiting, told: [], known, committed: 0 }
@@ -103,12 +106,13 @@ export function onAskTerm(raft: RaftContext, from: NodeId): void {
   const { state, env } = raft
   if (state.repair !== undefined && !isLossKnown(state.repair)) return
 
-  // The report lists the latest committed membership and all later ones. By leaving out a removed member, it promises
-  // not to vote for that member. To keep this promise after a restart, the journal must say that the removal is
-  // committed. Write that only if it is missing, so that a member with a full disk can usually still respond.
+  // The report lists the latest committed membership and all later ones. If a member is in none of them, the
+  // asker will not wait for that member's report, and relies on us never to vote for it. We must keep to that after a
+  // restart too, so our journal must say that the membership is committed. The record is written only if it is missing,
+  // so that a member with a full disk can usually still respond.
   const memberships = placedMembers(openMemberships(state))
-  const lastChange = memberships[0]?.index ?? 0
-  if (lastChange > recordedCommitIndex(state)) persistCommitIndex(raft)
+  const committedMembershipIndex = memberships[0]?.index ?? 0
+  if (committedMembershipIndex > recordedCommitIndex(state)) persistCommitIndex(raft)
 
   // If this member is under repair too, its lost entries count towards the length.
   const through = Math.max(lastIndex(state), state.repair?.through ?? 0)
@@ -170,9 +174,10 @@ function withReport(reports: Record<NodeId, TellTerm>, report: TellTerm, from: N
  *
  * The leader's log has every entry that this member can have helped to commit, so its length settles step 2.
  *
- * For step 1, the member waits until the leader commits an entry beyond that length. This member is silent meanwhile,
- * so a quorum of the others then has an entry from after the loss. Any candidate that got a forgotten vote lacks that
- * entry, and can no longer win.
+ * For step 1, the member waits until the leader commits an entry beyond that length. The leader appended that entry
+ * after its report, and so after the loss. This member acknowledges nothing meanwhile, so a quorum of the other voters
+ * has the entry. A candidate that got a forgotten vote asked for it before the loss, with a log that lacked the entry.
+ * That quorum refuses such a request, so the forgotten vote can no longer decide an election.
  */
 export function learnLossFromLeader(raft: RaftContext, message: AppendEntries | InstallSnapshot, from: NodeId): void {
   const { state, env } = raft
@@ -214,11 +219,15 @@ export function endRepairIfComplete(raft: RaftContext): void {
   const { repair } = state
   if (repair === undefined || !mayAcknowledge(raft) || state.leader === undefined) return
 
-  // Either the log reaches as far as the lost one did.
+  // The repair ends in one of two ways. The first is that the log reaches as far as the lost one did.
   const reachesEnd = repair.hardState && repair.bounded && state.verified >= repair.through
 
-  // Or it has an entry from a leader that was elected after the loss, and so includes everything committed before. The
-  // same goes for a leader that was elected in or after a recovery election, which has everything that is left.
+  // The second is that the log has an entry from a leader whose election did not depend on what this member has lost.
+  // That entry comes after everything that was committed before. There are two kinds of such leaders:
+  //
+  // - One whose term is after `repair.term`, the last term in which a forgotten vote or acknowledgement can have
+  //   counted.
+  // - One that was elected in or after a recovery election, and so has every entry that is left.
   const isLaterTerm = state.votedInRecovery === true || state.currentTerm > (repair.term ?? Infinity)
   const hasLaterLeader = isLaterTerm && termAt(state, state.verified) === state.currentTerm
   if (!reachesEnd && !hasLaterLeader) return

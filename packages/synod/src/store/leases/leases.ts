@@ -8,6 +8,13 @@ import type { Interval, KeyText } from '../mvcc/key-text.ts'
 import type { KeyId } from '../key.ts'
 import type { LeaseCheckpointOperation } from '../operations/operation-types.ts'
 
+// Leases are described by two counters, which are unrelated:
+//
+// - _Event numbers_ count the grants and ends of leases, in order. Despite their names, `Leases.clock`,
+//   `Lease.grantedAt` and `Lease.endedAt` are event numbers, and not times.
+// - _Lease time_ is in milliseconds. The leader advances it through log entries called _checkpoints_, so that the next
+//   leader knows how long each lease has been idle. `Leases.time` and `Lease.renewedBy` are lease times.
+
 /**
  * A lease with at most this many keys keeps no bounds for them (`keyBounds`). Checking so few keys one by one is fast,
  * and saves memory, since there may be a million such leases.
@@ -19,17 +26,14 @@ export class Lease {
   readonly id: bigint
   /** The TTL as granted. Only the leader counts it down. */
   readonly ttlSeconds: number
-  /**
-   * Grants and ends of leases are numbered in order, and this is the number of this grant. It is not a time. It tells
-   * the lease apart from a later one with the same ID.
-   */
+  /** The event number of this grant. It tells the lease apart from a later one with the same ID. */
   readonly grantedAt: number
-  /** The number of the lease's end, in the same sequence, or undefined while the lease is active. */
+  /** The event number of the lease's end, or undefined while the lease is active. */
   endedAt: number | undefined
   /**
-   * The latest time at which the lease may have been renewed, on the clock that the leaders record in the log
-   * (`Leases.time`). A new leader counts the lease as idle from then on. The time may be in the future, which lets the
-   * current leader renew the lease without writing to the log. It is undefined until that clock is next recorded.
+   * The lease was last renewed at this lease time or earlier, so a new leader counts it as idle from then on. The
+   * leader may set it to a time in the future, and can then renew the lease until that time without writing to the log.
+   * It is undefined until the first checkpoint after the grant.
    */
   renewedBy: number | undefined = undefined
   /** The keys that are deleted when the lease ends. */
@@ -55,6 +59,7 @@ export class Lease {
     this.endedAt = undefined
   }
 
+  /** The text of each attached key, in key order. Each call builds a new set. */
   get keys(): ReadonlySet<{ readonly text: KeyText }> {
     return new Set(this.sortedKeys())
   }
@@ -112,9 +117,6 @@ export class Lease {
 /**
  * The active leases, as part of the store's replicated state. The `Store` calls these methods when it applies lease
  * operations. They never read the real time: the leader's `Lessor` times the leases, and proposes their expiration.
- *
- * Despite its name, `clock` is only a counter, which numbers the grants and ends. `time` is the lease clock. The leader
- * advances it through log entries called checkpoints, which tell the next leader how long each lease has been idle.
  */
 export class Leases {
   private readonly table: KeyTable
@@ -124,7 +126,7 @@ export class Leases {
    * nothing is ever removed from it. Once most of its leases have ended, it is replaced with a filtered copy.
    */
   private inGrantOrder: Lease[] = []
-  /** A logical clock that all members share: the number of lease grants and ends so far. */
+  /** The last event number: the count of lease grants and ends so far. */
   clock = 0
   /** Only the leader of this term or a later one may expire leases. */
   term = 0
@@ -186,13 +188,14 @@ export class Leases {
     this.term = term
     if (this.checkpointTerm === undefined) return
 
-    // The predecessor may have had permission to renew some leases until a future time. That permission ends now.
+    // The predecessor may have been allowed to renew some leases until a future time. It cannot do that any more, so no
+    // lease was renewed later than now. That also goes for a lease that has no renewal time yet.
     for (const lease of this.active.values()) lease.renewedBy = Math.min(lease.renewedBy ?? Infinity, this.time)
   }
 
   /**
-   * Forgets all checkpoints, unless the leader of `this.term` has written one. A leader that has written none may run
-   * an earlier release, which renews leases without recording it. Going by the older checkpoints, those leases would
+   * Forgets all checkpoints if the leader of `this.term` has written none. Such a leader may run an earlier release,
+   * which renews leases without recording it. Judged by the checkpoints of the leaders before it, those leases would
    * seem idle, and would expire too early.
    */
   discardStaleCheckpoints(): void {
@@ -204,8 +207,8 @@ export class Leases {
   }
 
   /**
-   * Applies the leader's report that lease time has reached `time`. The leases up to `grantedThrough` were granted
-   * before then, and the leader may renew those in `renewed` until `renewableUntil`.
+   * Applies the leader's report that lease time has reached `time`. The leases up to the event number `grantedThrough`
+   * were granted before then. The leader may renew the leases in `renewed` until the lease time `renewableUntil`.
    *
    * Checkpoints of one term may be applied in any order, or not at all, without shortening a lease.
    */
@@ -240,7 +243,9 @@ export class Leases {
     return Math.max(0, this.time - renewedBy)
   }
 
-  /** Adds a lease, for example from a snapshot. Leases must be added in grant order. */
+  /**
+   * Adds a lease, for a grant or from a snapshot. Leases must be added in grant order. It gets the keys of `former`.
+   */
   restore(id: bigint, ttlSeconds: number, grantedAt: number, former?: Lease): Lease {
     assert(!this.active.has(id), 'active leases have distinct IDs')
 
@@ -309,7 +314,7 @@ export class Leases {
   }
 }
 
-/** Iterates over the leases that were active at one instant, when `Leases.clock` had the value `clock`. */
+/** Iterates over the leases that were active at one instant, which `clock` gives as an event number. */
 export class LeaseReader {
   private readonly inGrantOrder: readonly Lease[]
   private readonly clock: number

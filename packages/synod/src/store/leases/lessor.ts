@@ -29,6 +29,10 @@ interface Countdown {
  * each lease its full TTL, less the time for which the lease is known to have been idle. That is known from
  * checkpoints, the log entries in which leaders record the passing of time (see `Checkpointer`).
  *
+ * To renew a lease, the leader restarts its countdown. It may acknowledge that at once if the checkpoints already allow
+ * for a renewal at this time (`renew`). Otherwise the next leader would take the lease for idle, so the renewal must
+ * first be recorded in a new checkpoint (`renewAfterCheckpoint`).
+ *
  * The other members pass renewals and TTL requests on to the leader, in one of two ways:
  *
  * - A lease query is a direct message. It is fast, but not always available.
@@ -58,14 +62,15 @@ export class Lessor implements StoreObserver {
     this.member = member
     this.ports = ports
 
-    // Serve the lease queries of other members, if the engine has them. `responder` answers at once. `recorder` takes a
-    // renewal that must first be recorded in a checkpoint, and returns false if it does not.
+    // Serve the lease queries of other members, if the engine has them. A query goes to `responder` first, which
+    // answers at once if it can. If it declines, `recorder` gets the query, and returns true if it will answer after a
+    // checkpoint.
     const { leaseQueries } = member.replica
     if (leaseQueries === undefined) return
     leaseQueries.responder = (query) => this.respond(query)
     leaseQueries.recorder = (query, renewed) => {
       if (!query.renews || !this.mayServe(query)) return false
-      return this.renewInLog(query.lease, renewed)
+      return this.renewAfterCheckpoint(query.lease, renewed)
     }
   }
 
@@ -108,7 +113,10 @@ export class Lessor implements StoreObserver {
     return this.hasTakenOver
   }
 
-  /** Until the takeover is applied, an expiration from an earlier leader may still take effect. */
+  /**
+   * Whether this member's takeover is applied, and no later leader's is. Before its takeover, an expiration from an
+   * earlier leader may still take effect.
+   */
   private get hasTakenOver(): boolean {
     const { replica, store } = this.member
     return this.checkpointer !== undefined && replica.status.leading && store.leases.term === this.term
@@ -133,6 +141,7 @@ export class Lessor implements StoreObserver {
         },
       },
     )
+    // Propose an empty checkpoint too, because the older checkpoints are discarded after a term that has none.
     Checkpointer.announce(this.member, term)
   }
 
@@ -220,7 +229,7 @@ export class Lessor implements StoreObserver {
    * Records a renewal in the next checkpoint, and then calls `renewed` with the TTL, if the renewal still holds.
    * Returns false if this member cannot renew the lease.
    */
-  private renewInLog(id: bigint, renewed: (seconds: number) => void): boolean {
+  private renewAfterCheckpoint(id: bigint, renewed: (seconds: number) => void): boolean {
     if (this.restartCountdown(id) === undefined) return false
 
     this.checkpointer?.recordRenewal(id, () => {
@@ -230,7 +239,10 @@ export class Lessor implements StoreObserver {
     return true
   }
 
-  /** Like `renew`, for a client of this member. The lessor for Byzantine mode overrides it, to always use the log. */
+  /**
+   * Like `renew`, for a client that is connected to this member. It is a separate method so that the lessor for
+   * Byzantine mode can override it, and always use the log.
+   */
   renewHere(id: bigint): number | undefined {
     return this.renew(id)
   }
@@ -272,25 +284,26 @@ export class Lessor implements StoreObserver {
     const { replica, store } = this.member
     if (store.users.enabled) return false
 
-    // Responses arrive only after this function has returned, so `sent` is final by then. If only some of the queries
-    // could be sent, fewer leases are renewed than were asked for, and `done` gets undefined.
+    // `done` is called when every query that was sent has its response. No response arrives before this function has
+    // returned, so `sentCount` is final by then. `done` gets the TTLs only if all leases were renewed, which is not the
+    // case if a query was declined or could not be sent.
     const ttls: number[] = []
-    let sent = 0
-    let responses = 0
-    let renewed = 0
+    let sentCount = 0
+    let responseCount = 0
+    let renewedCount = 0
     for (const [index, lease] of ids.entries()) {
       const responded = (seconds: number | undefined): void => {
         ttls[index] = seconds ?? lostLease
-        if (seconds !== undefined) renewed++
-        responses++
-        if (responses === sent) done(renewed === ids.length ? ttls : undefined)
+        if (seconds !== undefined) renewedCount++
+        responseCount++
+        if (responseCount === sentCount) done(renewedCount === ids.length ? ttls : undefined)
       }
 
       const isSent = replica.leaseQueries?.send({ lease, renews: true, followsRead: false }, responded) === true
       if (!isSent) break
-      sent++
+      sentCount++
     }
-    return sent > 0
+    return sentCount > 0
   }
 
   /**
@@ -340,7 +353,7 @@ export class Lessor implements StoreObserver {
 
     // If this member is the leader, it records the renewal in a checkpoint and responds to itself.
     const mayRenewHere = type === 'leaseRenew' && this.member.store.hasRule('lease-checkpoints')
-    const isRenewedHere = mayRenewHere && this.renewInLog(id, (seconds) => this.told(question, seconds))
+    const isRenewedHere = mayRenewHere && this.renewAfterCheckpoint(id, (seconds) => this.told(question, seconds))
     if (!isRenewedHere) this.member.submit({ type, id, question }, ignoreOutcome())
 
     return () => {
@@ -359,7 +372,9 @@ export class Lessor implements StoreObserver {
   renewalAsked(id: bigint, question: bigint): void {
     this.respondLater(question, () => {
       const seconds = this.renew(id)
-      if (seconds === undefined) this.renewInLog(id, (recorded) => this.proposeResponse(question, recorded))
+      // Returning undefined proposes no response now. If a checkpoint can record the renewal, the response follows
+      // then.
+      if (seconds === undefined) this.renewAfterCheckpoint(id, (recorded) => this.proposeResponse(question, recorded))
       return seconds
     })
   }

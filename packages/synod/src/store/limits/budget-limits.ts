@@ -32,7 +32,7 @@ export const budgetLimits: Readonly<Record<LimitName, number>> = {
   /** The total size of all keys and values that can be read, including their past revisions. */
   storeBytes: 2048 * mebibyte,
   /**
-   * The length of a key. At startup, each step of sorting handles a fixed number of keys, so long keys make it slow.
+   * The length of a key. A startup sorts the keys in steps of a fixed number of keys, and long keys make a step slow.
    */
   keyBytes: 16 * 1024,
   /** The number of operations in one log entry. An honest member batches at most half as many. */
@@ -60,7 +60,8 @@ type Refusal = StoreError | undefined
 export function limitKeys(store: StoreState, request: RequestOp, limits: BudgetLimits): Refusal {
   if (longestKey(request) > limits.keyBytes) return errors.keyTooLong
 
-  // `spaceOf` is the number of bytes that the request adds. A request that adds none, such as a deletion, must pass.
+  // `spaceOf` is the number of bytes that the request adds. At the limit for leased keys, every request that adds bytes
+  // is refused, whether or not it names a lease. A request that adds none, such as a deletion, must still pass.
   if (store.leases.keyCount >= limits.leasedKeys && spaceOf(request) > 0) return errors.noSpace
 
   // A put with `ignore_value` also copies the key's existing value.

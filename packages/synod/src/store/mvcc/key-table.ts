@@ -16,8 +16,8 @@ const placeShift = 12
 const existsBit = 0x800
 const lengthMask = 0x7ff
 /**
- * A key of more bytes than this is _long_, and is stored as a string outside its record. Its length field holds
- * `lengthMask`, which is itself above this limit, so that one comparison tells both cases apart.
+ * A key of more bytes than this is _long_, and is stored as a string outside its record. Its length field then holds
+ * `lengthMask` (2,047) instead of its real length. So a length field above `inlineMax` always means a long key.
  */
 const inlineMax = 1024
 

@@ -21,7 +21,7 @@ const leavesPerStep = 1024
 class Branch {
   readonly bounds: KeyText[]
   readonly children: Node[]
-  /** The number of existing keys in this subtree. */
+  /** The number of existing (not deleted) keys in this subtree. */
   count: number
 
   constructor(bounds: KeyText[], children: Node[]) {
@@ -249,9 +249,9 @@ export class KeyTree {
     if (skipsDeleted && node.count === 0) return true
 
     if (node instanceof Leaf) {
-      const last = end === undefined ? node.length : node.indexFor(this.table, end)
-      for (let i = node.indexFor(this.table, start); i < last; i++) if (!visit(node.at(i))) return false
-      return last === node.length
+      const endIndex = end === undefined ? node.length : node.indexFor(this.table, end)
+      for (let i = node.indexFor(this.table, start); i < endIndex; i++) if (!visit(node.at(i))) return false
+      return endIndex === node.length
     }
 
     for (let i = childIndexFor(node.bounds, start); i < node.children.length; i++) {

@@ -6,6 +6,12 @@ import type { RevisionLog } from './revisions.ts'
  * Frees the changes in the revision log that a compaction has made obsolete. The `Store` calls `begin` after a
  * compaction, which starts a _pass_ over the pages of the log. It then calls `step` repeatedly, to process a few pages
  * at a time.
+ *
+ * Three revisions, the _bounds_, decide what a pass may free:
+ *
+ * - `compacted` is the revision of the compaction, which decides what is obsolete.
+ * - Changes after `wholeAfter` are kept even if they are obsolete, because a watch may still start there.
+ * - Deletions after `keptFrom` are kept too, because the next incremental snapshot needs them.
  */
 export class Reclaiming {
   private readonly log: RevisionLog
@@ -14,14 +20,13 @@ export class Reclaiming {
   /** The index of the next page to process, or undefined if no pass is in progress. */
   private nextPage: number | undefined
   /**
-   * The revisions that decide what the current pass may free. They must not rise during a pass. A key is removed when
-   * its last change is freed, so no earlier change of that key may be left by then. With rising bounds, the pass could
-   * keep an early change, and then free the last one.
+   * The bounds of the current pass, copied when it began. They must not rise during the pass, or it could keep an early
+   * change of a key and then free the last one. Freeing the last change removes the key, so none may be left by then.
    */
   private bounds: ReclaimBounds = { compacted: 0, wholeAfter: 0, keptFrom: Infinity }
   /** The revision of a compaction that arrived during the current pass. It gets its own pass afterward. */
   private queuedCompaction: number | undefined
-  /** The revision that was last passed to `keepFrom`. Infinity means that no deletions need to be kept. */
+  /** The value of `keptFrom` for the next pass. Infinity means that no deletions need to be kept. */
   keptFrom: number = Infinity
 
   constructor(log: RevisionLog, forget: (key: KeyId, place: Place) => void) {
@@ -45,17 +50,18 @@ export class Reclaiming {
   }
 
   /**
-   * Called when a snapshot is taken at `revision`. The next incremental snapshot must tell which of its keys were
-   * deleted since, so the deletions after `revision` are kept, even if they are obsolete. `compacted` is the store's
+   * Called when a snapshot is taken at `revision`. The next incremental snapshot must list the keys that were deleted
+   * since then, so the deletions after `revision` are kept, even if they are obsolete. `compacted` is the store's
    * compacted revision.
    */
   keepFrom(revision: number, compacted: number): void {
     const previous = this.keptFrom
     this.keptFrom = revision
-    // A pass in progress may only become more careful.
+    // For a pass in progress, the bound may fall, but not rise.
     this.bounds.keptFrom = Math.min(this.bounds.keptFrom, revision)
 
-    // Earlier passes have kept the obsolete deletions after `previous`. If the bound has risen, some can now be freed.
+    // Earlier passes have kept the obsolete deletions between `previous` and `compacted`. If there is such a range, and
+    // the bound has now risen, another pass can free some of them.
     if (previous < revision && previous < compacted) this.begin(compacted)
   }
 

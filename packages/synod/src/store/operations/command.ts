@@ -36,6 +36,7 @@ export class Operations {
   /** How many operations of the batch have been taken. */
   private taken = 0
 
+  /** `foresee` is called with each batch, so that the store can prefetch for it. */
   constructor(command: Uint8Array, foresee?: Prefetch) {
     this.reader = new Reader(command)
     this.commandLength = command.length
@@ -67,8 +68,8 @@ export class Operations {
     this.batch = [this.decodeNext()]
     this.taken = 0
 
-    // A malformed operation also ends the batch. Errors are expensive to create, and `rest` makes its copy decode the
-    // untaken operations again. A batch full of errors could thus be paid for many times.
+    // A malformed operation also ends the batch, because its error is expensive to create. Each call of `rest` causes
+    // the untaken operations to be decoded again, so the errors of a whole batch could otherwise be created many times.
     while (!(this.batch.at(-1) instanceof Malformed) && this.nextEndsBy(limit)) {
       this.batchOffsets.push(this.nextOffset)
       this.batch.push(this.decodeNext())

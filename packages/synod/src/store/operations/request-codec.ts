@@ -22,7 +22,7 @@ import { readId, readKey, readKind, readLeaseId, readNumber, writeId, writeKind,
 export const requestKinds = { put: 1, deleteRange: 2, txn: 3, range: 9 } as const
 
 /** The bits in the flags byte of a put. `lease` says that a lease ID follows. A deletion has only `prevKv`. */
-const writeFlags = { prevKv: 1, ignoreValue: 2, ignoreLease: 4, lease: 8 } as const
+const putFlags = { prevKv: 1, ignoreValue: 2, ignoreLease: 4, lease: 8 } as const
 const rangeFlags = { serializable: 1, keysOnly: 2, countOnly: 4 } as const
 /** The byte that precedes a comparison's operand, and says which field of the key the operand is meant for. */
 const operandTags = { none: 0, version: 1, createRevision: 2, modRevision: 3, value: 4, lease: 5 } as const
@@ -32,10 +32,10 @@ const compareBytesMin = 12
 
 export function writePut(out: Writer, put: PutRequest): void {
   out.u8(
-    (put.prevKv ? writeFlags.prevKv : 0) |
-      (put.ignoreValue ? writeFlags.ignoreValue : 0) |
-      (put.ignoreLease ? writeFlags.ignoreLease : 0) |
-      (put.lease === 0n ? 0 : writeFlags.lease),
+    (put.prevKv ? putFlags.prevKv : 0) |
+      (put.ignoreValue ? putFlags.ignoreValue : 0) |
+      (put.ignoreLease ? putFlags.ignoreLease : 0) |
+      (put.lease === 0n ? 0 : putFlags.lease),
   )
   if (put.lease !== 0n) writeId(out, put.lease)
   out.bytes(put.key)
@@ -43,7 +43,7 @@ export function writePut(out: Writer, put: PutRequest): void {
 }
 
 export function writeDeleteRange(out: Writer, request: DeleteRangeRequest): void {
-  out.u8(request.prevKv ? writeFlags.prevKv : 0)
+  out.u8(request.prevKv ? putFlags.prevKv : 0)
   out.bytes(request.key)
   out.bytes(request.rangeEnd)
 }
@@ -116,25 +116,25 @@ function readFlags(input: Reader, known: number): number {
   return bits
 }
 
-const allPutFlags = writeFlags.prevKv | writeFlags.ignoreValue | writeFlags.ignoreLease | writeFlags.lease
+const allPutFlags = putFlags.prevKv | putFlags.ignoreValue | putFlags.ignoreLease | putFlags.lease
 
 export function readPut(input: Reader): PutRequest {
   const bits = readFlags(input, allPutFlags)
-  const lease = (bits & writeFlags.lease) === 0 ? 0n : readLeaseId(input)
+  const lease = (bits & putFlags.lease) === 0 ? 0n : readLeaseId(input)
   const key = readKey(input)
   const value = input.bytes()
 
-  const ignoreValue = (bits & writeFlags.ignoreValue) !== 0
-  const ignoreLease = (bits & writeFlags.ignoreLease) !== 0
+  const ignoreValue = (bits & putFlags.ignoreValue) !== 0
+  const ignoreLease = (bits & putFlags.ignoreLease) !== 0
   if (ignoreValue && value.length > 0) throw new Malformed('a put has both a value and ignore_value')
   if (ignoreLease && lease !== 0n) throw new Malformed('a put has both a lease and ignore_lease')
 
-  return { type: 'put', key, value, lease, prevKv: (bits & writeFlags.prevKv) !== 0, ignoreValue, ignoreLease }
+  return { type: 'put', key, value, lease, prevKv: (bits & putFlags.prevKv) !== 0, ignoreValue, ignoreLease }
 }
 
 export function readDeleteRange(input: Reader): DeleteRangeRequest {
-  const bits = readFlags(input, writeFlags.prevKv)
-  return { type: 'deleteRange', key: readKey(input), rangeEnd: input.bytes(), prevKv: (bits & writeFlags.prevKv) !== 0 }
+  const bits = readFlags(input, putFlags.prevKv)
+  return { type: 'deleteRange', key: readKey(input), rangeEnd: input.bytes(), prevKv: (bits & putFlags.prevKv) !== 0 }
 }
 
 /** Returns the value if it belongs to the enum `known`, and otherwise throws `Malformed`. `what` names the enum. */

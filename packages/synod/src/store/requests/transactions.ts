@@ -36,8 +36,8 @@ export class Transactions {
   }
 
   /**
-   * Runs the first two phases, which change nothing. `moment` is the state that the transaction sees. This yields
-   * whenever `pace` says that a step is full.
+   * Runs the first two phases, which change nothing. `moment` is the state that the transaction sees, and `moment.end`
+   * is where that state ends in the revision log. `pace` counts the work, and says when to yield to other tasks.
    */
   *choose(txn: TxnRequest, moment: Moment, pace: Pace): Steps<TxnPath | StoreError> {
     const path = yield* choosePath(this.store, txn, moment.end, pace)
@@ -56,7 +56,7 @@ export class Transactions {
     return keysRead > txnKeysMax ? errors.tooManyKeys : path
   }
 
-  /** Runs the third phase for a path that `choose` returned. */
+  /** Runs the third phase for a path that `choose` returned. `taken` has the operations of the chosen branch. */
   *run({ succeeded, taken }: TxnPath, pairBudget: PairBudget): Steps<TxnResult | StoreError> {
     const responses: ResponseOp[] = []
     for (const op of taken) {
@@ -67,8 +67,8 @@ export class Transactions {
       // What remains is the path of a nested transaction.
       else response = yield* this.run(op, pairBudget)
 
-      // After the checks in `choose`, an error means only that this member has no room for the response. The other
-      // members apply the whole transaction, so the remaining operations must still run here.
+      // After the checks in `choose`, an error means only that the response exceeds this member's budget. The other
+      // members apply the whole transaction, so the remaining operations must still run here. The client is told below.
       if (response.type !== 'error') responses.push(response)
     }
 
@@ -84,9 +84,10 @@ export class Transactions {
   }
 
   /**
-   * Reads a range, whose revision the caller has checked. The budget may offer a `reader`, which fetches pairs after
-   * the operation has been applied. A request for an interval then gets an empty result here, which that reader
-   * completes.
+   * Reads a range, whose revision the caller has checked.
+   *
+   * Reading many pairs would delay the operations that follow. So the budget may offer a `reader`, which reads them
+   * afterward. A request for more than a single key then gets an empty result here, which the reader fills in later.
    */
   range(request: RangeRequest, moment: Moment, pairBudget: PairBudget): RangeResult | StoreError {
     const { store } = this

@@ -51,7 +51,7 @@ export const upgradedFormat = 5
 /** The format of all later levels. It adds the level. */
 export const formatWithLevel = 6
 
-/** The kind and the length that precede a part's body. */
+/** The size of the kind and the length that precede a part's body. */
 export const partHeadBytes = 5
 
 /** The kinds of parts, in the order in which they appear. */
@@ -70,8 +70,10 @@ export class StoreSnapshot implements SnapshotSource {
   private readonly checksum: Checksum
   /** The revision of the store's last compaction. */
   private readonly compacted: number
-  /** Revisions after this one are written with all their changes, even those that the compaction has made obsolete. */
-  private readonly wholeAfter: number
+  /**
+   * Up to this revision, the changes that the compaction has made obsolete are left out. Later ones are all written.
+   */
+  private readonly obsoleteOmittedThrough: number
   private readonly isIncrement: boolean
   /** The body of the users part, or undefined if it has been written or there is none. */
   private users: Uint8Array | undefined
@@ -83,9 +85,10 @@ export class StoreSnapshot implements SnapshotSource {
    * copied. Undefined below format 5.
    */
   private readonly renewedBy: readonly (number | undefined)[] | undefined
-  private readonly revisions: LogReader
-  /** The encoded header. */
-  private readonly head: Uint8Array
+  /** Reads the changes in the revision log, one at a time. Each becomes a part of the kind `revision`. */
+  private readonly changes: LogReader
+  private readonly header: Uint8Array
+  /** How many parts of each kind have been written, for the end part. */
   private readonly counts = { alarms: 0, leases: 0, revisions: 0 }
   /**
    * A buffer for the encoded parts, whose bytes are in `out.control`. It starts small, because many stores are tiny,
@@ -99,26 +102,27 @@ export class StoreSnapshot implements SnapshotSource {
   /** The offset in `out` up to which `sum` covers the bytes. */
   private summedUpTo = 0
   /** `next` first returns the header, then encodes parts, and finally drains what is left in `out`. */
-  private state: 'head' | 'parts' | 'draining' | 'done' = 'head'
+  private state: 'header' | 'parts' | 'draining' | 'done' = 'header'
 
   /** This function is created once, so that writing a change allocates no closure. */
-  private readonly writeCurrentChange = (out: Writer): void => writeChange(out, this.revisions)
+  private readonly writeCurrentChange = (out: Writer): void => writeChange(out, this.changes)
 
   /** For an incremental snapshot, `after` is the newest revision in the previous snapshot. */
   constructor(store: Store, after = 0) {
     this.checksum = store.checksum
     this.compacted = store.compacted
-    // If every member has all changes of the compacted revision, the snapshot includes them, so a watch can start
-    // there.
-    this.wholeAfter = store.sharesCompactedRevision ? store.compacted - 1 : store.compacted
+    // A watch may start at the compacted revision, and then needs all its changes, even the obsolete ones. But members
+    // must write equal snapshots, so those are included only if every member still has them
+    // (`sharesCompactedRevision`).
+    this.obsoleteOmittedThrough = store.sharesCompactedRevision ? store.compacted - 1 : store.compacted
     this.isIncrement = after > 0
     this.users = store.users.isUntouched ? undefined : bodyOfUsers(store)
     this.alarms = [...store.alarms.list]
     this.leases = store.leases.read()
     const hasCheckpoints = store.hasRule('lease-checkpoints')
     this.renewedBy = hasCheckpoints ? Array.from(store.leases.values(), (lease) => lease.renewedBy) : undefined
-    this.revisions = store.log.read(store.revision, after)
-    this.head = snapshotHead(store)
+    this.changes = store.log.read(store.revision, after)
+    this.header = encodeHeader(store)
   }
 
   /**
@@ -127,13 +131,16 @@ export class StoreSnapshot implements SnapshotSource {
    * for each piece, which would trigger one full garbage collection after another.
    */
   next(isBorrowed = false): Uint8Array | undefined {
-    if (this.state === 'head') {
+    if (this.state === 'header') {
       this.state = 'parts'
-      this.sum = this.checksum(this.head)
-      return this.head
+      this.sum = this.checksum(this.header)
+      return this.header
     }
 
-    if (this.state === 'parts' && !this.fill()) return new Uint8Array(0)
+    if (this.state === 'parts') {
+      const isPieceReady = this.fill()
+      if (!isPieceReady) return new Uint8Array(0)
+    }
     if (this.state === 'done') return undefined
 
     return isBorrowed ? this.takePiece() : this.takePiece()?.slice()
@@ -141,7 +148,7 @@ export class StoreSnapshot implements SnapshotSource {
 
   close(): void {
     this.state = 'done'
-    this.revisions.close()
+    this.changes.close()
   }
 
   /**
@@ -226,11 +233,11 @@ export class StoreSnapshot implements SnapshotSource {
 
   /** Writes or skips the next change in the log. Returns false if none is left. */
   private writeNextChange(): boolean {
-    const { revisions } = this
-    if (!revisions.next()) return false
+    const { changes } = this
+    if (!changes.next()) return false
 
     // This member may still have obsolete changes that others have freed. Skip them, so that all write the same bytes.
-    if (this.isLeftOut(revisions)) return true
+    if (this.isLeftOut(changes)) return true
 
     this.counts.revisions++
     this.writePart(partKinds.revision, this.writeCurrentChange)
@@ -239,7 +246,7 @@ export class StoreSnapshot implements SnapshotSource {
 
   /** Whether the reader's current change is left out of the snapshot, because compaction has made it obsolete. */
   private isLeftOut({ page, place }: LogReader): boolean {
-    const isReclaimable = page.obsolete(place, this.compacted) && page.modRevision(place) <= this.wholeAfter
+    const isReclaimable = page.obsolete(place, this.compacted) && page.modRevision(place) <= this.obsoleteOmittedThrough
     if (!isReclaimable) return false
 
     // An incremental snapshot needs even an obsolete deletion, because the previous snapshot still has the key.
@@ -308,7 +315,7 @@ export function headBytesOf(format: number): number {
   return format === upgradedFormat ? common + leaseCheckpoints : common
 }
 
-function snapshotHead(store: Store): Uint8Array {
+function encodeHeader(store: Store): Uint8Array {
   const format = formatOf(store)
   const out = new Writer(headBytesOf(format))
   for (const character of snapshotMagic) out.u8(character.charCodeAt(0))
