@@ -5,26 +5,33 @@ import type { Scheduler } from '../recording/scheduler.ts'
 import { inSlices } from '../session/slices.ts'
 import { Words } from './words.tsx'
 
-const lookingAhead = [phrase`The scheduler is looking ahead…`]
-/** The previous step's text may stay for this many milliseconds, so that quick steps do not flicker. */
+const searchingText = [phrase`The scheduler is looking ahead…`]
+/**
+ * After a step, the previous explanation stays for up to this many milliseconds, so that quick steps do not flicker.
+ */
 const oldTextMaxMs = 150
 
-/** In free play on the FLP run: explains which event the adversarial scheduler chooses at this step, and why. */
+/**
+ * A panel for the run that demonstrates the FLP impossibility result. In that run, a hostile scheduler orders the
+ * events so that the members never decide. The panel explains which event the scheduler chooses at `step`, and why.
+ */
 export function Adversary({ scheduler, step }: { readonly scheduler: Scheduler; readonly step: number }): JSX.Element {
-  const [explanation, setExplanation] = useState<readonly Phrase[]>(lookingAhead)
+  const [explanation, setExplanation] = useState<readonly Phrase[]>(searchingText)
 
   useEffect(() => {
-    let isWanted = true
-    const timer = setTimeout(() => setExplanation(lookingAhead), oldTextMaxMs)
-    // The search runs in short slices, and gives undefined if the student has moved to another step meanwhile.
-    void inSlices(scheduler.explain(step), () => isWanted).then((words) => {
-      clearTimeout(timer)
-      return words !== undefined && setExplanation(words)
+    let isStillAtStep = true
+    const slowSearchTimer = setTimeout(() => setExplanation(searchingText), oldTextMaxMs)
+
+    // Finding the explanation takes a search. It runs in short slices, so that the page stays responsive. If the
+    // student moves to another step meanwhile, the search stops and its result is undefined.
+    void inSlices(scheduler.explain(step), () => isStillAtStep).then((result) => {
+      clearTimeout(slowSearchTimer)
+      return result !== undefined && setExplanation(result)
     })
 
     return () => {
-      isWanted = false
-      clearTimeout(timer)
+      isStillAtStep = false
+      clearTimeout(slowSearchTimer)
     }
   }, [scheduler, step])
 

@@ -5,69 +5,35 @@ import type { Seek } from '../session/slices.ts'
 import type { Change, FreePlayProps } from './change.ts'
 import { FrontPage } from './front-page.tsx'
 import { Help } from './help.tsx'
-import { onKey } from './keys.ts'
+import { listenForShortcuts } from './keys.ts'
 import { LessonPage } from './lesson-page.tsx'
 import { momentText } from './moment-text.ts'
 import { TopBar } from './top-bar.tsx'
 
 /** With reduced motion, a playing run jumps from one moment to the next at this interval, in milliseconds. */
-const momentTime = 900
+const jumpIntervalMs = 900
 /** One frame advances by at most this many milliseconds, so that a tab that was in the background does not jump. */
-const frameTimeMax = 50
-
-/** Returns a function that redraws the page. While something moves, the page is also redrawn on every frame. */
-function useFrames(session: Session): () => void {
-  const [, setFrameCount] = useState(0)
-  const redraw = (): void => setFrameCount((frames) => frames + 1)
-
-  useEffect(() => {
-    const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
-    let frame = requestAnimationFrame(tick)
-    let last = performance.now()
-
-    function tick(now: number): void {
-      frame = requestAnimationFrame(tick)
-      const { reading, player, seek } = session
-      const passed = now - last
-
-      // While a run is being simulated, only the progress bar moves.
-      if (seek !== undefined) {
-        redraw()
-        return
-      }
-
-      const awaitsNextJump = player?.isPlaying === true && reducedMotion.matches && passed < momentTime / player.speed
-      if (awaitsNextJump) return
-
-      last = now
-      // Advance a lesson's animation, or else a run that is playing. If neither moves, nothing is redrawn.
-      if (reading?.isMoving === true) reading.tick(Math.min(frameTimeMax, passed))
-      else if (player?.isPlaying !== true) return
-      else if (reducedMotion.matches) void player.skip().then(redraw)
-      else player.tick(Math.min(frameTimeMax, passed))
-      redraw()
-    }
-
-    return () => cancelAnimationFrame(frame)
-  }, [session])
-
-  return redraw
-}
+const frameMaxMs = 50
 
 /**
- * The playground's root component. It shows a lesson, free play or the front page, as the session says. `isStarting` is
- * true while the first URL is being opened, so that the front page does not flash by.
+ * The playground's root component. The session holds all state: `reading` is set while a lesson is open, and `player`
+ * during free play. With neither, the front page is shown. `isStarting` is true while the first URL is being opened, so
+ * that the front page does not flash by.
  */
 export function App({ session, isStarting }: { readonly session: Session; readonly isStarting: boolean }): JSX.Element {
-  const redraw = useFrames(session)
+  const redraw = useRedraw()
+  useAnimation(session, redraw)
   const { reading, player } = session
+
+  // The session is a plain mutable object, which Preact does not observe. Components therefore modify it through
+  // `change`, which redraws the page afterwards.
   const change: Change = (act) => {
     const done = act()
     redraw()
     if (done instanceof Promise) void done.then(redraw)
   }
 
-  useLayoutEffect(() => onKey(session, change), [session])
+  useLayoutEffect(() => listenForShortcuts(session, change), [session])
 
   return (
     <>
@@ -81,10 +47,59 @@ export function App({ session, isStarting }: { readonly session: Session; readon
   )
 }
 
-/** Loads the panels and the timeline of free play, which a lesson does not need. */
+/** Returns a function that renders the calling component again, by changing a counter that nothing reads. */
+function useRedraw(): () => void {
+  const [, setRedrawCount] = useState(0)
+  return () => setRedrawCount((count) => count + 1)
+}
+
+/** On every frame, advances the lesson's animation or the playing run. If nothing moves, nothing is redrawn. */
+function useAnimation(session: Session, redraw: () => void): void {
+  useEffect(() => {
+    const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)')
+    let nextFrame = requestAnimationFrame(onFrame)
+    let lastAdvance = performance.now()
+
+    function onFrame(now: number): void {
+      nextFrame = requestAnimationFrame(onFrame)
+      const { player, seek } = session
+      const elapsed = now - lastAdvance
+
+      // `seek` is set while the simulator computes the run up to a requested moment. Only the progress bar moves then.
+      if (seek !== undefined) {
+        redraw()
+        return
+      }
+
+      const isBetweenJumps =
+        player?.isPlaying === true && reducedMotion.matches && elapsed < jumpIntervalMs / player.speed
+      if (isBetweenJumps) return
+
+      lastAdvance = now
+      advance(Math.min(frameMaxMs, elapsed))
+    }
+
+    function advance(milliseconds: number): void {
+      const { reading, player } = session
+      if (reading?.isMoving === true) {
+        reading.tick(milliseconds)
+        redraw()
+      } else if (player?.isPlaying === true) {
+        if (reducedMotion.matches) void player.skip().then(redraw)
+        else player.tick(milliseconds)
+        redraw()
+      }
+    }
+
+    return () => cancelAnimationFrame(nextFrame)
+  }, [session])
+}
+
+/** Shows free play once its code has been downloaded. A lesson does not need that code, so it is loaded on demand. */
 function LazyFreePlay(props: FreePlayProps): JSX.Element | undefined {
   const { session, change } = props
   const [loaded, setLoaded] = useState<{ readonly FreePlay: (given: FreePlayProps) => JSX.Element }>()
+
   useLayoutEffect(() => {
     import('./free-play.tsx').then(setLoaded, (error: unknown) =>
       change(() => void (session.notice = messageOf(error))),
@@ -92,6 +107,7 @@ function LazyFreePlay(props: FreePlayProps): JSX.Element | undefined {
   }, [session])
 
   if (loaded !== undefined) return <loaded.FreePlay {...props} />
+  // A failed download has set the notice, which the top bar displays.
   return session.notice === '' ? <Loading /> : undefined
 }
 
@@ -103,7 +119,10 @@ function Loading(): JSX.Element {
   )
 }
 
-/** Shows the progress of a simulation. The style sheet delays it, so that short ones show nothing. */
+/**
+ * Shows how far the simulator has come on its way from the time `from` to the time `to`. The style sheet delays the
+ * bar, so that a short simulation shows nothing.
+ */
 function Progress({ seek }: { readonly seek: Seek | undefined }): JSX.Element | null {
   if (seek === undefined) return null
   const { record, from, to } = seek

@@ -7,7 +7,9 @@ import { rules } from '../session/rules.ts'
 import { Words } from './words.tsx'
 
 interface BannersProps {
+  /** The recorded run. */
   readonly record: Recorded
+  /** The moment that is shown. */
   readonly at: number
   /**
    * The rules that were already off when the run was opened. If such a rule only extends the basic protocol, as
@@ -17,24 +19,29 @@ interface BannersProps {
 }
 
 /**
- * The banners above a picture: the protocol rules that are switched off, a violated invariant, and the latest damage
- * (its concrete result, such as a lost write). Several rules are collapsed, to leave space for the picture.
+ * The banners above the picture of a run. A student can switch off rules of the protocol to see what goes wrong. The
+ * banners name those rules, the invariant that is violated as a result, and the latest damage, such as a lost write.
+ * Several rules are collapsed into one line, to leave space for the picture.
  */
 export function Banners({ record, at, omitted }: BannersProps): JSX.Element {
+  // `plan` has the run's settings, and `story` its notable events in order.
   const { plan, violation, story } = record
-  const off = [...rules].filter(
-    ([name, { extension }]) => rulesOff(plan).includes(name) && (extension === undefined || !omitted.includes(name)),
-  )
-  const ruleBanners = off.map(([, rule]) => <RuleOff {...rule} />)
+
+  const ruleBanners = [...rules]
+    .filter(([name, { extension }]) => {
+      const isNormallyOff = extension !== undefined && omitted.includes(name)
+      return rulesOff(plan).includes(name) && !isNormallyOff
+    })
+    .map(([, rule]) => <RuleOff {...rule} />)
 
   const damage = story.findLast((event) => event.isDamage === true && event.at <= at)
   const isViolated = violation !== undefined && at >= violation.at
 
   return (
     <div class="banners" role="status">
-      {off.length > 1 ? (
+      {ruleBanners.length > 1 ? (
         <details>
-          <summary>{off.length} rules are off</summary>
+          <summary>{ruleBanners.length} rules are off</summary>
           {ruleBanners}
         </details>
       ) : (
@@ -58,11 +65,12 @@ export function Banners({ record, at, omitted }: BannersProps): JSX.Element {
   )
 }
 
-/**
- * Names a rule that is off, and shows the change in its line of source code as a diff. `on` is the original expression,
- * `off` replaces it, and `before` and `after` are the rest of the line.
- */
-function RuleOff({ text, line: { module, number, before, on, off, after } }: ShownRule): JSX.Element {
+/** Names a rule that is off. Switching a rule off changes one line of source code, which is shown as a diff. */
+function RuleOff({ text, line }: ShownRule): JSX.Element {
+  // `before` and `after` are the unchanged ends of the line.
+  const { module, number, before, on: original, off: replacement, after } = line
+  const onlyAppends = replacement.startsWith(original)
+
   return (
     <p class="rule-off">
       <b>Rule off:</b> “{text}”{' '}
@@ -71,14 +79,14 @@ function RuleOff({ text, line: { module, number, before, on, off, after } }: Sho
       </a>
       <code>
         <span>{before}</span>
-        {off.startsWith(on) ? (
+        {onlyAppends ? (
           <>
-            {on}
-            <ins>{off.slice(on.length)}</ins>
+            {original}
+            <ins>{replacement.slice(original.length)}</ins>
           </>
         ) : (
           <>
-            <del>{on}</del> <ins>{off}</ins>
+            <del>{original}</del> <ins>{replacement}</ins>
           </>
         )}
         <span>{after}</span>

@@ -9,12 +9,14 @@ import { momentText } from './moment-text.ts'
 import { Prose } from './words.tsx'
 
 /**
- * The challenge that ends a lesson: the task, and its explanation once the student has solved it or asked for the
- * solution. `change` runs an action and redraws the page.
+ * The challenge that ends a lesson. The student tries to reach a goal in free play by making moves, such as crashing a
+ * member. The panel shows the task, and adds the explanation once the student has solved it or pressed "Show me".
  */
 export function ChallengePanel(props: FreePlayProps & { readonly challenge: Challenge }): JSX.Element {
+  // `change` runs an action and redraws the page.
   const { session, change, challenge } = props
-  const { isSolved, moves } = session
+  const { isSolved, moves: moveCount } = session
+  // `origin` says where the run comes from. It has a `solution` only after "Show me".
   const { lesson = '', solution } = session.origin
   const isExplained = isSolved || solution !== undefined
   const next = lessonAfter(lesson)
@@ -25,7 +27,7 @@ export function ChallengePanel(props: FreePlayProps & { readonly challenge: Chal
 
   const panel = useRef<HTMLElement>(null)
   const restart = (withSolution: boolean) => (): void => {
-    // The button that has the focus is about to disappear.
+    // The pressed button is about to disappear. Move the keyboard focus to the panel, so that the focus is not lost.
     panel.current?.focus({ preventScroll: true })
     change(() => session.restartChallenge(withSolution))
   }
@@ -44,7 +46,7 @@ export function ChallengePanel(props: FreePlayProps & { readonly challenge: Chal
       </div>
       {solution !== undefined && <Solution {...props} />}
       <div class="buttons">
-        {(moves > 0 || solution !== undefined) && (
+        {(moveCount > 0 || solution !== undefined) && (
           <button type="button" class="button" onClick={restart(/* withSolution */ false)}>
             Start over
           </button>
@@ -63,10 +65,12 @@ export function ChallengePanel(props: FreePlayProps & { readonly challenge: Chal
   )
 }
 
-/** The solution's moves and its result. Each links to its moment. */
+/** Lists the solution's moves, and then its result. A click on a line goes to that moment of the run. */
 function Solution({ session, player, change }: FreePlayProps): JSX.Element {
+  // `goalTime` is when the run reaches the challenge's goal. If that is unknown, use the end of the recorded run.
   const { record, goalTime = record.now } = player
   const lines = [...(session.origin.solution ?? []), { at: goalTime, text: 'See the result' }]
+
   const goTo = (at: number): void =>
     change(() => {
       player.isPlaying = false

@@ -1,20 +1,23 @@
 // Remembers in the browser's local storage which lessons the student has finished.
 
-const key = 'synod-finished-lessons'
+/** The stored value is a list of lesson names, separated by spaces. */
+const storageKey = 'synod-finished-lessons'
 
-/** Holds the progress of this visit if the browser denies storage. */
+/** The finished lessons that are known so far. If the browser denies storage, they last until the page is closed. */
 const finished = new Set<string>()
 
+/** The lessons that were finished during this visit, together with the stored ones. */
 export function finishedLessons(): ReadonlySet<string> {
   ifStorageAllowed(() => {
-    for (const name of localStorage.getItem(key)?.split(' ') ?? []) finished.add(name)
+    const storedNames = localStorage.getItem(storageKey)?.split(' ') ?? []
+    for (const name of storedNames) finished.add(name)
   })
   return finished
 }
 
 export function markFinished(name: string): void {
   finished.add(name)
-  ifStorageAllowed(() => localStorage.setItem(key, [...finishedLessons()].join(' ')))
+  ifStorageAllowed(() => localStorage.setItem(storageKey, [...finishedLessons()].join(' ')))
 }
 
 /** Ignores the `DOMException` that the browser throws if storage is blocked or full. */

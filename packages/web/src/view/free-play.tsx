@@ -15,8 +15,10 @@ import { TimeBar, type TimeActions } from './time-bar.tsx'
 import { Words } from './words.tsx'
 
 /**
- * The page for a run that the student can play, rewind, inspect and change. `player` holds the run (`record`) and the
- * moment that is shown (`at`). `change` runs an action and redraws the page.
+ * The page for a simulated run that the student can play, rewind, inspect and change.
+ *
+ * All panels get the same three props. `player` holds the recorded run (`record`) and the moment that is shown (`at`).
+ * `session` holds the rest of the page's state. `change` runs an action that modifies either, and redraws the page.
  */
 export function FreePlay(props: FreePlayProps): JSX.Element {
   const { session, player, change } = props
@@ -33,14 +35,16 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
     play: (isPlaying) => change(() => void (player.isPlaying = isPlaying)),
     setSpeed: (speed) => change(() => void (player.speed = speed)),
   }
-  const select = (id: string): void => change(() => void (session.selected = id))
-  const open = (message: Message): void =>
+  const selectMember = (id: string): void => change(() => void (session.selected = id))
+  const openMessage = (message: Message): void =>
     change(() => {
       player.isPlaying = false
       session.opened = message
     })
 
-  const { opened, origin } = session
+  // `origin` says where the run comes from, for example from a lesson's challenge.
+  const { opened: openedMessage, origin } = session
+
   return (
     <>
       <main class="free">
@@ -56,6 +60,7 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
           </div>
         </div>
         <div class="shown">
+          {/* A lesson uses `since` to show only what is new in a step. Free play has no steps, so it passes 0. */}
           <Stage
             picture={picture}
             record={record}
@@ -63,14 +68,14 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
             since={0}
             scene={origin.challenge}
             focus={[`member ${session.selected}`]}
-            select={select}
-            selectMessage={open}
-            selectedMessage={opened}
+            select={selectMember}
+            selectMessage={openMessage}
+            selectedMessage={openedMessage}
             omitted={origin.omitted}
           />
           <div class="history">
             <Lanes
-              selectMessage={open}
+              selectMessage={openMessage}
               player={player}
               goTo={actions.goTo}
               zoom={(steps) => change(() => player.zoomBy(steps))}
@@ -78,21 +83,30 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
             <Story record={record} at={at} goTo={actions.goTo} />
           </div>
         </div>
-        {opened !== undefined && <MessageInspector {...props} message={opened} />}
+        {openedMessage !== undefined && <MessageInspector {...props} message={openedMessage} />}
       </main>
       <TimeBar player={player} actions={actions} />
     </>
   )
 }
 
-/** The latest key event with its explanation, and below it whether the cluster can still make progress. */
+/**
+ * The latest key event, such as an election, with its explanation. Notes follow below it (CSS class `strength`): a
+ * mistake in the student's code, a membership change in progress, and whether the cluster can still make progress.
+ */
 function Headline({ player: { record, at }, goTo }: FreePlayProps & Pick<TimeActions, 'goTo'>): JSX.Element {
+  // Before the first key event, show the protocol's opening text. The lens is the playground's view of a protocol.
   const event = headlineAt(record, at)
   const { phrase, why } = event ?? record.lens.beginning
-  const isViolated = at >= (record.violation?.at ?? Infinity)
-  // A replay file from `synod exercise` marks the step at which the student's code broke a rule.
+
+  // A replay file from `synod exercise` marks the step at which the student's code broke a rule. Once the headline has
+  // moved on from that step, a note leads back to it.
   const mistake = record.story.find((each) => each.isMistake === true && each.at < at && each !== event)
+
+  // Once an invariant is violated, a note about the violation replaces the notes about the cluster.
+  const isViolated = at >= (record.violation?.at ?? Infinity)
   const quorumStatus = isViolated ? undefined : quorumStatusAt(record, at)
+  const lacksQuorum = quorumStatus !== undefined && quorumStatus.together < quorumStatus.needed
 
   return (
     <div>
@@ -130,9 +144,7 @@ function Headline({ player: { record, at }, goTo }: FreePlayProps & Pick<TimeAct
         </p>
       )}
       {quorumStatus !== undefined && (
-        <p class={quorumStatus.together < quorumStatus.needed ? 'strength stopped' : 'strength'}>
-          {quorumStatusText(quorumStatus)}
-        </p>
+        <p class={lacksQuorum ? 'strength stopped' : 'strength'}>{quorumStatusText(quorumStatus)}</p>
       )}
     </div>
   )
@@ -140,7 +152,8 @@ function Headline({ player: { record, at }, goTo }: FreePlayProps & Pick<TimeAct
 
 /** A checkbox for each rule of the protocol that the student can switch off. */
 function Rules({ session, player, change }: FreePlayProps): JSX.Element | null {
-  // The basic protocol's rules come first, and then those of each extension.
+  // `rules` has the rules of all protocols. Keep those that apply to this run's settings (its plan). A basic rule has
+  // no `extension` and sorts first. The rules of each extension, such as Pre-Vote, follow together.
   const planRules = [...rules]
     .filter(([, rule]) => hasRule(player.plan, rule))
     .toSorted(([, a], [, b]) => (a.extension ?? '').localeCompare(b.extension ?? ''))
@@ -151,6 +164,7 @@ function Rules({ session, player, change }: FreePlayProps): JSX.Element | null {
       <h2>Rules (switch one off to replay without it)</h2>
       {planRules.map(([name, { text, extension }]) => {
         const edit = toggleRule(player, name)
+        // The current challenge may forbid the switch. The objection says why.
         const objection = session.objectionTo(edit)
         return (
           <label title={objection}>

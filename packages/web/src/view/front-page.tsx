@@ -3,12 +3,15 @@ import { chapters, lessons } from '../session/course.ts'
 import { lessonLink, scenarioLink } from '../session/link.ts'
 import { finishedLessons } from './finished.ts'
 
+/** Free play starts in a Raft cluster at this time in milliseconds, when the cluster has elected its first leader. */
+const freePlayStart = 800
+
 /** The course's table of contents, with the student's progress. */
 export function FrontPage(): JSX.Element {
   const finished = finishedLessons()
-  const done = lessons.filter(({ name }) => finished.has(name)).length
+  const finishedCount = lessons.filter(({ name }) => finished.has(name)).length
   const next = lessons.find(({ name }) => !finished.has(name))
-  const shownChapters = Object.entries(chapters).filter(([id]) => lessons.some(({ chapter }) => chapter === id))
+  const chaptersWithLessons = Object.entries(chapters).filter(([id]) => lessons.some(({ chapter }) => chapter === id))
 
   return (
     <main class="course">
@@ -21,19 +24,18 @@ export function FrontPage(): JSX.Element {
         <p class="buttons">
           {next !== undefined && (
             <a class="button primary" href={lessonLink(next.name)}>
-              {done === 0 ? 'Start the course' : `Continue: ${next.title}`}
+              {finishedCount === 0 ? 'Start the course' : `Continue: ${next.title}`}
             </a>
           )}
-          {/* Free play starts in a Raft cluster at 800 ms, when it has elected its first leader. */}
-          <a class="button" href={scenarioLink('a-leader-is-lost', 800)}>
+          <a class="button" href={scenarioLink('a-leader-is-lost', freePlayStart)}>
             Free play
           </a>
           <span>
-            {done} of {lessons.length} lessons finished
+            {finishedCount} of {lessons.length} lessons finished
           </span>
         </p>
       </div>
-      {shownChapters.map(([id, { title, about }], i) => (
+      {chaptersWithLessons.map(([id, { title, about }], i) => (
         <section>
           <div>
             <h2>

@@ -1,7 +1,8 @@
 import type { JSX } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 
-const keys: readonly (readonly [keys: string, does: string])[] = [
+/** The keys of a shortcut are separated by spaces. Each is drawn as a key cap, except for the word "to" in a range. */
+const shortcuts: readonly (readonly [keys: string, effect: string])[] = [
   ['Space', 'play or pause'],
   ['← →', 'step back or forward'],
   ['Shift ← →', 'jump to the previous or next key event'],
@@ -17,13 +18,14 @@ const keys: readonly (readonly [keys: string, does: string])[] = [
 export function Help({ close }: { readonly close: () => void }): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => dialog.current?.showModal(), [])
+
   return (
     <dialog ref={dialog} onClose={close} aria-label="Keys">
       <dl>
-        {keys.map(([names, does]) => (
+        {shortcuts.map(([keys, effect]) => (
           <div>
-            <dt>{names.split(' ').map((name) => (name === 'to' ? ' to ' : <kbd>{name}</kbd>))}</dt>
-            <dd>{does}</dd>
+            <dt>{keys.split(' ').map((key) => (key === 'to' ? ' to ' : <kbd>{key}</kbd>))}</dt>
+            <dd>{effect}</dd>
           </div>
         ))}
       </dl>

@@ -1,8 +1,10 @@
-/** The CSS variables that color proposed values. `broken` is the red that also marks failures. */
+// The playground draws each value that a member proposes in a color of its own, so that the student can follow it.
+
+/** The style sheet's color variables for values. `broken` is the red that also marks failures. */
 export const hueNames = ['broken', 'hue-1', 'hue-2', 'hue-3', 'hue-4', 'hue-5', 'hue-6'] as const
 type HueName = (typeof hueNames)[number]
 
-/** The values that lessons propose are the names of colors, or bits. All other values share `hue-4`. */
+/** In the lessons, members propose either the name of a color or a bit. */
 const hues: ReadonlyMap<string, HueName> = new Map([
   ['red', 'broken'],
   ['blue', 'hue-1'],
@@ -17,6 +19,7 @@ export function hueOf(value: string): string {
   return `var(--${hueNameOf(value)})`
 }
 
+/** The name of a value's color variable. All values that `hues` does not list share one color. */
 export function hueNameOf(value: string): HueName {
   return hues.get(value) ?? 'hue-4'
 }

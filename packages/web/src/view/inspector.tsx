@@ -1,6 +1,7 @@
 // The panels of free play that show a member's state and the messages in flight, with the buttons that act on them.
-// `record` is the run, `at` is the moment that is shown, and a look is a member's visible state. `change` runs an
-// action and redraws the page.
+//
+// All panels get the same three props. `player` holds the recorded run (`record`) and the moment that is shown (`at`).
+// `session` holds the selected member and the opened message. `change` runs an action and redraws the page.
 
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
@@ -13,11 +14,14 @@ import { EditButton } from './edit-button.tsx'
 import { momentText } from './moment-text.ts'
 import { statusText } from './status-text.ts'
 
-/** Selects a member, and offers the actions on it. */
+/** The buttons that select a member, and the moves that the student can make on that member, such as crashing it. */
 export function MemberActions(props: FreePlayProps): JSX.Element {
   const { session, player, change } = props
   const { record } = player
   const id = session.selected
+  // No moves are offered while a challenge's solution is being shown.
+  const allowsMoves = isEditable(record) && session.origin.solution === undefined
+
   return (
     <section class="inspector actions">
       <div class="buttons members" role="group" aria-label="Member to inspect">
@@ -32,9 +36,10 @@ export function MemberActions(props: FreePlayProps): JSX.Element {
           </button>
         ))}
       </div>
-      {record.plan !== undefined && session.origin.solution === undefined && (
+      {allowsMoves && (
         <div class="buttons">
           {actions.map((action) => {
+            // The edit is undefined if the action is not available for this member.
             const edit = memberEdit(player, action, id)
             return (
               edit && <EditButton {...props} key={action.name} edit={edit} label={edit.label} shortcut={action.key} />
@@ -54,29 +59,45 @@ export function MemberActions(props: FreePlayProps): JSX.Element {
   )
 }
 
-/** The selected member's state. */
+/** A move changes the run's plan, which is then simulated again. Some runs, such as a model checker's, have no plan. */
+function isEditable(record: Recorded): boolean {
+  return record.plan !== undefined
+}
+
+/** The selected member's state. If the member is down, this is its last state before it went down. */
 export function MemberInspector({ session: { selected: id }, player: { record, at } }: FreePlayProps): JSX.Element {
+  // A look is a member's visible state.
   const look = lastLookAt(record, id, at)
+  const heading = [`Member ${id}`, statusText(record, id, at)].filter((part) => part !== '').join(': ')
+
   return (
     <section class="inspector">
-      <h2>{[`Member ${id}`, statusText(record, id, at)].filter((part) => part !== '').join(': ')}</h2>
-      {look !== undefined && <FieldList fields={look.fields ?? cellFields(record, look)} />}
+      <h2>{heading}</h2>
+      {look !== undefined && <FieldList fields={look.fields ?? fieldsFromCells(record, look)} />}
     </section>
   )
 }
 
-/** For a look without named `fields`: its row of the protocol's table, with the columns' names or numbers. */
-function cellFields({ lens: { table }, members }: Recorded, { cells, firstCell }: Look): Fields {
-  const names = table.columns === 'members' ? members : table.columns
-  return Object.fromEntries(
-    cells.flatMap((cell, i) => (cell === undefined ? [] : [[names?.[i] ?? firstCell + i + 1, cell.text]])),
-  )
+/**
+ * Some protocols give a look no named fields, but only a row of table cells, such as the entries of a log. This turns
+ * each cell that is not empty into a field, which is named after the cell's column.
+ */
+function fieldsFromCells(record: Recorded, { cells, firstCell }: Look): Fields {
+  const { columns } = record.lens.table
+  const columnNames = columns === 'members' ? record.members : columns
+
+  const entries = cells.flatMap((cell, i) => {
+    // Columns without names are numbered from 1. The row begins at the column `firstCell`, which counts from 0.
+    const columnNumber = firstCell + i + 1
+    return cell === undefined ? [] : [[columnNames?.[i] ?? columnNumber, cell.text] as const]
+  })
+  return Object.fromEntries(entries)
 }
 
-/** A longer list of messages is grouped by their text. */
-const listedMax = 8
+/** With more messages than this, those that have the same text are collapsed into a group. */
+const ungroupedMax = 8
 
-/** The messages in flight. They change too fast to read while the run plays. */
+/** Lists the messages in flight. While the run plays, they change too fast to read, so the list is empty. */
 export function MessageList({ session, player, change }: FreePlayProps): JSX.Element {
   const { record, at, isPlaying } = player
   const messages = isPlaying ? [] : inFlight(record, at).filter(isWorthShowing)
@@ -96,6 +117,7 @@ export function MessageList({ session, player, change }: FreePlayProps): JSX.Ele
   const renderGroup = (text: string): JSX.Element | JSX.Element[] => {
     const items = messages.filter((message) => textOf(message) === text).map(renderMessage)
     if (items.length === 1) return items
+
     return (
       <details key={text}>
         <summary>
@@ -106,11 +128,12 @@ export function MessageList({ session, player, change }: FreePlayProps): JSX.Ele
     )
   }
 
+  const distinctTexts = [...new Set(messages.map(textOf))]
   return (
     <section class="inspector">
       <h2>Messages in flight</h2>
       {messages.length === 0 && <p>{isPlaying ? 'Pause to inspect them.' : 'None at this moment.'}</p>}
-      {messages.length > listedMax ? [...new Set(messages.map(textOf))].map(renderGroup) : messages.map(renderMessage)}
+      {messages.length > ungroupedMax ? distinctTexts.map(renderGroup) : messages.map(renderMessage)}
     </section>
   )
 }
@@ -127,9 +150,11 @@ function titleOf(message: Message): string {
 export function MessageInspector(props: FreePlayProps & { readonly message: Message }): JSX.Element {
   const { session, player, change, message } = props
   const { record, at } = player
-  const { from, to, number, sent, arrives, fields = {} } = message
+  const { from, to, number, sent, fields = {} } = message
 
-  // The panel takes the focus when it opens, and gives it back when it closes.
+  // The panel takes the keyboard focus when it opens, and gives it back when it closes. After each move, the run is
+  // simulated again, which creates a new object for the same message. That must not move the focus, so the effect
+  // depends on the fields that identify the message, and not on the object.
   const panel = useRef<HTMLElement>(null)
   useEffect(() => {
     const opener = document.activeElement
@@ -137,41 +162,51 @@ export function MessageInspector(props: FreePlayProps & { readonly message: Mess
     return () => {
       if (opener instanceof HTMLElement) opener.focus({ preventScroll: true })
     }
-    // A replay records the same message anew, which must not move the focus.
   }, [from, to, number, sent])
-
-  let fate = 'lost'
-  if (arrives !== undefined) {
-    // A message whose receiver went down was due at that time, but never arrived.
-    const isPending = arrives > at || message.isMissed
-    fate = `${isPending ? 'due' : 'arrived'} at ${momentText(record, arrives)}`
-  }
 
   return (
     <section ref={panel} class="opened-message" aria-label="Message" tabIndex={-1}>
       <h2>{titleOf(message)}</h2>
       <p role="status">
-        Sent at {momentText(record, sent)}, {fate}
+        Sent at {momentText(record, sent)}, {fateText(record, message, at)}
       </p>
       <FieldList fields={fields} />
       <div class="buttons">
-        {record.plan !== undefined &&
-          arrives !== undefined &&
-          (sent <= at && at < arrives ? (
-            <>
-              <EditButton {...props} edit={drop(player, message)} label="Drop" />
-              <EditButton {...props} edit={delay(player, message)} label="Delay" />
-            </>
-          ) : (
-            <button type="button" class="button" onClick={() => change(() => player.goTo((sent + arrives) / 2))}>
-              Show it in flight
-            </button>
-          ))}
+        {isEditable(record) && <MessageActions {...props} />}
         <button type="button" class="button" onClick={() => change(() => void (session.opened = undefined))}>
           Close
         </button>
       </div>
     </section>
+  )
+}
+
+/** Says what has become of a message by the moment `at`. */
+function fateText(record: Recorded, { arrives, isMissed }: Message, at: number): string {
+  if (arrives === undefined) return 'lost'
+
+  // A missed message found its receiver down. It was due at that time, but never arrived.
+  const hasArrived = arrives <= at && !isMissed
+  return `${hasArrived ? 'arrived' : 'due'} at ${momentText(record, arrives)}`
+}
+
+/** A message can be dropped or delayed only while it is in flight. At other moments, a button leads to its flight. */
+function MessageActions(props: FreePlayProps & { readonly message: Message }): JSX.Element | null {
+  const { player, change, message } = props
+  const { sent, arrives } = message
+  // The message is lost already.
+  if (arrives === undefined) return null
+
+  const isInFlight = sent <= player.at && player.at < arrives
+  return isInFlight ? (
+    <>
+      <EditButton {...props} edit={drop(player, message)} label="Drop" />
+      <EditButton {...props} edit={delay(player, message)} label="Delay" />
+    </>
+  ) : (
+    <button type="button" class="button" onClick={() => change(() => player.goTo((sent + arrives) / 2))}>
+      Show it in flight
+    </button>
   )
 }
 

@@ -4,24 +4,23 @@ import type { Look } from '../recording/lens.ts'
 import { lastLookAt, lookAt, type Recorded } from '../recording/recording.ts'
 
 /**
- * A table of what each member knows, such as its log or its promises. The protocol's lens supplies the labels, and each
- * member's look (its visible state). A look's `cells` are its row, from the column `firstCell` on. A firm cell is
- * final, and an open one is not. A member that is down keeps its last row. A lesson can highlight the part `row ID`.
+ * A table of what each member knows at the moment `at`, such as its log or its promises.
+ *
+ * Each member has a row, which comes from its look (its visible state). A member that is down keeps its last row. A
+ * cell is either firm (final, like a committed entry) or open (it may still change). `record.lens.table` has the
+ * protocol's own words for both, and the title. `part` returns the CSS class of a row that a lesson highlights.
  */
 export function Known({ record, at, width, part }: PictureProps): JSX.Element {
-  const columnsMax = width < 800 ? 4 : 5
   const { table } = record.lens
-  const looks = record.members.map((id) => ({
+  const rows = record.members.map((id) => ({
     id,
     look: lastLookAt(record, id, at),
     isUp: lookAt(record, id, at) !== undefined,
   }))
 
-  // Numbered columns, as in a log, show only the latest few.
-  const last = Math.max(0, ...looks.map(({ look }) => (look === undefined ? 0 : look.firstCell + look.cells.length)))
-  const first = table.columns === undefined ? Math.max(0, last - columnsMax) : 0
-  const named = table.columns === 'members' ? record.members : table.columns
-  const columns = named ?? Array.from({ length: columnsMax }, (_, i) => String(first + i + 1))
+  // A look's cells begin at its column `firstCell`.
+  const rowEnds = rows.map(({ look }) => (look === undefined ? 0 : look.firstCell + look.cells.length))
+  const { first, headings } = visibleColumns(record, Math.max(0, ...rowEnds), width < 800 ? 4 : 5)
 
   return (
     <section class="known">
@@ -32,16 +31,16 @@ export function Known({ record, at, width, part }: PictureProps): JSX.Element {
             <th scope="col">
               <span class="unseen">Member</span>
             </th>
-            {columns.map((name) => (
+            {headings.map((name) => (
               <th scope="col">{name}</th>
             ))}
           </tr>
         </thead>
         <tbody>
-          {looks.map(({ id, look, isUp }) => (
+          {rows.map(({ id, look, isUp }) => (
             <tr class={`${isUp ? '' : 'down'} ${part('row', id)}`}>
               <th scope="row">{id}</th>
-              {columns.map((_, i) => (
+              {headings.map((_, i) => (
                 <KnownCell look={look} column={first + i} record={record} />
               ))}
             </tr>
@@ -61,15 +60,30 @@ export function Known({ record, at, width, part }: PictureProps): JSX.Element {
   )
 }
 
-function KnownCell({
-  look,
-  column,
-  record,
-}: {
+interface Columns {
+  /** The index of the first visible column, from 0. */
+  readonly first: number
+  readonly headings: readonly string[]
+}
+
+/** Named columns are all shown. Numbered ones, as in a log, keep growing, so only the last `countMax` are shown. */
+function visibleColumns({ lens, members }: Recorded, usedCount: number, countMax: number): Columns {
+  const { columns } = lens.table
+  if (columns === 'members') return { first: 0, headings: members }
+  if (columns !== undefined) return { first: 0, headings: columns }
+
+  const first = Math.max(0, usedCount - countMax)
+  return { first, headings: Array.from({ length: countMax }, (_, i) => String(first + i + 1)) }
+}
+
+interface KnownCellProps {
   readonly look: Look | undefined
   readonly column: number
   readonly record: Recorded
-}): JSX.Element {
+}
+
+/** One cell. Its style shows whether it is firm, and a hidden text (class `unseen`) says the same to screen readers. */
+function KnownCell({ look, column, record }: KnownCellProps): JSX.Element {
   const cell = look?.cells[column - look.firstCell]
   if (cell === undefined) return <td />
 

@@ -4,23 +4,32 @@ import type { Recorded } from '../recording/recording.ts'
 import { firstAfter } from '../recording/sorted.ts'
 import type { Scale } from '../session/scale.ts'
 
-/** Heights in pixels. */
+/** The height in pixels of the strip for client requests, at the top. */
 export const clientsHeight = 52
+/** The height in pixels of the time axis, at the bottom. */
 export const axisHeight = 24
-/** The current moment is drawn at this share of the width. Early in a run it is further left, as nothing scrolls. */
+/**
+ * The timeline scrolls to keep the current moment at this share of its width. Early in a run, it need not scroll yet.
+ */
 const presentAt = 0.8
-/** A lost message is drawn with the slope of a message this many pixels wide, and ends after this share of its way. */
-const messageWidth = 30
+/** A lost message has no arrival time, so its line aims at the receiver's lane this many pixels further right. */
+const lostAimWidth = 30
+/** The line of a lost message ends after this share of its way. */
 const lostShare = 0.36
-/** The pointer's maximum distance from a line, in pixels. */
+/** A message that was sent before the visible range may still be in flight. This many of those are considered. */
+const earlierMessagesMax = 200
+/** The pointer picks a message if it is closer than this many pixels to the message's line. */
 const pointerReach = 6
 
 export type Point = readonly [x: number, y: number]
 
 /** A moment of a run, and the size and scale of the timeline around it. */
 export interface LanesView {
+  /** The recorded run. */
   readonly record: Recorded
+  /** The current moment. */
   readonly at: number
+  /** Converts a time to pixels from the start of the run (`x`), and back (`time`). */
   readonly scale: Scale
   readonly width: number
   readonly laneHeight: number
@@ -32,10 +41,11 @@ export interface LanesView {
  */
 export class LanesGeometry {
   readonly view: LanesView
-  /** The visible time. */
+  /** The time at the left edge. */
   readonly from: number
+  /** The time at the right edge. */
   readonly to: number
-  /** Below the last lane. */
+  /** The y coordinate at which the last lane ends. */
   readonly bottom: number
   /** How far the timeline is scrolled, in pixels. */
   private readonly left: number
@@ -53,6 +63,7 @@ export class LanesGeometry {
     return this.view.scale.x(time) - this.left
   }
 
+  /** The middle of a member's lane. */
   y(id: NodeId): number {
     const { record, laneHeight } = this.view
     return clientsHeight + (record.members.indexOf(id) + 0.5) * laneHeight
@@ -62,33 +73,37 @@ export class LanesGeometry {
     return this.view.scale.time(this.left + x)
   }
 
-  /** The messages to draw. Responses to heartbeats and to housekeeping are left out. */
+  /** The messages to draw. Responses to heartbeats (`beat`) and to housekeeping messages (`other`) are left out. */
   messages(): readonly Message[] {
     const { messages } = this.view.record
     const sentAt = ({ sent }: Message): number => sent
-    // Messages that left before the visible range may still be in flight, so the last 200 of them are included.
-    const first = Math.max(0, firstAfter(messages, this.from, sentAt) - 200)
-    return messages
-      .slice(first, firstAfter(messages, this.to, sentAt))
-      .filter(({ kind, isResponse }) => isResponse !== true || (kind !== 'beat' && kind !== 'other'))
+
+    // The messages are sorted by the time at which they were sent.
+    const start = Math.max(0, firstAfter(messages, this.from, sentAt) - earlierMessagesMax)
+    const end = firstAfter(messages, this.to, sentAt)
+    return messages.slice(start, end).filter(({ kind, isResponse }) => {
+      const isRoutineResponse = isResponse === true && (kind === 'beat' || kind === 'other')
+      return !isRoutineResponse
+    })
   }
 
+  /** A message's line, from the sender's lane to the receiver's. The line of a lost message stops short. */
   lineOf({ from, to, sent, arrives }: Message): readonly [start: Point, end: Point] {
     const start: Point = [this.x(sent), this.y(from)]
     if (arrives !== undefined) return [start, [this.x(arrives), this.y(to)]]
 
     const [x, y] = start
-    return [start, [x + messageWidth * lostShare, y + (this.y(to) - y) * lostShare]]
+    return [start, [x + lostAimWidth * lostShare, y + (this.y(to) - y) * lostShare]]
   }
 
-  /** The message whose line is nearest to the pointer. */
+  /** The message whose line is nearest to the pointer, if any is within reach. */
   messageAt(pointer: Point): Message | undefined {
-    let nearest = pointerReach
+    let nearestDistance = pointerReach
     let found: Message | undefined
     for (const message of this.messages()) {
       const distance = distanceOf(pointer, this.lineOf(message))
-      if (distance < nearest) {
-        nearest = distance
+      if (distance < nearestDistance) {
+        nearestDistance = distance
         found = message
       }
     }
@@ -100,7 +115,10 @@ export class LanesGeometry {
 function distanceOf([x, y]: Point, [[x1, y1], [x2, y2]]: readonly [Point, Point]): number {
   const dx = x2 - x1
   const dy = y2 - y1
-  // The segment's nearest point lies at this share of its length.
-  const share = Math.max(0, Math.min(1, ((x - x1) * dx + (y - y1) * dy) / (dx * dx + dy * dy || 1)))
+
+  // Project the point onto the line, as a share of the way from start to end, and clamp the result to the segment. A
+  // segment of length 0 divides by 1 instead.
+  const projection = ((x - x1) * dx + (y - y1) * dy) / (dx * dx + dy * dy || 1)
+  const share = Math.max(0, Math.min(1, projection))
   return Math.hypot(x - x1 - share * dx, y - y1 - share * dy)
 }

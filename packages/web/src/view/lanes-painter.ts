@@ -9,7 +9,10 @@ import { hueNameOf, hueNames } from './hues.ts'
 import { axisHeight, type LanesGeometry, type Point } from './lanes-geometry.ts'
 import { statusText } from './status-text.ts'
 
-/** The CSS variables that the painter uses. `back` is the background, and `gives` and `asks` are kinds of message. */
+/**
+ * The CSS variables that the painter uses. `back` is the background. `asks` colors requests for support, such as votes,
+ * and `gives` colors leaders and the data that they send. `hueNames` includes `broken`, the red of a failure.
+ */
 export const colorNames = [
   'back',
   'text',
@@ -25,25 +28,36 @@ export const colorNames = [
 export type Colors = Readonly<Record<(typeof colorNames)[number], string>>
 
 /** The height of a client request's box, in pixels. */
-const callHeight = 21
-/** The possible times between two labels of the axis. The smallest that keeps them 84 pixels apart is used. */
+const requestHeight = 21
+/**
+ * The possible times between two labels of the axis. The smallest that keeps them `tickGapMin` pixels apart is used.
+ */
 const tickSteps = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000, 30_000, 60_000]
+const tickGapMin = 84
+
+interface TextStyle {
+  readonly color: string
+  /** The available width. A text that needs more is not drawn. */
+  readonly widthMax?: number
+  /** A text on a filled box needs no outline to be readable. */
+  readonly isOnBox?: boolean
+}
 
 /**
- * Paints the timeline of free play on a canvas: time to the right, a lane for each member, a line for each message, and
- * a box for each client request. `Lanes` makes a new painter for every frame.
+ * Paints the timeline of free play on a canvas. Time runs to the right. Each member has a horizontal lane, each message
+ * is a line between two lanes, and each client request is a box at the top. A painter is used for one frame only.
  *
- * `lanes` converts times and members to pixels. A look is a member's visible state. A fold is a long quiet period that
- * is drawn short. Bare numbers are pixels, and lines are offset by half a pixel to keep them sharp.
+ * Bare numbers are pixels. Vertical lines are offset by half a pixel, which keeps them sharp.
  */
 export class LanesPainter {
   private readonly pen: CanvasRenderingContext2D
+  /** Converts times and members to pixels. Its `view` has the recorded run, and the current moment `at`. */
   private readonly lanes: LanesGeometry
   private readonly colors: Colors
-  /** The texts drawn so far. `y` is the baseline. */
+  /** Where texts have been drawn, so that later ones can avoid them. `y` is the baseline. */
   private readonly written: { readonly left: number; readonly right: number; readonly y: number }[] = []
-  /** The texts that a member sends at one moment. A Byzantine member sends different ones. */
-  private readonly textsByMoment = new Map<string, Set<string>>()
+  /** The distinct texts of each broadcast. There can be several, as when a Byzantine member tells different stories. */
+  private readonly textsByBroadcast = new Map<string, Set<string>>()
 
   constructor(pen: CanvasRenderingContext2D, lanes: LanesGeometry, colors: Colors) {
     this.pen = pen
@@ -58,65 +72,88 @@ export class LanesPainter {
 
     pen.fillStyle = colors.back
     pen.fillRect(0, 0, width, bottom + axisHeight)
-    this.drawAxis()
+    this.drawTicks()
+    this.drawFolds()
     for (const id of record.members) {
-      this.drawSilence(id)
+      this.drawOutages(id)
       this.drawLane(id)
     }
 
     const messages = lanes.messages()
     for (const message of messages) {
       this.drawMessage(message)
-      const broadcast = broadcastKeyOf(message)
-      this.textsByMoment.set(broadcast, (this.textsByMoment.get(broadcast) ?? new Set()).add(message.text))
+      this.collectText(message)
     }
-    for (const call of record.calls) this.drawCall(call)
+    for (const call of record.calls) this.drawRequest(call)
 
-    const present = Math.round(this.lanes.x(at)) + 0.5
-    // The future is faded.
-    pen.globalAlpha = 0.75
-    pen.fillStyle = colors.back
-    pen.fillRect(present, 0, width - present, bottom)
-    pen.globalAlpha = 1
-    this.drawLine(colors.text, 1, [present, 0], [present, bottom + 4])
-
+    this.fadeFuture()
     for (const message of messages) if (message.sent <= at) this.drawLabel(message)
   }
 
-  private drawAxis(): void {
+  /** Fades everything after the current moment, and marks that moment with a vertical line. */
+  private fadeFuture(): void {
     const { pen, lanes, colors } = this
+    const present = Math.round(lanes.x(lanes.view.at)) + 0.5
+
+    pen.globalAlpha = 0.75
+    pen.fillStyle = colors.back
+    pen.fillRect(present, 0, lanes.view.width - present, lanes.bottom)
+    pen.globalAlpha = 1
+    this.drawLine(colors.text, 1, [present, 0], [present, lanes.bottom + 4])
+  }
+
+  /** Draws grid lines at regular times, except within a fold: a long quiet period that the timeline draws short. */
+  private drawTicks(): void {
+    const { lanes, colors } = this
     const { from, to, bottom, view } = lanes
     const { scale, width } = view
-    const step = tickSteps.find((each) => each * scale.density >= 84) ?? 60_000
-    pen.textAlign = 'center'
-    pen.font = font(12, 400)
+    // `density` is in pixels per unit of time.
+    const step = tickSteps.find((each) => each * scale.density >= tickGapMin) ?? 60_000
 
     for (let time = Math.ceil(from / step) * step; time < to; time += step) {
       if (scale.isFolded(time)) continue
-      const x = Math.round(this.lanes.x(time)) + 0.5
-      this.drawLine(colors.quiet, 1, [x, 0], [x, bottom])
-      pen.fillStyle = colors.soft
-      if (x > 12 && x < width - 18) pen.fillText(grouped(time), x, bottom + 18)
-    }
 
-    for (const fold of scale.folds) {
-      if (fold.to < from || fold.from > to) continue
-      const [left, right] = [this.lanes.x(fold.from), this.lanes.x(fold.to)]
-      pen.fillStyle = colors.quiet
-      pen.fillRect(left, 0, right - left, bottom)
-      pen.fillStyle = colors.soft
-      pen.fillText(`+${grouped(fold.to - fold.from)}`, (left + right) / 2, bottom + 18)
+      const x = Math.round(lanes.x(time)) + 0.5
+      this.drawLine(colors.quiet, 1, [x, 0], [x, bottom])
+      const isClearOfEdges = x > 12 && x < width - 18
+      if (isClearOfEdges) this.writeOnAxis(grouped(time), x)
     }
+  }
+
+  /** Shades each visible fold, and labels it with its duration. */
+  private drawFolds(): void {
+    const { pen, lanes, colors } = this
+    for (const fold of lanes.view.scale.folds) {
+      if (fold.to < lanes.from || fold.from > lanes.to) continue
+
+      const left = lanes.x(fold.from)
+      const right = lanes.x(fold.to)
+      pen.fillStyle = colors.quiet
+      pen.fillRect(left, 0, right - left, lanes.bottom)
+      this.writeOnAxis(`+${grouped(fold.to - fold.from)}`, (left + right) / 2)
+    }
+  }
+
+  private writeOnAxis(text: string, centerX: number): void {
+    const { pen } = this
+    pen.textAlign = 'center'
+    pen.font = font(12, 400)
+    pen.fillStyle = this.colors.soft
+    pen.fillText(text, centerX, this.lanes.bottom + 18)
     pen.textAlign = 'start'
   }
 
   /** Draws a grey band while a member is cut off from a majority, or frozen. */
-  private drawSilence(id: NodeId): void {
+  private drawOutages(id: NodeId): void {
     const { cuts, members, plan } = this.lanes.view.record
+
+    // Each element of `cuts` has the links that are cut from its time until that of the next element.
     for (const [i, { at, links }] of cuts.entries()) {
       const end = cuts[i + 1]?.at ?? Infinity
       if (isAlone(members, links, id)) this.drawBand(id, at, end, 'cut off')
     }
+
+    // The plan lists the faults that the simulator injects. A `stall` freezes a member for the duration `for`.
     for (const fault of plan?.faults ?? [])
       if (fault.type === 'stall' && fault.node === id) this.drawBand(id, fault.at, fault.at + fault.for, 'frozen')
   }
@@ -132,28 +169,30 @@ export class LanesPainter {
 
     pen.fillStyle = colors.quiet
     pen.fillRect(left, top + 2, right - left, laneHeight - 4)
-    this.write(name, left + 8, top + 17, colors.soft, right - left)
+    this.write(name, left + 8, top + 17, { color: colors.soft, widthMax: right - left })
   }
 
-  /** Draws a member's lane. A new stretch begins whenever its role changes, or its term while it leads or asks. */
+  /**
+   * Draws a member's lane as a series of stretches, one for each role that the member has had. The run has recorded a
+   * sample for each change of the member's look (its visible state). The look is undefined while the member is down.
+   */
   private drawLane(id: NodeId): void {
     const samples = this.lanes.view.record.samples(id)
-    const stretchKey = (look: Look | undefined): string => {
-      if (look === undefined) return 'down'
-      return look.role === 'follows' ? look.role : look.role + look.number
+
+    // Begin with the sample that is in effect at the left edge.
+    let stretchStart = samples[Math.max(0, firstAfter(samples, this.lanes.from, timeOf) - 1)]
+    if (stretchStart === undefined) return
+
+    for (const sample of samples.slice(firstAfter(samples, stretchStart.at, timeOf))) {
+      if (stretchKeyOf(sample.look) === stretchKeyOf(stretchStart.look)) continue
+
+      this.drawStretch(id, stretchStart.look, stretchStart.at, sample.at)
+      const isPastRightEdge = sample.at > this.lanes.to
+      if (isPastRightEdge) return
+      stretchStart = sample
     }
 
-    let started = samples[Math.max(0, firstAfter(samples, this.lanes.from, timeOf) - 1)]
-    if (started === undefined) return
-
-    for (const sample of samples.slice(firstAfter(samples, started.at, timeOf))) {
-      if (stretchKey(sample.look) === stretchKey(started.look)) continue
-      this.drawStretch(id, started.look, started.at, sample.at)
-      if (sample.at > this.lanes.to) return
-      started = sample
-    }
-
-    this.drawStretch(id, started.look, started.at, this.lanes.to)
+    this.drawStretch(id, stretchStart.look, stretchStart.at, this.lanes.to)
   }
 
   private drawStretch(id: NodeId, look: Look | undefined, from: number, to: number): void {
@@ -162,6 +201,7 @@ export class LanesPainter {
     const right = this.lanes.x(to)
     const y = this.lanes.y(id)
 
+    // A leader that proposes a value has that value's color. A member that `asks` is a candidate.
     const value = look?.value ?? ''
     const styles = {
       leads: { color: colors[value === '' ? 'gives' : hueNameOf(value)], width: 5, dash: [] },
@@ -174,17 +214,25 @@ export class LanesPainter {
     pen.setLineDash(dash)
     this.drawLine(color, width, [left, y], [right, y])
     pen.setLineDash([])
-    if (look === undefined)
-      this.write(statusText(this.lanes.view.record, id, from), left + 8, y + 18, colors.soft, right - left)
+
+    if (look === undefined) {
+      const status = statusText(this.lanes.view.record, id, from)
+      this.write(status, left + 8, y + 18, { color: colors.soft, widthMax: right - left })
+    }
   }
 
+  /**
+   * Draws an arrow, which is dashed for a response. A lost message ends in a cross. A routine one is just a hairline.
+   */
   private drawMessage(message: Message): void {
     const { pen, colors } = this
     const { arrives, isMissed, isResponse } = message
-    const isHairline = message.kind === 'beat' || message.kind === 'other'
+    const isHairline = isRoutine(message)
     const [start, end] = this.lanes.lineOf(message)
-    if (end[0] < 0) return
+    const [endX] = end
+    if (endX < 0) return
 
+    // A missed message found its receiver down.
     const isLost = arrives === undefined || isMissed
     const color = isLost && !isHairline ? colors.broken : this.colorOf(message)
     if (isResponse === true) pen.setLineDash([4, 3])
@@ -196,8 +244,10 @@ export class LanesPainter {
     else this.drawArrowhead(color, start, end)
   }
 
+  /** A message has the color of the value that it carries, unless it is a heartbeat. Otherwise its kind decides. */
   private colorOf({ kind, value = '' }: Message): string {
     if (value !== '' && kind !== 'beat') return this.colors[hueNameOf(value)]
+
     const { asks, gives, text, line } = this.colors
     return { asks, gives, client: text, beat: line, other: line }[kind]
   }
@@ -207,6 +257,7 @@ export class LanesPainter {
     this.drawLine(color, 1.75, [x - 4, y + 4], [x + 4, y - 4])
   }
 
+  /** A triangle with its tip at the given point. Its sides are 8 pixels long, and 0.4 radians off the line. */
   private drawArrowhead(color: string, from: Point, [x, y]: Point): void {
     const { pen } = this
     const angle = Math.atan2(y - from[1], x - from[0])
@@ -217,53 +268,74 @@ export class LanesPainter {
     pen.fill()
   }
 
-  /** Labels a broadcast once, above the sender's lane, if there is space. */
-  private drawLabel(message: Message): void {
-    if (message.kind === 'beat' || message.kind === 'other') return
-    const left = this.lanes.x(message.sent) + 6
-    const base = this.lanes.y(message.from) - 9
-    if (left < 0 || !this.isFree(left, left, base)) return
-
-    const text = [...(this.textsByMoment.get(broadcastKeyOf(message)) ?? [])].join(' | ')
-    this.write(text, left, base, this.colorOf(message), this.lanes.view.width - left)
+  private collectText(message: Message): void {
+    const key = broadcastKeyOf(message)
+    const texts = this.textsByBroadcast.get(key) ?? new Set()
+    this.textsByBroadcast.set(key, texts.add(message.text))
   }
 
-  /** Draws a box for the time that a client waits. It stays open if no response comes. */
-  private drawCall({ at, ended, text, row }: Call): void {
-    const { pen, colors } = this
-    const { width, at: present } = this.lanes.view
-    // The outcome is hidden until its moment.
-    const how = ended !== undefined && ended.at <= present ? ended.how : undefined
-    const left = this.lanes.x(at)
-    const right = Math.max(left + 4, ended === undefined ? width + 8 : this.lanes.x(ended.at))
+  /**
+   * Labels a message above the sender's lane, if there is space. All messages of a broadcast start at the same point,
+   * so only the first finds that point free, and its label has the texts of all.
+   */
+  private drawLabel(message: Message): void {
+    if (isRoutine(message)) return
+
+    const left = this.lanes.x(message.sent) + 6
+    const baseline = this.lanes.y(message.from) - 9
+    if (left < 0 || !this.isFree(left, left, baseline)) return
+
+    const text = [...(this.textsByBroadcast.get(broadcastKeyOf(message)) ?? [])].join(' | ')
+    this.write(text, left, baseline, { color: this.colorOf(message), widthMax: this.lanes.view.width - left })
+  }
+
+  /** Draws a box for the time that a client waits, with the request's text and its outcome. */
+  private drawRequest({ at: startedAt, ended, text, row }: Call): void {
+    const { pen, lanes, colors } = this
+    const { width, at: present } = lanes.view
+
+    // The box of a request that never ends runs past the right edge.
+    const left = lanes.x(startedAt)
+    const right = Math.max(left + 4, ended === undefined ? width + 8 : lanes.x(ended.at))
     // Requests that overlap in time are stacked in rows. The strip has space for two.
     if (right < 0 || left > width || row > 1) return
 
-    const top = 3 + row * (callHeight + 3)
-    const isUnharmed = how === undefined || how === 'ok'
+    // The outcome is hidden until its moment.
+    const outcome = ended !== undefined && ended.at <= present ? ended.how : undefined
+    const hasFailed = outcome !== undefined && outcome !== 'ok'
+    const isAnswered = outcome === 'ok' || outcome === 'rejected'
+    const top = 3 + row * (requestHeight + 3)
+    this.drawRequestBox(left, right, top, hasFailed ? colors.broken : colors.edge, isAnswered)
 
+    // A request that is acknowledged at once shows no outcome.
+    const isInstant = outcome === 'ok' && ended?.at === startedAt
+    const label = outcome === undefined || isInstant ? text : `${text}: ${outcome}`
+
+    // The label goes inside the visible part of the box if it fits, and otherwise to the right of the box.
+    const visibleLeft = Math.max(0, left)
+    pen.font = font(12, 500)
+    const isOnBox = pen.measureText(label).width + 12 < right - visibleLeft
+    const x = isOnBox ? visibleLeft + 7 : right + 6
+    this.write(label, x, top + 15, { color: hasFailed ? colors.broken : colors.text, isOnBox })
+  }
+
+  /** Without an answer, the box is dashed, and open at its right end. */
+  private drawRequestBox(left: number, right: number, top: number, borderColor: string, isAnswered: boolean): void {
+    const { pen } = this
     pen.beginPath()
     pen.moveTo(right, top)
     pen.lineTo(left, top)
-    pen.lineTo(left, top + callHeight)
-    pen.lineTo(right, top + callHeight)
-    if (how === 'ok' || how === 'rejected') pen.closePath()
+    pen.lineTo(left, top + requestHeight)
+    pen.lineTo(right, top + requestHeight)
+    if (isAnswered) pen.closePath()
     else pen.setLineDash([4, 3])
 
-    pen.fillStyle = colors.box
+    pen.fillStyle = this.colors.box
     pen.fill()
     pen.lineWidth = 1
-    pen.strokeStyle = isUnharmed ? colors.edge : colors.broken
+    pen.strokeStyle = borderColor
     pen.stroke()
     pen.setLineDash([])
-
-    // A request that is acknowledged at once shows no outcome.
-    const isInstant = how === 'ok' && ended?.at === at
-    const words = how === undefined || isInstant ? text : `${text}: ${how}`
-    pen.font = font(12, 500)
-    const isInside = pen.measureText(words).width + 12 < right - Math.max(0, left)
-    const start = isInside ? Math.max(0, left) + 7 : right + 6
-    this.write(words, start, top + 15, isUnharmed ? colors.text : colors.broken, Infinity, 500, isInside)
   }
 
   /** Whether a text at this place would keep clear of all texts drawn so far. */
@@ -271,25 +343,15 @@ export class LanesPainter {
     return this.written.every((text) => Math.abs(text.y - y) >= 12 || left > text.right + 8 || right < text.left - 8)
   }
 
-  /**
-   * Draws a text with its baseline at `y`. Skips it if it is wider than `widthMax`, or would overlap an earlier one.
-   * A text on a filled box (`isOnBox`) needs no outline.
-   */
-  private write(
-    text: string,
-    x: number,
-    y: number,
-    color: string,
-    widthMax = Infinity,
-    weight = 500,
-    isOnBox = false,
-  ): void {
+  /** Draws a text with its baseline at `y`, unless the text is too wide or would overlap an earlier one. */
+  private write(text: string, x: number, y: number, { color, widthMax = Infinity, isOnBox = false }: TextStyle): void {
     const { pen, colors } = this
-    pen.font = font(12, weight)
+    pen.font = font(12, 500)
     const { width } = pen.measureText(text)
     if (width + 12 > widthMax || !this.isFree(x, x + width, y)) return
 
     this.written.push({ left: x, right: x + width, y })
+
     // An outline in the background color keeps the text readable on top of lines.
     pen.lineJoin = 'round'
     pen.lineWidth = 4
@@ -310,7 +372,20 @@ export class LanesPainter {
   }
 }
 
-/** A key that the messages of one broadcast share. */
+/** Whether a message is a heartbeat or housekeeping. */
+function isRoutine({ kind }: Message): boolean {
+  return kind === 'beat' || kind === 'other'
+}
+
+/** A lane begins a new stretch when this key changes: with a new role, or with a new term unless the member follows. */
+function stretchKeyOf(look: Look | undefined): string {
+  if (look === undefined) return 'down'
+
+  const { role, number: term } = look
+  return role === 'follows' ? role : role + term
+}
+
+/** A broadcast is all messages of one kind that a member sends at one moment. They share this key. */
 function broadcastKeyOf({ from, sent, kind }: Message): string {
   return `${from} ${kind} ${sent}`
 }

@@ -12,7 +12,7 @@ import { statusText } from './status-text.ts'
 
 const laneHeight = 44
 
-/** The colors of the style sheet, which differ between light and dark. */
+/** A canvas cannot use CSS variables. This reads their values, and again when the light or dark theme changes. */
 function useColors(): Colors | undefined {
   const [colors, setColors] = useState<Colors>()
   useLayoutEffect(() => {
@@ -21,6 +21,7 @@ function useColors(): Colors | undefined {
       setColors(Object.fromEntries(colorNames.map((name) => [name, style.getPropertyValue(`--${name}`)])) as Colors)
     }
     read()
+
     const dark = matchMedia('(prefers-color-scheme: dark)')
     dark.addEventListener('change', read)
     return () => dark.removeEventListener('change', read)
@@ -29,6 +30,7 @@ function useColors(): Colors | undefined {
 }
 
 interface LanesProps {
+  /** Holds the recorded run (`record`), the moment that is shown (`at`), and the zoom level (`scale`). */
   readonly player: Player
   readonly goTo: (time: number) => void
   readonly zoom: (steps: number) => void
@@ -36,8 +38,9 @@ interface LanesProps {
 }
 
 /**
- * The timeline of free play: a space-time diagram on a canvas, with the members' names at its left. Screen readers get
- * the same information from the list of events and the table.
+ * The timeline of free play. It is a diagram on a canvas, in which time runs to the right and each member has a
+ * horizontal lane. The members' names stand at its left. Both are hidden from screen readers, which get the same
+ * information from the page's list of events and its table.
  */
 export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.Element {
   const { record, at, scale } = player
@@ -51,6 +54,7 @@ export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.El
   useLayoutEffect(() => {
     const holder = canvas.current?.parentElement
     if (holder === null || holder === undefined) return undefined
+
     const observer = new ResizeObserver(([entry]) => setWidth(Math.floor(entry?.contentRect.width ?? 0)))
     observer.observe(holder)
     return () => observer.disconnect()
@@ -72,20 +76,9 @@ export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.El
         <div class="clients" style={{ height: clientsHeight }}>
           clients
         </div>
-        {members.map((id) => {
-          // A look is a member's visible state, undefined while it is down. `--gives` colors a leader by its value.
-          const look = lookAt(record, id, at)
-          const value = look?.value ?? ''
-          const style = { height: laneHeight, ...(value !== '' && { '--gives': hueOf(value) }) }
-          return (
-            <div class={`name ${look?.role ?? 'down'}`} style={style} key={id}>
-              <div>
-                <b>{id}</b> {look?.number}
-              </div>
-              <span>{isFrozen(record.plan, id, at) ? 'frozen' : (look?.words ?? statusText(record, id, at))}</span>
-            </div>
-          )
-        })}
+        {members.map((id) => (
+          <LaneName key={id} player={player} id={id} />
+        ))}
         <div class="zoom" style={{ height: axisHeight }}>
           <button type="button" tabIndex={-1} title="Show more time (−)" onClick={() => zoom(-1)}>
             −
@@ -102,13 +95,34 @@ export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.El
   )
 }
 
-function resizeCanvas(canvas: HTMLCanvasElement, width: number, height: number): void {
-  const wide = Math.round(width * devicePixelRatio)
-  const high = Math.round(height * devicePixelRatio)
-  if (canvas.width === wide && canvas.height === high) return
+/** The label at the left of a lane: the member's name, its term or round, and its role. */
+function LaneName({ player: { record, at }, id }: { readonly player: Player; readonly id: string }): JSX.Element {
+  // A look is a member's visible state. It is undefined while the member is down.
+  const look = lookAt(record, id, at)
+  const role = isFrozen(record.plan, id, at) ? 'frozen' : (look?.words ?? statusText(record, id, at))
 
-  canvas.width = wide
-  canvas.height = high
+  // The style sheet draws a leader in the color `--gives`. If the member proposes a value, use that value's color.
+  const value = look?.value ?? ''
+  const style = { height: laneHeight, ...(value !== '' && { '--gives': hueOf(value) }) }
+
+  return (
+    <div class={`name ${look?.role ?? 'down'}`} style={style}>
+      <div>
+        <b>{id}</b> {look?.number}
+      </div>
+      <span>{role}</span>
+    </div>
+  )
+}
+
+/** Gives the canvas one pixel for each physical pixel, so that it is sharp. `width` and `height` are in CSS pixels. */
+function resizeCanvas(canvas: HTMLCanvasElement, width: number, height: number): void {
+  const physicalWidth = Math.round(width * devicePixelRatio)
+  const physicalHeight = Math.round(height * devicePixelRatio)
+  if (canvas.width === physicalWidth && canvas.height === physicalHeight) return
+
+  canvas.width = physicalWidth
+  canvas.height = physicalHeight
   canvas.style.height = `${height}px`
 }
 
@@ -121,6 +135,7 @@ interface PointerAreaProps extends Pick<LanesProps, 'goTo' | 'selectMessage'> {
 function PointerArea({ lanes, goTo, selectMessage, children }: PointerAreaProps): JSX.Element {
   const [pointer, setPointer] = useState<Point>()
   const message = pointer === undefined ? undefined : lanes.messageAt(pointer)
+
   return (
     <div
       class="canvas"
@@ -133,24 +148,23 @@ function PointerArea({ lanes, goTo, selectMessage, children }: PointerAreaProps)
       onPointerLeave={() => setPointer(undefined)}
     >
       {children}
-      {pointer !== undefined && message !== undefined && <Hint message={message} at={pointer} lanes={lanes} />}
+      {pointer !== undefined && message !== undefined && <Tooltip message={message} pointer={pointer} lanes={lanes} />}
     </div>
   )
 }
 
-/** The tooltip for the message under the pointer. */
-function Hint({
-  message,
-  at: [x, y],
-  lanes: { view },
-}: {
+interface TooltipProps {
   readonly message: Message
-  readonly at: Point
+  readonly pointer: Point
   readonly lanes: LanesGeometry
-}): JSX.Element {
-  const { width, record } = view
+}
+
+/** Describes the message under the pointer. */
+function Tooltip({ message, pointer: [x, y], lanes }: TooltipProps): JSX.Element {
+  const { width, record } = lanes.view
   const { from, to, text } = message
-  // Keep the tooltip within the timeline.
+
+  // The tooltip opens toward the middle, so that it stays within the timeline.
   const side = x > width / 2 ? { right: width - x + 12 } : { left: x + 12 }
   return (
     <p class="hint" aria-hidden="true" style={{ top: y + 12, ...side }}>

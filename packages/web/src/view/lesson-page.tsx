@@ -18,18 +18,26 @@ interface LessonProps {
 
 /** Turns to a page of the lesson, and keeps it in the URL so that a reload returns there. */
 export function turnTo(reading: Reading, page: number): void {
-  reading.turnTo(page, /* isAnimated */ !matchMedia('(prefers-reduced-motion: reduce)').matches)
+  const isAnimated = !matchMedia('(prefers-reduced-motion: reduce)').matches
+  reading.turnTo(page, isAnimated)
   history.replaceState(null, '', lessonLink(reading.name, reading.page))
 }
 
 /**
- * One page of a lesson: the text with its pager, and the picture. The pages are the steps, then a question, then the
- * ending with the challenge. A step may show a second run beside the first.
+ * One page of a lesson: the text with its pager, and a picture of a simulated run.
+ *
+ * A lesson has a page for each of its steps, then a page with a question, and then the ending, which offers a
+ * challenge. Each step is a moment of the run, and turning to it animates the run up to that moment.
  */
 export function LessonPage({ reading, change }: LessonProps): JSX.Element {
+  // Some steps compare two runs. `reading` itself describes the first run, and `beside` the second.
   const { lesson, page, step, beside, isMoving } = reading
   const isStep = page < lesson.steps.length
-  // A step's highlights (`focus`) appear only when its animation has ended.
+  const isQuestion = page === lesson.steps.length
+  const isEnding = page === reading.lastPage
+
+  // A scene says what the picture shows for a step. Its highlights (`focus`) appear only when the animation has ended.
+  // The rules that the lesson's plan switches off are passed as `omitted`, because the student did not switch them off.
   const renderStage = ({ run: { picture, record }, scene, at, since }: Shown): JSX.Element => (
     <Stage
       omitted={rulesOff(lesson.plan)}
@@ -42,34 +50,17 @@ export function LessonPage({ reading, change }: LessonProps): JSX.Element {
     />
   )
 
+  // Each page starts at its top.
   const main = useRef<HTMLElement>(null)
   useEffect(() => main.current?.scrollTo(0, 0), [page])
 
   return (
-    <main
-      ref={main}
-      class={`lesson${isStep ? '' : ' closing'}${page === reading.lastPage ? ' ended' : ''}`}
-      aria-busy={isMoving}
-    >
+    <main ref={main} class={`lesson${isStep ? '' : ' closing'}${isEnding ? ' ended' : ''}`} aria-busy={isMoving}>
       <div class="caption">
         <div class="said" aria-live="polite" tabIndex={0} role="group" aria-label="Lesson text">
-          {isStep && (
-            <>
-              <h1>
-                <Prose text={step.title} />
-              </h1>
-              <p>
-                <Prose text={step.text} />
-              </p>
-              {step.source !== undefined && (
-                <p class="further">
-                  <Source of={step.source} />
-                </p>
-              )}
-            </>
-          )}
-          {page === lesson.steps.length && <Quiz reading={reading} change={change} />}
-          {page === reading.lastPage && <Ending reading={reading} />}
+          {isStep && <StepText step={step} />}
+          {isQuestion && <Quiz reading={reading} change={change} />}
+          {isEnding && <Ending reading={reading} />}
         </div>
         <Pager reading={reading} change={change} />
       </div>
@@ -89,6 +80,25 @@ export function LessonPage({ reading, change }: LessonProps): JSX.Element {
   )
 }
 
+function StepText({ step }: Pick<Reading, 'step'>): JSX.Element {
+  return (
+    <>
+      <h1>
+        <Prose text={step.title} />
+      </h1>
+      <p>
+        <Prose text={step.text} />
+      </p>
+      {step.source !== undefined && (
+        <p class="further">
+          <Source of={step.source} />
+        </p>
+      )}
+    </>
+  )
+}
+
+/** The Back and Next buttons. On the last page, Next leads to the next lesson, or to the front page if none is left. */
 function Pager({ reading, change }: LessonProps): JSX.Element {
   const { name, page, lastPage } = reading
   const next = lessonAfter(name)
@@ -116,12 +126,16 @@ function Pager({ reading, change }: LessonProps): JSX.Element {
   )
 }
 
+/** The lesson's multiple-choice question. The right answer finishes the lesson. */
 function Quiz({ reading, change }: LessonProps): JSX.Element {
-  const { text, answers, right, because } = reading.lesson.question
-  const { name, answer, answerOrder } = reading
+  const { text, answers, right: rightIndex, because: explanation } = reading.lesson.question
+  // `answerOrder` has the indexes of `answers`, in the order in which they are displayed.
+  const { name, answer: chosenIndex, answerOrder } = reading
+  const isRight = chosenIndex === rightIndex
+
   const choose = (i: number): void => {
     reading.answer = i
-    if (i === right) markFinished(name)
+    if (i === rightIndex) markFinished(name)
   }
 
   return (
@@ -132,23 +146,24 @@ function Quiz({ reading, change }: LessonProps): JSX.Element {
       {answerOrder.map((i) => (
         <button
           type="button"
-          class={i === answer ? `button ${i === right ? 'right' : 'wrong'}` : 'button'}
-          aria-pressed={i === answer}
+          class={i === chosenIndex ? `button ${isRight ? 'right' : 'wrong'}` : 'button'}
+          aria-pressed={i === chosenIndex}
           onClick={() => change(() => choose(i))}
         >
           <Prose text={answers[i] ?? ''} />
         </button>
       ))}
-      {answer !== undefined && (
+      {chosenIndex !== undefined && (
         <p>
-          <b>{answer === right ? 'Right.' : 'Not quite.'}</b>{' '}
-          <Prose text={answer === right ? because : 'Try another answer, or go back and look again.'} />
+          <b>{isRight ? 'Right.' : 'Not quite.'}</b>{' '}
+          <Prose text={isRight ? explanation : 'Try another answer, or go back and look again.'} />
         </p>
       )}
     </div>
   )
 }
 
+/** The last page, with links to the challenge, the protocol's paper and the source code. */
 function Ending({ reading: { name, lesson } }: { readonly reading: Reading }): JSX.Element {
   const { challenge, paper, source } = lesson
   return (
@@ -177,7 +192,10 @@ function Ending({ reading: { name, lesson } }: { readonly reading: Reading }): J
   )
 }
 
-/** A link to the code that a lesson describes. `raft/election.ts#campaign` reads "raft/election.ts, campaign". */
+/**
+ * A link to the code that a lesson describes. `raft/election.ts#campaign` is displayed as "raft/election.ts, campaign".
+ * A leading `../` is left out of the text.
+ */
 function Source({ of }: { readonly of: string }): JSX.Element {
   return (
     <>

@@ -9,34 +9,38 @@ import { hueOf } from './hues.ts'
 export interface Group {
   readonly label: string
   readonly members: readonly NodeId[]
+  /** The CSS color of the outline. */
   readonly hue: string
 }
 
-/**
- * The groups that a lesson's step (`scene`) outlines. They appear when the animation has reached the step. A group
- * names its members, or selects those that have a certain fact, such as `accepted 1.a`.
- */
+/** The groups to outline at the moment `at`. `scene` is the lesson's current step, and `record` the recorded run. */
 export function groupsOf({ record, at, scene }: Pick<PictureProps, 'record' | 'at' | 'scene'>): readonly Group[] {
-  if (scene?.quorums === undefined || at < Math.min(scene.at, record.now)) return []
+  if (scene?.quorums === undefined) return []
 
-  return scene.quorums.map((quorum, i) => ({
-    label: quorum.label,
-    members: record.members.filter(
-      (id) =>
-        quorum.members?.includes(id) === true ||
-        lastLookAt(record, id, quorum.at ?? at)?.facts?.includes(quorum.fact ?? '') === true,
-    ),
-    // A group has the color of its value. Without one, the first group gets hue 5, and the second hue 4.
-    hue: quorum.value === undefined ? `var(--hue-${5 - i})` : hueOf(quorum.value),
-  }))
+  // The outlines appear when the animation has reached the step's moment, or the end of the run if that comes first.
+  if (at < Math.min(scene.at, record.now)) return []
+
+  return scene.quorums.map((quorum, i) => {
+    // A quorum either lists its members, or selects those whose state has a certain fact, such as `accepted 1.a`. The
+    // state is read at the current moment, unless the quorum names another.
+    const isListed = (id: NodeId): boolean => quorum.members?.includes(id) === true
+    const hasFact = (id: NodeId): boolean => {
+      const facts = lastLookAt(record, id, quorum.at ?? at)?.facts
+      return facts?.includes(quorum.fact ?? '') === true
+    }
+
+    // A quorum for a proposed value has that value's color. Otherwise the first group gets hue 5, and the second hue 4.
+    const hue = quorum.value === undefined ? `var(--hue-${5 - i})` : hueOf(quorum.value)
+    return { label: quorum.label, members: record.members.filter((id) => isListed(id) || hasFact(id)), hue }
+  })
 }
 
-/** The members that are in both groups. */
+/** The members that are in both groups. With fewer than two groups, there are none. */
 export function commonTo([one, other]: readonly Group[]): readonly NodeId[] {
   return one?.members.filter((id) => other?.members.includes(id) === true) ?? []
 }
 
-/** The legend of the outlines on the ring. */
+/** The legend for pictures that draw the members in a ring. */
 export function QuorumKey({ groups }: { readonly groups: readonly Group[] }): JSX.Element {
   return (
     <>
@@ -50,12 +54,14 @@ export function QuorumKey({ groups }: { readonly groups: readonly Group[] }): JS
   )
 }
 
-/** For pictures without a ring: the members in a row, ordered so that the outlines overlap at the common ones. */
+/** For pictures without a ring: draws the members in one row of a CSS grid, and each outline across its members. */
 export function QuorumRows(props: PictureProps): JSX.Element | null {
-  const { members, liars } = props.record
+  const { members, liars: byzantineMembers } = props.record
   const groups = groupsOf(props)
   if (groups.length === 0) return null
 
+  // An outline is a box, so its members must be adjacent. The order is: only in the first group, in both, only in the
+  // second, in neither. The set keeps just the first occurrence of each member.
   const common = commonTo(groups)
   const onlyFirst = groups[0]?.members.filter((id) => !common.includes(id)) ?? []
   const order = [...new Set([...onlyFirst, ...common, ...(groups[1]?.members ?? []), ...members])]
@@ -76,7 +82,7 @@ export function QuorumRows(props: PictureProps): JSX.Element | null {
       ))}
       {order.map((id, i) => (
         <span style={{ gridColumn: String(i + 1) }}>
-          <i class={liars.includes(id) ? 'is-faulty' : ''}>{id}</i>
+          <i class={byzantineMembers.includes(id) ? 'is-faulty' : ''}>{id}</i>
           {common.includes(id) && <small>in both</small>}
         </span>
       ))}

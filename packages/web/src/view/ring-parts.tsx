@@ -1,4 +1,5 @@
-// Geometry and SVG elements that all pictures with members in a circle share.
+// Geometry and SVG elements for the pictures that place the members in a ring. Each member is drawn as a disc. All
+// lengths are in SVG units, and y grows downward.
 
 import type { JSX } from 'preact'
 
@@ -22,8 +23,9 @@ export function centerOf({ width, axes }: Ellipse): Place {
   return { x: width / 2, y: axes.y + 38 }
 }
 
-/** The first member is on top. Two members stand side by side. */
+/** The place of member `i` of `count`. The members go clockwise from the top, except that two stand side by side. */
 export function placeOf(i: number, count: number, ellipse = round): Place {
+  // An angle of 0 points right, π points left, and -π/2 points up.
   const angle = count === 2 ? Math.PI * (1 - i) : (2 * Math.PI * i) / count - Math.PI / 2
   const center = centerOf(ellipse)
   const { axes } = ellipse
@@ -37,19 +39,25 @@ export interface Line {
   readonly radius: number
 }
 
-/** A point on a line. A `share` of 0 is `margin` away from the edge of one disc, and 1 as far from the other. */
+/**
+ * A point on the visible part of a line, which begins and ends `margin` away from the two discs. A `share` of 0 is the
+ * beginning of that part, and 1 is its end.
+ */
 export function along({ from, to, radius }: Line, share: number, margin = 0): Place {
+  // The share of the whole line that the disc and the margin take up at each end.
   const insetShare = (radius + margin) / Math.hypot(to.x - from.x, to.y - from.y)
   const shareOfLine = insetShare + share * (1 - 2 * insetShare)
   return { x: from.x + (to.x - from.x) * shareOfLine, y: from.y + (to.y - from.y) * shareOfLine }
 }
 
+/** The network link between two members. */
 export function Link({ line, isCut }: { readonly line: Line; readonly isCut: boolean }): JSX.Element {
   const start = along(line, 0, 8)
   const end = along(line, 1, 8)
   return <line class={isCut ? 'link cut' : 'link'} x1={start.x} y1={start.y} x2={end.x} y2={end.y} />
 }
 
+/** The distance between two lines of a member's status. */
 export const lineHeight = 17
 
 interface DiscProps {
@@ -58,11 +66,13 @@ interface DiscProps {
   readonly words: string | readonly string[] | undefined
   readonly radius: number
   readonly isByzantine?: boolean
-  /** The middle of the first line's baseline, relative to the center. */
+  /**
+   * Where the status goes, relative to the disc's center: the middle of its first baseline. Default: below the disc.
+   */
   readonly wordsAt?: Place
 }
 
-/** A member, around the origin. */
+/** A member with its name and status, centered on the origin. The caller moves it to its place. */
 export function Disc({
   name,
   words,
@@ -70,6 +80,8 @@ export function Disc({
   isByzantine = false,
   wordsAt = { x: 0, y: radius + 19 },
 }: DiscProps): JSX.Element {
+  const statusLines = [words].flat()
+
   return (
     <>
       <circle class="halo" r={radius + 7} />
@@ -78,7 +90,7 @@ export function Disc({
       <text class="name" y="0.35em">
         {name}
       </text>
-      {[words].flat().map((line, i) => (
+      {statusLines.map((line, i) => (
         <text class="state" x={wordsAt.x} y={wordsAt.y + i * lineHeight}>
           {line}
         </text>
@@ -87,14 +99,14 @@ export function Disc({
   )
 }
 
-/** The box for the FLP lesson's adversary, which delays messages. `held` is the number that it has not delivered. */
-export function SchedulerMark({
-  held,
-  place: { x, y },
-}: {
+interface SchedulerMarkProps {
+  /** The number of messages that the scheduler has not delivered yet. */
   readonly held: number
   readonly place: Place
-}): JSX.Element {
+}
+
+/** The box for the hostile scheduler that delays messages in the lesson on the FLP impossibility result. */
+export function SchedulerMark({ held, place: { x, y } }: SchedulerMarkProps): JSX.Element {
   return (
     <g class="scheduler" transform={`translate(${x} ${y})`}>
       <rect x="-56" y="-24" width="112" height="48" rx="8" />

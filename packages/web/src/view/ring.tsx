@@ -6,18 +6,19 @@ import { commonTo, groupsOf, QuorumKey } from './quorums.tsx'
 import { Link, round, SchedulerMark, type Ellipse, type Place } from './ring-parts.tsx'
 import { CardMark, placeCards, type CardsProps } from './ring/cards.tsx'
 import { Member, reserveMember, type MemberProps } from './ring/member.tsx'
-import { DotKey, DotMark, dotsOf, LabelMark, nameDots } from './ring/messages.tsx'
+import { DotKey, DotMark, dotsOf, LabelMark, placeLabels } from './ring/messages.tsx'
 import { marginOf, outlineOf } from './ring/outline.ts'
 import { Seating } from './ring/seating.ts'
 import { between, distance, Space, square, xy, type Box } from './ring/space.ts'
 
-/** From this many members on, discs are smaller and have no text below them. */
+/** From this many members on, discs are smaller, and have neither a status text nor cards. */
 const crowdedFrom = 8
-/** On a phone, the ring has this width in SVG units, and this many pixels per unit. */
+/** The ring's width on a phone, in SVG units. */
 const phoneWidth = 496
+/** Pixels per SVG unit on a phone. */
 const phoneScale = 0.72
 /** The height in pixels of a line of the legend on a phone. */
-const keyHeight = 17
+const legendLineHeight = 17
 
 interface RingProps extends CardsProps, Pick<MemberProps, 'timerSpan'> {
   /** On a phone, the height in pixels that the rest of the picture needs. */
@@ -25,36 +26,43 @@ interface RingProps extends CardsProps, Pick<MemberProps, 'timerSpan'> {
 }
 
 /**
- * Draws the members in a circle, with the messages in flight (dots), the partitions (walls), the step's quorums, and a
- * card for each client and each count of votes (tally). Most pictures include it. `Seating` places the members, and
- * `Space` then finds free places for the cards and labels.
+ * Draws the members of a recorded run in a ring, at the moment `at`. Most pictures of a protocol include it. It has:
+ *
+ * - a disc for each member, and a dot for each message in flight;
+ * - a wall wherever the network is cut;
+ * - an outline around each group of members that the lesson's step shows as a quorum;
+ * - a card, tied to its member by a line, for each client request and each count of votes (tally).
  *
  * A lesson can highlight `member ID`, `timer ID`, `tally ID`, `client call-INDEX`, `message from-ID to-ID` and `wall`.
+ * `part` returns the CSS class for such a name.
  */
 export function Ring(props: RingProps): JSX.Element {
   const { record, at, part, selectMessage, isPhone = false } = props
   const { members } = record
   const isCrowded = members.length >= crowdedFrom
-  const cuts = latest(record.cuts, at)?.links ?? new Set<string>()
-  const seating = new Seating(members, cuts, isPhone ? flattened(props) : round, discRadius(members.length))
+
+  // First place the members and the walls.
+  const cutLinks = latest(record.cuts, at)?.links ?? new Set<string>()
+  const seating = new Seating(members, cutLinks, isPhone ? phoneEllipse(props) : round, discRadius(members.length))
   const bounds = boundsOf(seating, props)
   const walls = seating.walls()
   const groups = groupsOf(props)
 
+  // `space` tracks the areas that are taken, so that no card or label is placed on top of them.
   const space = new Space(bounds, /* fontSize */ isPhone ? 16 : 13)
-  // Reserve the members and the walls, so that no card or label is placed on top of them.
   for (const id of members) reserveMember({ ...props, id, seating, space })
   for (const wall of walls) reserveWall(wall, space)
 
-  // The scheduler is the adversary of the FLP lesson. It stands in the middle, or on a phone's flat ring in a corner.
-  const scheduler =
-    record.scheduler && space.take({ ...(isPhone ? { x: 70, y: 16 } : seating.center), width: 112, height: 48 })
+  // In the lesson on the FLP impossibility result, a hostile scheduler delays messages. Its box stands in the middle,
+  // or in a corner on a phone, where the ring is flat.
+  const schedulerPlace = isPhone ? { x: 70, y: 16 } : seating.center
+  const scheduler = record.scheduler && space.take({ ...schedulerPlace, width: 112, height: 48 })
 
-  // Cards are placed first, so that moving messages do not push them around.
+  // Cards are placed before the labels of messages, so that moving messages do not push the cards around.
   const cards = isCrowded ? [] : placeCards(props, seating, space)
   const dots = dotsOf(props, seating)
+  const { labels, legend } = placeLabels(dots, space)
   const smallDotsFirst = dots.toSorted((a, b) => Number(b.shape === 'small') - Number(a.shape === 'small'))
-  const { labels, legend } = nameDots(dots, space)
 
   return (
     <div class="network">
@@ -115,30 +123,41 @@ function discRadius(memberCount: number): number {
 }
 
 /** A phone lacks height. The ring gets flatter instead of smaller, so that its text stays readable. */
-function flattened({ record: { members }, height, scene, below = 290 }: RingProps): Ellipse {
+function phoneEllipse({ record: { members }, height, scene, below = 290 }: RingProps): Ellipse {
+  // If the lesson's step (`scene`) outlines quorums, the legend needs another line.
+  const freePixels = height - below - (scene?.quorums === undefined ? 0 : legendLineHeight)
+
+  // The top member is one vertical semi-axis above the center. With an even count, another is as far below it. With an
+  // odd count, the lowest two are a little higher. The discs and their status texts add 120 units.
   const count = members.length
-  // The ring is `span` vertical semi-axes high, plus 120 units for the discs and their status texts.
-  const span = count % 2 === 0 ? 2 : 1 + Math.cos(Math.PI / count)
-  const free = height - below - (scene?.quorums === undefined ? 0 : keyHeight)
-  const fittingAxis = (free / phoneScale - 120) / Math.max(1, span)
+  const heightInAxes = count % 2 === 0 ? 2 : 1 + Math.cos(Math.PI / count)
+  const fittingAxis = (freePixels / phoneScale - 120) / Math.max(1, heightInAxes)
 
   const axisMin = count > 3 ? 64 : 48
   return { width: phoneWidth, axes: { x: 164, y: Math.min(round.axes.y, Math.max(axisMin, fittingAxis)) } }
 }
 
-/** The box around the members and their status texts. A tall picture adds a margin for cards. */
+/** The area of the drawing: the members with their status texts, and margins for cards. */
 function boundsOf(seating: Seating, { isPhone = false, height }: RingProps): Box {
-  const margin = isPhone ? 0 : 12
-  // The top edge is at -40 with the margin, and at -22 without. On a phone, only a ring of five needs the margin: the
-  // top member's neighbors leave no space for its card.
-  const top = height < 500 || (isPhone && seating.seats.length !== 5) ? -22 : -40
-  const bottom = Math.max(...seating.seats.map((id) => seating.place(id).y)) + (isPhone ? 62 : 60)
-  return { x: seating.center.x, y: (top + bottom) / 2, width: seating.ellipse.width + 2 * margin, height: bottom - top }
+  const sideMargin = isPhone ? 0 : 12
+
+  // A tall picture gets extra space at the top. On a phone, only a ring of five does, because there the top member's
+  // neighbors leave no other place for its card.
+  const hasTopMargin = height >= 500 && (!isPhone || seating.seats.length === 5)
+  const top = hasTopMargin ? -40 : -22
+
+  const lowestMemberY = Math.max(...seating.seats.map((id) => seating.place(id).y))
+  const bottom = lowestMemberY + (isPhone ? 62 : 60)
+
+  // A box is given by its center.
+  const width = seating.ellipse.width + 2 * sideMargin
+  return { x: seating.center.x, y: (top + bottom) / 2, width, height: bottom - top }
 }
 
 /** Keeps labels off a wall, by reserving small squares along it. */
 function reserveWall(corners: readonly Place[], space: Space): void {
   for (const [i, to] of corners.entries()) {
+    // The first corner has no predecessor, so its segment is empty.
     const from = corners[i - 1] ?? to
     const length = distance(from, to)
     for (let way = 5; way < length; way += 10) space.take(square(between(from, to, way / length), 8))
@@ -163,7 +182,7 @@ function WallKey({ text }: { readonly text: string }): JSX.Element {
   )
 }
 
-/** Counts the messages that have left and have not arrived. */
+/** The number of messages between members that have been sent but not delivered at the moment `at`. */
 function heldAt({ messages }: Recorded, at: number): number {
   return messages.filter(({ from, to, sent, arrives = Infinity }) => from !== to && sent <= at && arrives > at).length
 }

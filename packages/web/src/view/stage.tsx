@@ -11,9 +11,15 @@ interface StageProps extends Omit<PictureProps, 'width' | 'height' | 'isPhone' |
   readonly focus: readonly string[]
 }
 
-/** The protocol's picture, below banners for a rule that is off and for a violated invariant. */
-export function Stage({ picture: Drawing, omitted, focus, ...shown }: StageProps): JSX.Element {
-  const { record, at } = shown
+/** The pixels of a frame's width and height that are not offered to the picture. */
+const frameInset = 16
+
+/**
+ * The frame around the picture of a protocol. It measures the space that the picture may use, and keeps the highlighted
+ * parts in view. Above the picture, banners report a rule that is off and a violated invariant.
+ */
+export function Stage({ picture: Drawing, omitted, focus, ...pictureProps }: StageProps): JSX.Element {
+  const { record, at } = pictureProps
   const holder = useRef<HTMLDivElement>(null)
   const [size, setSize] = useState({ width: 0, height: 0, isPhone: false })
 
@@ -21,10 +27,11 @@ export function Stage({ picture: Drawing, omitted, focus, ...shown }: StageProps
   useLayoutEffect(() => {
     const element = holder.current
     if (element === null) return undefined
+
     const measure = (): void =>
       setSize({
-        width: element.clientWidth - 16,
-        height: element.clientHeight - 16,
+        width: element.clientWidth - frameInset,
+        height: element.clientHeight - frameInset,
         isPhone: matchMedia('(max-width: 760px)').matches,
       })
     const observer = new ResizeObserver(measure)
@@ -39,13 +46,15 @@ export function Stage({ picture: Drawing, omitted, focus, ...shown }: StageProps
 
     scrollToHighlights(element)
 
-    // Two runs at once are in a frame that scrolls too.
+    // When a lesson compares two runs, both stages are inside an outer frame, which scrolls too.
     const comparison = element.closest('.comparison')
     if (comparison !== null) scrollToHighlights(comparison)
   }, [focus, size])
 
-  // A picture names each of its parts, and gets the CSS class `lit` for those that the lesson highlights.
+  // The picture calls `part` with the names of each thing that it draws, as in `part('member', 'a')`. The result is the
+  // CSS class `lit` if that thing is to be highlighted.
   const part = (...names: readonly string[]): string => (focus.some((each) => matches(each, names)) ? 'lit' : '')
+
   return (
     <div class="stage">
       <Banners record={record} at={at} omitted={omitted} />
@@ -57,7 +66,7 @@ export function Stage({ picture: Drawing, omitted, focus, ...shown }: StageProps
         tabIndex={0}
         style={{ '--height': `${size.height}px` }}
       >
-        {size.width > 0 && <Drawing {...shown} {...size} part={part} />}
+        {size.width > 0 && <Drawing {...pictureProps} {...size} part={part} />}
       </div>
     </div>
   )
@@ -75,9 +84,10 @@ function scrollToHighlights(frame: Element): void {
   const visible = frame.getBoundingClientRect()
   const boxes = Array.from(frame.querySelectorAll('.lit'), (highlight) => highlight.getBoundingClientRect())
 
-  const hiddenBelow = Math.max(...boxes.map(({ bottom }) => bottom)) + highlightMargin - visible.bottom
-  const spareAbove = Math.min(...boxes.map(({ top }) => top)) - highlightMargin - visible.top
-  if (hiddenBelow <= 0) return
+  // Scrolling by `needed` reveals the lowest highlight. Scrolling by more than `allowed` hides the highest one.
+  const needed = Math.max(...boxes.map(({ bottom }) => bottom)) + highlightMargin - visible.bottom
+  const allowed = Math.min(...boxes.map(({ top }) => top)) - highlightMargin - visible.top
+  if (needed <= 0) return
 
-  frame.scrollTop = hiddenBelow <= spareAbove ? hiddenBelow : (hiddenBelow + spareAbove) / 2
+  frame.scrollTop = needed <= allowed ? needed : (needed + allowed) / 2
 }

@@ -1,3 +1,5 @@
+// The story of a recorded run is the list of its notable events in order of time, each with a sentence (`phrase`).
+
 import { grouped } from 'synod/internal/simulator'
 import type { JSX } from 'preact'
 import type { TimedEvent } from '../recording/faults.ts'
@@ -8,25 +10,25 @@ import { Words } from './words.tsx'
 const eventsShown = 8
 
 /**
- * The event that the headline shows: the latest key event, such as an election or a crash. On a model checker path,
- * whose time unit is `step`, any event counts.
+ * The event that the page's headline shows at the moment `at`: the latest key event, such as an election or a crash. If
+ * the run is a path that the model checker has found, its time is counted in steps, and any event qualifies.
  */
 export function headlineAt({ story, unit }: Recorded, at: number): TimedEvent | undefined {
-  return story.findLast((event) => (event.isKeyEvent === true || unit === 'step') && event.at <= at)
+  const isModelCheckerPath = unit === 'step'
+  return story.findLast((event) => (event.isKeyEvent === true || isModelCheckerPath) && event.at <= at)
 }
 
-/** The list "What happened": the latest sentences about a run (its story), newest first. Each links to its moment. */
-export function Story({
-  record,
-  at,
-  goTo,
-}: {
+interface StoryProps {
   readonly record: Recorded
+  /** The moment that is shown. */
   readonly at: number
   readonly goTo: (time: number) => void
-}): JSX.Element {
-  const end = firstAfter(record.story, at, timeOf)
-  const recent = record.story.slice(Math.max(0, end - eventsShown), end).toReversed()
+}
+
+/** The list "What happened": the latest events, newest first. A click on an event goes to its moment. */
+export function Story({ record, at, goTo }: StoryProps): JSX.Element {
+  const pastCount = firstAfter(record.story, at, timeOf)
+  const recent = record.story.slice(Math.max(0, pastCount - eventsShown), pastCount).toReversed()
   const headline = headlineAt(record, at)
 
   return (

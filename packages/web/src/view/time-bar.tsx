@@ -6,6 +6,7 @@ const speeds = [0.25, 0.5, 1, 2, 4]
 
 export interface TimeActions {
   readonly goTo: (time: number) => void
+  /** Moves forward (1) or back (-1) by one step, or to the nearest key event in that direction. */
   readonly step: (direction: 1 | -1, keyEventsOnly: boolean) => void
   readonly play: (isPlaying: boolean) => void
   readonly setSpeed: (speed: number) => void
@@ -15,6 +16,7 @@ export interface TimeActions {
 export function TimeBar({ player, actions }: { readonly player: Player; readonly actions: TimeActions }): JSX.Element {
   const { at, isPlaying, speed } = player
   const { goTo, step, play, setSpeed } = actions
+
   return (
     <footer>
       <Track player={player} goTo={goTo} />
@@ -53,18 +55,22 @@ export function TimeBar({ player, actions }: { readonly player: Player; readonly
   )
 }
 
-/** The slider. Its unit is the timeline's pixels, not time: `scale` converts, and shortens long quiet periods. */
+/**
+ * The slider. Its value is not a time, but a position in pixels on the run's timeline, where long quiet periods are
+ * drawn short. `scale.x` converts a time to such a position, and `scale.time` converts back.
+ */
 function Track({ player, goTo }: { readonly player: Player; readonly goTo: (time: number) => void }): JSX.Element {
   const { record, scale, at, end } = player
   const length = scale.x(end)
-  const share = (time: number): string => `${(100 * scale.x(time)) / length}%`
+  const percentAt = (time: number): string => `${(100 * scale.x(time)) / length}%`
+  const keyEvents = record.story.filter((event) => event.isKeyEvent === true && event.at <= end)
+
   return (
-    <div class="track" style={{ '--done': share(at) }}>
+    <div class="track" style={{ '--done': percentAt(at) }}>
       <div class="marks" aria-hidden="true">
-        {record.story.map(
-          ({ at: time, isKeyEvent, tone }) =>
-            isKeyEvent === true && time <= end && <i class={tone} style={{ left: share(time) }} />,
-        )}
+        {keyEvents.map((event) => (
+          <i class={event.tone} style={{ left: percentAt(event.at) }} />
+        ))}
       </div>
       <input
         type="range"
@@ -80,15 +86,14 @@ function Track({ player, goTo }: { readonly player: Player; readonly goTo: (time
   )
 }
 
-function IconButton({
-  name,
-  icon,
-  act,
-}: {
+interface IconButtonProps {
+  /** The tooltip, which screen readers also announce. */
   readonly name: string
   readonly icon: IconName
   readonly act: () => void
-}): JSX.Element {
+}
+
+function IconButton({ name, icon, act }: IconButtonProps): JSX.Element {
   return (
     <button
       type="button"

@@ -1,3 +1,9 @@
+// A card is a small note beside a member on the playground's ring. It shows either a client's request to that member,
+// or the member's tally: the votes that it has counted so far.
+//
+// `record` is the recorded run, `at` is the moment that is drawn, and `scene` is the lesson's current step, if any. A
+// look is a member's visible state. `part` returns the CSS class of a card that the lesson highlights.
+
 import type { NodeId } from 'synod/internal/core'
 import type { JSX } from 'preact'
 import type { PictureProps } from '../../pictures/picture.ts'
@@ -8,14 +14,13 @@ import { dotsOf } from './messages.tsx'
 import type { Seating } from './seating.ts'
 import { between, square, xy, type Box, type Space } from './space.ts'
 
+/** Unless a lesson picks the requests, only the latest few get a card. */
 const clientsMax = 2
 /** A longer line of a client's card is shortened to this many characters. */
 const textMax = 16
 
-/**
- * A note beside a member on the ring. It shows a client's request, or the member's tally (the votes it has counted).
- */
 export interface Card {
+  /** The member beside which the card stands. */
   readonly owner: NodeId
   readonly box: Box
   readonly classes: string
@@ -27,61 +32,77 @@ export interface Card {
 }
 
 export interface CardsProps extends PictureProps {
-  /** Quorum sizes by `Tally.of`, for runs whose settings choose them. A member's state does not show those. */
+  /**
+   * How many votes are needed, by the name of what is counted, such as `promises`. This overrides the tally's own
+   * number in runs whose settings choose the quorum sizes, because a member's state does not show those settings.
+   */
   readonly needs?: Readonly<Record<string, number>>
+}
+
+/** A card that has no place yet. */
+interface Draft extends Omit<Card, 'box'> {
+  readonly headWidth: number
 }
 
 /** Makes the cards for the current moment, and reserves a place in `space` for each. */
 export function placeCards(props: CardsProps, seating: Seating, space: Space): readonly Card[] {
-  const { record, at, part } = props
-  // A pip is the small circle for one vote.
-  const pipSize = space.fontSize + 4
   const traffic = trafficOf(props, seating)
-  const placeCard = (card: Omit<Card, 'box'>, headWidth: number): Card => {
+
+  // Earlier cards get better places. The members at the bottom have the least space around them, so they go first.
+  const lowestFirst = (a: NodeId, b: NodeId): number => seating.place(b).y - seating.place(a).y
+  const tallyCards = props.record.members
+    .toSorted(lowestFirst)
+    .flatMap((owner) => tallyCard(props, owner, space.fontSize) ?? [])
+  const clientCards = shownCalls(props)
+    .toSorted((a, b) => lowestFirst(a.node, b.node))
+    .map((call) => clientCard(props, call, space.fontSize))
+
+  const place = ({ headWidth, ...card }: Draft): Card => {
     // The empty first line leaves space for the head.
     const { width, height } = space.sizeOf(['', ...card.lines])
     const size = { width: Math.max(width, headWidth) + 10, height: height + 10 }
     return { ...card, box: space.takeBest(seating.place(card.owner), size, seating.costNear(card.owner), traffic) }
   }
+  return [...tallyCards, ...clientCards].map(place)
+}
 
-  // The members at the bottom have the least space around them, so they choose first.
-  const lowestFirst = (a: NodeId, b: NodeId): number => seating.place(b).y - seating.place(a).y
+/** For example, "2 votes, needs 3". Undefined if the member is not counting anything. */
+function tallyCard({ record, at, part, needs }: CardsProps, owner: NodeId, fontSize: number): Draft | undefined {
+  const tally = lookAt(record, owner, at)?.tally
+  if (tally === undefined) return undefined
 
-  const tallies = record.members.toSorted(lowestFirst).flatMap((owner) => {
-    const tally = lookAt(record, owner, at)?.tally
-    if (tally === undefined) return []
+  const { of: pluralNoun, from: voters } = tally
+  const needed = needs?.[pluralNoun] ?? tally.needed
+  const noun = voters.length === 1 ? pluralNoun.replace(/s$/, '') : pluralNoun
+  const isEnough = voters.length >= needed
 
-    // `of` names what is counted, such as `votes`, and `from` lists the members that have given one.
-    const { of, from } = tally
-    const needed = props.needs?.[of] ?? tally.needed
-    const lines = [
-      `${from.length} ${from.length === 1 ? of.replace(/s$/, '') : of}`,
-      from.length < needed ? `needs ${needed}` : 'enough',
-    ] as const
-    const classes = `${from.length >= needed ? 'is-ok' : 'is-open'} ${part('tally', owner)}`
-    const head = <Pips tally={{ of, from, needed }} size={pipSize} />
-    return placeCard({ owner, classes, head, lines }, pipSize * Math.max(needed, from.length) + 4)
-  })
+  // A pip is the small circle for one vote.
+  const pipSize = fontSize + 4
+  return {
+    owner,
+    classes: `${isEnough ? 'is-ok' : 'is-open'} ${part('tally', owner)}`,
+    head: <Pips tally={{ ...tally, needed }} size={pipSize} />,
+    headWidth: pipSize * Math.max(needed, voters.length) + 4,
+    lines: [`${voters.length} ${noun}`, isEnough ? 'enough' : `needs ${needed}`],
+  }
+}
 
-  const calls = shownCalls(props).toSorted((a, b) => lowestFirst(a.node, b.node))
-  const clients = calls.map((call) => {
-    const decision = lastLookAt(record, call.node, at)?.tells
-    const [status, outcome] = outcomeOf(call, at, decision)
-    const classes = `${status} ${part('client', `call-${record.calls.indexOf(call)}`)}`
-    const lines = [shortened(decision === undefined ? call.text : `wants ${call.text}`), shortened(outcome)] as const
-    return placeCard(
-      {
-        owner: call.node,
-        value: status === 'is-ok' ? decision : undefined,
-        classes,
-        head: <ClientHead size={space.fontSize} />,
-        lines,
-      },
-      4.6 * space.fontSize,
-    )
-  })
+/** A client's request (a call), and its outcome so far. */
+function clientCard({ record, at, part }: CardsProps, call: Call, fontSize: number): Draft {
+  // Some protocols decide a single value. A request is then only a wish, and the client is told the decision. `tells`
+  // is that decision, or empty until the member has decided. In all other protocols, it is undefined.
+  const decision = lastLookAt(record, call.node, at)?.tells
+  const request = decision === undefined ? call.text : `wants ${call.text}`
+  const [status, outcome] = outcomeOf(call, at, decision)
 
-  return [...tallies, ...clients]
+  return {
+    owner: call.node,
+    value: status === 'is-ok' ? decision : undefined,
+    classes: `${status} ${part('client', `call-${record.calls.indexOf(call)}`)}`,
+    head: <ClientHead size={fontSize} />,
+    headWidth: 4.6 * fontSize,
+    lines: [shortened(request), shortened(outcome)],
+  }
 }
 
 /**
@@ -90,42 +111,50 @@ export function placeCards(props: CardsProps, seating: Seating, space: Space): r
  */
 function trafficOf(props: PictureProps, seating: Seating): readonly Box[] {
   if (props.scene === undefined) return []
-  return dotsOf({ ...props, at: props.scene.at }, seating).flatMap(({ start, place, shape }) =>
-    shape === 'small'
-      ? square(place, 5)
-      : [0.2, 0.4, 0.6, 0.8].map((share) => square(between(start, place, share), 6)).concat(square(place, 14)),
-  )
+
+  return dotsOf({ ...props, at: props.scene.at }, seating).flatMap(({ start, place, shape }) => {
+    // A small dot, such as a heartbeat, has no trail.
+    if (shape === 'small') return [square(place, 5)]
+
+    const trail = [0.2, 0.4, 0.6, 0.8].map((share) => square(between(start, place, share), 6))
+    return [...trail, square(place, 14)]
+  })
 }
 
-/**
- * The client requests that get a card. A lesson's step (`scene`) may list them. Otherwise they are those that still
- * wait, or have ended since the previous step.
- *
- * A request that only gives a member its input is acknowledged at once, which is not worth a card. In free play it gets
- * one nevertheless if the protocol will tell the client a decision (`tells`).
- */
-function shownCalls({ record, at, since, scene }: PictureProps): readonly Call[] {
+/** The client requests that get a card. */
+function shownCalls({ record, at, since: previousStepAt, scene }: PictureProps): readonly Call[] {
   const { calls } = record
+
+  // A lesson's step may pick the requests itself, by index.
   const picked = scene?.clients?.flatMap((index) => calls[index] ?? [])
   if (picked !== undefined) return picked.filter((call) => call.at <= at)
 
-  const isCurrent = ({ at: asked, ended }: Call): boolean =>
-    ended === undefined || (ended.at > since && (ended.at > asked || ended.how !== 'ok' || ended.told !== undefined))
-  const wantsDecision = ({ node }: Call): boolean =>
-    scene === undefined && lastLookAt(record, node, at)?.tells !== undefined
+  // Otherwise a request is shown if it still waits, or has ended since the previous step. The exception is a request
+  // that only gives a member its input, which is acknowledged at once and without a result.
+  const isCurrent = ({ at: startedAt, ended }: Call): boolean => {
+    if (ended === undefined) return true
+    const isMereInput = ended.at <= startedAt && ended.how === 'ok' && ended.told === undefined
+    return ended.at > previousStepAt && !isMereInput
+  }
 
-  return calls.filter((call) => call.at <= at && (isCurrent(call) || wantsDecision(call))).slice(-clientsMax)
+  // In free play, such an input is shown too if the protocol will tell the client a decision.
+  const isFreePlay = scene === undefined
+  const getsDecision = ({ node }: Call): boolean => isFreePlay && lastLookAt(record, node, at)?.tells !== undefined
+
+  return calls.filter((call) => call.at <= at && (isCurrent(call) || getsDecision(call))).slice(-clientsMax)
 }
 
-/**
- * The CSS class and the last line of a client's card. `decision` is empty while the member has not decided, and
- * undefined if the protocol does not decide a single value.
- */
+/** The CSS class and the last line of a client's card. */
 function outcomeOf({ ended }: Call, at: number, decision: string | undefined): readonly [status: string, text: string] {
-  if (ended === undefined || ended.at > at || (ended.how === 'ok' && decision === '')) return ['is-open', 'waiting']
-  if (ended.how === 'ok')
-    return [ended.isStale === true ? 'is-failed' : 'is-ok', `told: ${decision ?? ended.told ?? 'ok'}`]
-  return ['is-failed', { rejected: 'rejected', unknown: 'no reply', unsent: 'not sent' }[ended.how]]
+  // A request that was acknowledged still waits while its member has not decided.
+  const awaitsDecision = ended?.how === 'ok' && decision === ''
+  if (ended === undefined || ended.at > at || awaitsDecision) return ['is-open', 'waiting']
+
+  if (ended.how !== 'ok')
+    return ['is-failed', { rejected: 'rejected', unknown: 'no reply', unsent: 'not sent' }[ended.how]]
+
+  // `told` is the result of a read. A stale read has missed a confirmed write, so it is shown as a failure.
+  return [ended.isStale === true ? 'is-failed' : 'is-ok', `told: ${decision ?? ended.told ?? 'ok'}`]
 }
 
 function shortened(text: string): string {
@@ -166,8 +195,12 @@ function Pips({ tally: { from, needed }, size }: { readonly tally: Tally; readon
   )
 }
 
+/** Draws a card that has been placed. */
 export function CardMark({ card: { box, classes, value, head, lines } }: { readonly card: Card }): JSX.Element {
-  const [width, height] = [box.width - 4, box.height - 4]
+  // The card is a little smaller than its box, which leaves a gap between neighboring cards.
+  const width = box.width - 4
+  const height = box.height - 4
+
   return (
     <g
       class={`ring-card ${classes}`}

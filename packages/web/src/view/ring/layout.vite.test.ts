@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { round } from '../ring-parts.tsx'
-import { nameDots, type Dot } from './messages.tsx'
+import { placeLabels, type Dot } from './messages.tsx'
 import { neighbors, Seating } from './seating.ts'
 import { crosses, Space } from './space.ts'
 
@@ -48,7 +48,7 @@ test('a message without space for a label is named in the legend', () => {
   }))
 
   // All dots are at one point in a flat strip, which has space for one label on each side.
-  const { labels, legend } = nameDots(dots, new Space({ ...place, width: 300, height: 24 }, fontSize))
+  const { labels, legend } = placeLabels(dots, new Space({ ...place, width: 300, height: 24 }, fontSize))
 
   expect(labels.map(({ dot }) => dot.name)).toEqual(names.slice(0, 2))
   // These dots all look the same, so the legend adds the link to each name.
@@ -68,7 +68,7 @@ test('small dots share one entry in the legend', () => {
     isLit: false,
   }))
 
-  const { legend } = nameDots(dots, new Space({ ...place, width: 300, height: 24 }, fontSize))
+  const { legend } = placeLabels(dots, new Space({ ...place, width: 300, height: 24 }, fontSize))
 
   expect([...legend.keys()]).toEqual(['heartbeat or round 2'])
 })

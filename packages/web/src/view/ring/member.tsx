@@ -1,5 +1,8 @@
-// Draws one member on the playground's ring. `seating` gives its place, and `space` records which areas are taken. A
-// look is its visible state. An outline is the line that a lesson's step draws around a quorum.
+// Draws one member on the playground's ring: a disc, and a status text such as "leader, term 2".
+//
+// `record` is the recorded run, `at` is the moment that is drawn, and a look is a member's visible state. `scene` is
+// the lesson's current step, if any. A step may draw outlines around quorums, and the status text must keep clear of
+// them.
 
 import type { NodeId } from 'synod/internal/core'
 import type { JSX } from 'preact'
@@ -15,69 +18,103 @@ import type { Seating } from './seating.ts'
 import { square, xy, type Space } from './space.ts'
 
 /** A status with more characters would overlap that of the next member, so only the role is shown. */
-const wordsMax = 20
+const statusLengthMax = 20
 
 export interface MemberProps extends PictureProps {
   readonly id: NodeId
+  /** The places of all members. */
   readonly seating: Seating
+  /** The areas of the drawing that are taken. */
   readonly space: Space
   /** Draws the member's timer as an arc. A full circle stands for this many milliseconds. */
   readonly timerSpan?: number
 }
 
-/**
- * Lays out a member's status text, relative to its center. The text is outside the ring, where no messages pass. At
- * the ring's sides, it takes two short lines.
- */
-function layOutStatus(props: MemberProps): { lines: string[]; at: Place } {
-  const { record, at, scene, id, seating, space } = props
-  const { center, ellipse } = seating
-  const radius = seating.radius + (scene?.quorums === undefined ? 0 : 5)
-  const { x, y } = seating.place(id)
-
-  const look = lookAt(record, id, at)
-  const status = statusText(record, id, at, isFrozen(record.plan, id, at))
-  const words = status.length > wordsMax ? (look?.words ?? '') : status
-
-  const isAtSide = Math.abs(x - center.x) > 0.9 * ellipse.axes.x
-  const isAbove = y < center.y - 1
-  const edges = isAtSide ? edgesAtWords(props, isAbove) : []
-  // Break at the last comma. Beside an outline, a text without a comma breaks at its last space.
-  const lineBreak = edges.length > 0 && !words.includes(',') ? / (?=\S{3,}$)/ : /, (?=[^,]{3,}$)/
-  const lines = isAtSide ? words.split(lineBreak) : [words]
-
-  // To clear an outline, the words move outward as far as they fit, and then away from the disc.
-  const halfWidth = space.sizeOf(lines).width / 2
-  const outward = edges.length === 0 ? 8 : Math.min(radius, center.x - Math.abs(x - center.x) - halfWidth + 4)
-  const gap = Math.max(
-    radius + 9,
-    ...edges.map(({ to, margin }) => edgeHeight({ x, y }, to, margin, halfWidth - outward)),
-  )
-
-  const top = isAbove ? -gap - 5 - lineHeight * (lines.length - 1) : gap + space.fontSize + 1
-  return { lines, at: { x: isAtSide ? outward * Math.sign(x - center.x) : 0, y: top } }
+interface StatusLayout {
+  readonly lines: readonly string[]
+  /** The middle of the first line's baseline, relative to the member's center. */
+  readonly offset: Place
 }
 
-/** The edges of the step's quorum outlines that lead from a member past its status text. */
-function edgesAtWords({ record, scene, id, seating }: MemberProps, isAbove: boolean): { to: Place; margin: number }[] {
+/** A side of a quorum's outline. It runs from this member toward the member at `to`, at the distance `margin`. */
+interface OutlineEdge {
+  readonly to: Place
+  readonly margin: number
+}
+
+/**
+ * Places the status text outside the ring, where no messages pass: above a member in the upper half, and below any
+ * other. A member at the far left or right has little width, so its text takes two lines and is shifted outward.
+ */
+function layOutStatus(props: MemberProps): StatusLayout {
+  const { scene, id, seating, space } = props
+  const { center, ellipse } = seating
+  const { x, y } = seating.place(id)
+  const isAtSide = Math.abs(x - center.x) > 0.9 * ellipse.axes.x
+  const isAbove = y < center.y - 1
+
+  // Only at the sides can an outline run through the text.
+  const edges = isAtSide ? edgesNearStatus(props, isAbove) : []
+  const status = shortStatus(props)
+  const lines = isAtSide ? splitStatus(status, edges.length > 0) : [status]
+
+  // If the step has outlines, leave space for them around the disc.
+  const radius = seating.radius + (scene?.quorums === undefined ? 0 : 5)
+
+  // To clear an edge, the text first moves outward, as far as the drawing's border allows.
+  const halfWidth = space.sizeOf(lines).width / 2
+  const spaceToBorder = center.x - Math.abs(x - center.x) - halfWidth + 4
+  const outward = edges.length === 0 ? 8 : Math.min(radius, spaceToBorder)
+
+  // Then it moves up or down, until its inner end is past every edge.
+  const clearances = edges.map(({ to, margin }) => edgeHeight({ x, y }, to, margin, halfWidth - outward))
+  const gap = Math.max(radius + 9, ...clearances)
+
+  const firstBaseline = isAbove ? -gap - 5 - lineHeight * (lines.length - 1) : gap + space.fontSize + 1
+  return { lines, offset: { x: isAtSide ? outward * Math.sign(x - center.x) : 0, y: firstBaseline } }
+}
+
+function shortStatus({ record, at, id }: MemberProps): string {
+  const status = statusText(record, id, at, isFrozen(record.plan, id, at))
+  const role = lookAt(record, id, at)?.words ?? ''
+  return status.length > statusLengthMax ? role : status
+}
+
+/**
+ * Breaks a status at its last comma. Beside an outline, a status without a comma breaks at its last space. Neither
+ * break is made if fewer than three characters would follow it.
+ */
+function splitStatus(status: string, isBesideOutline: boolean): string[] {
+  const lastSpace = / (?=\S{3,}$)/
+  const lastComma = /, (?=[^,]{3,}$)/
+  return status.split(isBesideOutline && !status.includes(',') ? lastSpace : lastComma)
+}
+
+/** The edges that may cross a member's status: those that lead up if the text is above the member, and else down. */
+function edgesNearStatus({ record, scene, id, seating }: MemberProps, isAbove: boolean): OutlineEdge[] {
   if (scene === undefined) return []
 
   const { y } = seating.place(id)
-  return groupsOf({ record, scene, at: scene.at }).flatMap(({ members }, i) =>
-    (members.includes(id) ? members : [])
+  // The outlines appear only at the step's own moment. Using that moment keeps the text still during the animation.
+  return groupsOf({ record, scene, at: scene.at }).flatMap(({ members }, i) => {
+    if (!members.includes(id)) return []
+    return members
       .map((other) => ({ to: seating.place(other), margin: marginOf(seating, i) }))
-      .filter(({ to }) => (isAbove ? to.y < y - 1 : to.y > y + 1)),
-  )
+      .filter(({ to }) => (isAbove ? to.y < y - 1 : to.y > y + 1))
+  })
 }
 
-/** Keeps labels away from a member's disc and words. */
+/** Marks a member's disc and status text as taken, so that no label is placed on them. */
 export function reserveMember(props: MemberProps): void {
   const { id, seating, space } = props
   const place = seating.place(id)
-  const { lines, at } = layOutStatus(props)
+  const { lines, offset } = layOutStatus(props)
   const { width, height } = space.sizeOf(lines)
   space.take(square(place, seating.radius + 11))
-  space.take({ x: place.x + at.x, y: place.y + at.y + height / 2 - space.fontSize, width: 1.08 * width, height })
+
+  // A box is given by its center, whereas the offset refers to the first baseline.
+  const centerY = place.y + offset.y + height / 2 - space.fontSize
+  space.take({ x: place.x + offset.x, y: centerY, width: 1.08 * width, height })
 }
 
 /** One member on the ring: its disc, its status, its timer, and a badge if it is in both outlined quorums. */
@@ -86,10 +123,11 @@ export function Member(props: MemberProps & { readonly isInBoth: boolean }): JSX
   const { radius } = seating
   const look = lookAt(record, id, at)
   const isPaused = isFrozen(record.plan, id, at)
-  const words = layOutStatus(props)
+  const status = layOutStatus(props)
+  // A member that proposes or has decided a value is drawn in that value's color, through the CSS variable `--gives`.
   const value = look?.value ?? ''
-  // A leader's timer is not drawn.
-  const due = look?.role === 'leads' ? undefined : timeoutAt(record, id, at)
+  // The arc shows the time until the member's timer expires. A leader's timer is not drawn.
+  const expiresAt = look?.role === 'leads' ? undefined : timeoutAt(record, id, at)
 
   const frozenClass = isPaused ? ' frozen' : ''
   const valueClass = value === '' ? '' : ' has-value'
@@ -102,13 +140,19 @@ export function Member(props: MemberProps & { readonly isInBoth: boolean }): JSX
       aria-label={`${id}, ${statusText(record, id, at, isPaused)}`}
       onClick={select && (() => select(id))}
     >
-      <Disc name={id} words={words.lines} radius={radius} isByzantine={record.liars.includes(id)} wordsAt={words.at} />
-      {due !== undefined && timerSpan !== undefined && (
+      <Disc
+        name={id}
+        words={status.lines}
+        radius={radius}
+        isByzantine={record.liars.includes(id)}
+        wordsAt={status.offset}
+      />
+      {expiresAt !== undefined && timerSpan !== undefined && (
         <circle
           class={`timer ${part('timer', id)}`}
           r={radius + 3}
           pathLength={timerSpan}
-          stroke-dasharray={`${Math.max(0, due - at)} ${timerSpan}`}
+          stroke-dasharray={`${Math.max(0, expiresAt - at)} ${timerSpan}`}
           transform="rotate(-90)"
         />
       )}

@@ -10,9 +10,11 @@ import { normal, shifted, square, xy, type Box, type Space } from './space.ts'
 /** A message in flight on the ring, drawn as a dot that travels from its sender to its receiver. */
 export interface Dot {
   readonly message: Message
+  /** The text of its label, such as `heartbeat`. */
   readonly name: string
-  /** Where its trail begins, beside the sender. `place` is its current position. */
+  /** Where its trail begins, beside the sender. */
   readonly start: Place
+  /** Its current position. */
   readonly place: Place
   readonly hue: string
   /** Heartbeats and housekeeping messages are `small`. */
@@ -21,32 +23,41 @@ export interface Dot {
   readonly isLit: boolean
 }
 
+/** A dot's name, in a box beside the dot. */
 export interface Label {
   readonly dot: Dot
   readonly box: Box
   readonly lines: readonly string[]
 }
 
+/**
+ * The CSS color variable for each kind of message. `asks` is a request for support, such as a vote, and `gives` carries
+ * data. `client` forwards a client's request, `beat` is a heartbeat, and `other` is housekeeping.
+ */
 const kindHues = { asks: '--asks', gives: '--gives', client: '--text', beat: '--soft', other: '--soft' }
-/** Messages in opposite directions pass each other at twice this distance. */
+/** A dot travels this far to the left of its link, so that dots in opposite directions do not collide. */
 const laneOffset = 5
 /** With up to this many dots, each gets its own label. With more, those that have the same name share one. */
-const dotsFew = 2
+const separateLabelsMax = 2
 
 /** The dots at the moment `at`. Leaves out the responses to heartbeats, and messages from a member to itself. */
 export function dotsOf({ record, at, part, selectedMessage }: PictureProps, seating: Seating): readonly Dot[] {
   return inFlight(record, at)
     .filter(({ from, to, kind, isResponse }) => from !== to && !(isResponse === true && kind === 'beat'))
     .map((message) => {
+      // A lost message has no arrival time, and is given a nominal one.
       const { from, to, sent, arrives = sent + 1, kind, text } = message
+      const progress = (at - sent) / (arrives - sent)
       const line = seating.line(from, to)
-      const aside = (place: Place): Place => shifted(place, normal(line.from, line.to), laneOffset)
+      const inLane = (place: Place): Place => shifted(place, normal(line.from, line.to), laneOffset)
       const shape = shapeOf(message)
+
       return {
         message,
         name: kind === 'beat' ? 'heartbeat' : text || 'message',
-        start: aside(along(line, 0, 8)),
-        place: aside(along(line, (at - sent) / (arrives - sent), 14)),
+        // The last argument of `along` is the distance to keep from the members' discs.
+        start: inLane(along(line, 0, 8)),
+        place: inLane(along(line, progress, 14)),
         hue: dotHue(message, shape),
         shape,
         // `part` returns a CSS class if the lesson highlights this message, and otherwise ''.
@@ -55,7 +66,7 @@ export function dotsOf({ record, at, part, selectedMessage }: PictureProps, seat
     })
 }
 
-/** A dot has the color of the value that it carries, or else that of its kind. */
+/** A dot that is not small has the color of the value that it carries, if any. Otherwise its shape and kind decide. */
 function dotHue({ kind, value = '' }: Message, shape: Dot['shape']): string {
   if (value !== '' && shape !== 'small') return hueOf(value)
   return `var(${shape === 'refusal' ? '--text' : kindHues[kind]})`
@@ -73,44 +84,58 @@ function shapeOf({ kind, isResponse, isRefusal }: Message): Dot['shape'] {
   return isResponse === true ? 'response' : 'request'
 }
 
-/** Whether another message looks the same, but has another name. */
+/** Whether another dot looks the same, but has another name. Small dots are exempt: they all look the same anyway. */
 function isAmbiguous({ hue, shape, name }: Dot, dots: readonly Dot[]): boolean {
   return shape !== 'small' && dots.some((other) => other.hue === hue && other.shape === shape && other.name !== name)
 }
 
-/** Names every dot: with a label if there is space, otherwise in the legend. */
-export function nameDots(
+/** Whether the student can tell a dot's name: from its own label, or from that of a dot that has the same name. */
+function isExplained(dot: Dot, labels: readonly Label[], dots: readonly Dot[]): boolean {
+  return labels.some((label) => label.dot === dot || (label.dot.name === dot.name && !isAmbiguous(dot, dots)))
+}
+
+/** Puts labels beside the dots where `space` has room. The dots that remain unexplained go into the legend. */
+export function placeLabels(
   dots: readonly Dot[],
   space: Space,
 ): { labels: readonly Label[]; legend: ReadonlyMap<string, Dot> } {
-  const labels: Label[] = []
-  const isNamed = (dot: Dot): boolean =>
-    labels.some((label) => label.dot === dot || (label.dot.name === dot.name && !isAmbiguous(dot, dots)))
-
   for (const dot of dots) space.take(square(dot.place, radiusOf(dot)))
 
-  // Highlighted dots choose first. A label is tried on one line, and then on two.
-  const litFirst = dots.toSorted((a, b) => Number(b.isLit) - Number(a.isLit))
-  for (const dot of litFirst)
-    for (const lines of [[dot.name], dot.name.replace(' ', '\n').split('\n')]) {
-      const hasLabel = dots.length > dotsFew ? isNamed(dot) : labels.at(-1)?.dot === dot
-      if (hasLabel || (dot.shape === 'small' && !dot.isLit)) break
+  // Earlier labels get better places, so the highlighted dots go first.
+  const labels: Label[] = []
+  for (const dot of dots.toSorted((a, b) => Number(b.isLit) - Number(a.isLit))) {
+    const sharesLabel = dots.length > separateLabelsMax && isExplained(dot, labels, dots)
+    const isUnimportant = dot.shape === 'small' && !dot.isLit
+    if (sharesLabel || isUnimportant) continue
 
-      const box = space.takeBeside(dot.place, radiusOf(dot), space.sizeOf(lines))
-      if (box !== undefined) labels.push({ dot, box, lines })
-    }
-
-  const unlabeled = dots.filter((dot) => !isNamed(dot))
-  const smallNames = new Set(unlabeled.filter(({ shape }) => shape === 'small').map(({ name }) => name))
-  const entryOf = (dot: Dot): string => {
-    // Small dots all look the same, so they share one entry.
-    if (dot.shape === 'small') return [...smallNames].join(' or ')
-
-    const links = unlabeled.filter(({ name }) => name === dot.name).map(({ message: { from, to } }) => `${from}→${to}`)
-    return isAmbiguous(dot, dots) ? `${dot.name} (${[...new Set(links)].join(', ')})` : dot.name
+    const onTwoLines = dot.name.replace(' ', '\n').split('\n')
+    const label = tryLabel(dot, [dot.name], space) ?? tryLabel(dot, onTwoLines, space)
+    if (label !== undefined) labels.push(label)
   }
 
-  return { labels, legend: new Map(unlabeled.map((dot) => [entryOf(dot), dot])) }
+  const unexplained = dots.filter((dot) => !isExplained(dot, labels, dots))
+  return { labels, legend: new Map(unexplained.map((dot) => [legendText(dot, unexplained, dots), dot])) }
+}
+
+/** Takes a place for a label beside its dot. Returns undefined if no place is free. */
+function tryLabel(dot: Dot, lines: readonly string[], space: Space): Label | undefined {
+  const box = space.takeBeside(dot.place, radiusOf(dot), space.sizeOf(lines))
+  return box && { dot, box, lines }
+}
+
+/** A dot's text in the legend. Dots that get the same text share one entry. */
+function legendText(dot: Dot, unexplained: readonly Dot[], dots: readonly Dot[]): string {
+  // Small dots all look the same, so one entry lists all their names.
+  if (dot.shape === 'small') {
+    const names = unexplained.filter(({ shape }) => shape === 'small').map(({ name }) => name)
+    return [...new Set(names)].join(' or ')
+  }
+
+  if (!isAmbiguous(dot, dots)) return dot.name
+
+  // The symbol alone does not identify these dots, so add the links on which they travel, as in `a→b`.
+  const links = unexplained.filter(({ name }) => name === dot.name).map(({ message: { from, to } }) => `${from}→${to}`)
+  return `${dot.name} (${[...new Set(links)].join(', ')})`
 }
 
 function Shape({ shape }: Pick<Dot, 'shape'>): JSX.Element {
@@ -118,7 +143,10 @@ function Shape({ shape }: Pick<Dot, 'shape'>): JSX.Element {
   return <circle class={`message ${shape}`} r={shape === 'small' ? 2.5 : 6} />
 }
 
-/** A dot with a trail back to its sender. It is selected on the press, because it may have moved before the release. */
+/**
+ * Draws a dot with a trail back to its sender. The message is selected as soon as the pointer is pressed, because the
+ * dot may have moved away before a click is complete.
+ */
 export function DotMark({
   dot,
   selectMessage,
@@ -148,6 +176,7 @@ export function LabelMark({ label: { dot, box, lines } }: { readonly label: Labe
   )
 }
 
+/** An entry of the legend. */
 export function DotKey({ dot: { hue, shape }, text }: { readonly dot: Dot; readonly text: string }): JSX.Element {
   return (
     <span>

@@ -11,15 +11,21 @@ export function marginOf({ radius }: Seating, index: number): number {
 }
 
 /**
- * Tells how far a member's status text must move up or down to clear an outline. The outline's edge runs parallel to
- * the line between two members, at the distance `margin`. This returns the edge's vertical distance from the center of
- * the first member, at a point that lies `inward` from that center, horizontally toward the second.
+ * Tells how far a member's status text must move up or down to clear an outline.
+ *
+ * The outline's edge runs parallel to the line from the member at `from` to the member at `to`, at the distance
+ * `margin`. The text reaches `inward` units horizontally from `from` toward `to`. The result is the vertical distance
+ * between `from` and the edge, at that end of the text.
  */
 export function edgeHeight(from: Place, to: Place, margin: number, inward: number): number {
-  return (margin * distance(from, to) + inward * Math.abs(to.y - from.y)) / Math.abs(to.x - from.x)
+  const dx = Math.abs(to.x - from.x)
+  const dy = Math.abs(to.y - from.y)
+  // The edge is `margin * length / dx` above or below the line, and the line itself rises or falls by `inward * dy /
+  // dx`.
+  return (margin * distance(from, to) + inward * dy) / dx
 }
 
-/** An SVG path around some members, at `margin` from their centers. It bends away from the members between them. */
+/** An SVG path around some members, at `margin` from their centers. It bends inward to avoid the other members. */
 export function outlineOf(seating: Seating, members: readonly NodeId[], margin: number): string {
   const places = seating.seats.filter((id) => members.includes(id)).map((id) => seating.place(id))
   const others = seating.seats.filter((id) => !members.includes(id)).map((id) => seating.place(id))
@@ -29,17 +35,20 @@ export function outlineOf(seating: Seating, members: readonly NodeId[], margin: 
   // A single member is treated as two that almost coincide, so that its outline is two half circles.
   if (places.length === 1) places.push({ x: first.x + 0.1, y: first.y })
 
+  // One edge leads from each member to the next. The seats go clockwise, so the normal points out of the group.
   const edges = neighbors(places).map(([from, to]) => {
     const outward = normal(from, to)
     const start = shifted(from, outward, margin)
     const end = shifted(to, outward, margin)
     const middle = between(start, end)
-    // The edge bends inward if it would pass within 14 units of the disc of a member that is not in the group.
+
+    // The edge bends inward if it would pass within 14 units of the disc of a member that is not in the group. The
+    // middle of a quadratic curve moves half as far as its control point, hence the factor 2.
     const bend = Math.max(0, ...others.map((other) => seating.radius + 14 - distance(other, middle)))
     return { start, end, control: shifted(middle, outward, -2 * bend) }
   })
 
-  // Each edge is a curve, followed by an arc around the member at its end.
+  // Each edge is a quadratic curve (Q), followed by an arc (A) around the member at its end.
   const curves = neighbors(edges).map(([{ start, control, end }, next], i) => {
     const move = i === 0 ? `M${xy(start)}` : ''
     return `${move}Q${xy(control)} ${xy(end)}A${margin} ${margin} 0 0 1 ${xy(next.start)}`

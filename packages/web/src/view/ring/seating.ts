@@ -9,17 +9,20 @@ const wallReach = 40
 const barReach = 21
 
 /**
- * The members' places on the ring, and the walls that show a network partition. A side is a group of members that can
- * still reach each other. The sides are ordered by size, smallest first.
+ * The members' places on the playground's ring, and the walls that show where the network is cut.
+ *
+ * A partition splits the members into sides: groups whose members can still reach each other. Every side but the
+ * largest is enclosed by a wall. A link that is cut within a side gets a short wall across it.
  */
 export class Seating {
   readonly ellipse: Ellipse
   readonly center: Place
   /** The radius of a member's disc. */
   readonly radius: number
-  /** Clockwise. Members change seats only if no wall could otherwise separate the sides of a partition. */
+  /** The members in clockwise order. */
   readonly seats: readonly NodeId[]
   private readonly places: ReadonlyMap<NodeId, Place>
+  /** Smallest first. Without a partition, there is one side. */
   private readonly sides: readonly (readonly NodeId[])[]
   /** The links that are cut, each written `a>b`. */
   private readonly cuts: ReadonlySet<string>
@@ -31,10 +34,10 @@ export class Seating {
     this.cuts = cuts
     this.sides = sides(members, cuts)
 
-    // A wall can enclose a side only if its members sit next to each other, so that it has exactly two borders. The
-    // largest side needs no wall. If a side is scattered, the members are seated side by side, in groups.
-    const isSeparable = this.sides.slice(0, -1).every((side) => borders(members, side).length === 2)
-    this.seats = isSeparable ? members : [...new Set(members.flatMap((id) => this.sideOf(id)))]
+    // A wall can enclose a side only if its members sit next to each other, so that the side has exactly two borders.
+    // The members keep their usual order if that holds. Otherwise they change seats, so that each side sits together.
+    const canKeepSeats = this.walledSides().every((side) => borders(members, side).length === 2)
+    this.seats = canKeepSeats ? members : [...new Set(members.flatMap((id) => this.sideOf(id)))]
     this.places = new Map(this.seats.map((id, i) => [id, placeOf(i, members.length, ellipse)]))
   }
 
@@ -55,24 +58,32 @@ export class Seating {
     )
   }
 
-  /** The corners of each wall: one around each side but the largest, and a short one across each other cut link. */
+  /** All walls, each as the list of its corners. */
   walls(): readonly (readonly Place[])[] {
-    const around = this.sides.slice(0, -1).map((side) => this.wallAround(side))
+    const around = this.walledSides().map((side) => this.wallAround(side))
     const across = this.links()
       .filter((link) => link.isCut)
-      .map(({ line: { from, to } }) =>
-        [-barReach, barReach].map((by) => shifted(between(from, to), normal(from, to), by)),
-      )
+      .map((link) => wallAcross(link.line))
     return [...around, ...across]
   }
 
-  /** A wall passes between the side and its two neighbors, and bends outward there. A triangle needs no bend. */
+  /** Every side but the largest. */
+  private walledSides(): readonly (readonly NodeId[])[] {
+    return this.sides.slice(0, -1)
+  }
+
+  /**
+   * A side has two borders, where one of its members sits next to an outsider. The wall passes through the gap at each
+   * border, and so has four corners: outside the ring, the first gap, the second gap, and outside again.
+   */
   private wallAround(side: readonly NodeId[]): readonly Place[] {
-    const lines = borders(this.seats, side).map(([one, next]) => this.line(one, next))
+    const borderLines = borders(this.seats, side).map(([one, next]) => this.line(one, next))
+    // A wall normally bends outward at each gap. To cut one member off a triangle, a straight wall is enough.
     const isStraight = this.seats.length === 3 && this.sides.length === 2
-    return neighbors(lines).flatMap(([{ from, to }, other], i) => {
+
+    return neighbors(borderLines).flatMap(([{ from, to }, otherBorder], i) => {
       const gap = between(from, to)
-      const otherGap = between(other.from, other.to)
+      const otherGap = between(otherBorder.from, otherBorder.to)
       // A straight wall continues 18% beyond each gap.
       const outside = isStraight ? between(otherGap, gap, 1.18) : shifted(gap, normal(from, to), wallReach)
       return i === 0 ? [outside, gap] : [gap, outside]
@@ -84,35 +95,45 @@ export class Seating {
   }
 
   /**
-   * Returns a cost function for the place of a member's card (a note beside it). Lower is better. Being behind a wall
-   * costs most, then being where messages pass, or nearer to another member.
+   * Returns a function that rates a place for a member's card (a note beside the member). A lower cost is better. The
+   * worst place is behind a wall. It is also bad to be where messages pass, or nearer to another member.
    */
   costNear(id: NodeId): (place: Place) => number {
     const ownerPlace = this.place(id)
     const places = [...this.places.values()]
-    const walls = this.walls().flatMap((corners) => neighbors(corners).slice(0, -1))
-    const edges = neighbors(places).flatMap(([from, to]) => [0.3, 0.5, 0.7].map((share) => between(from, to, share)))
+    // A wall is not closed, so drop the pair that joins its last corner to its first.
+    const wallSegments = this.walls().flatMap((corners) => neighbors(corners).slice(0, -1))
+    const rimPoints = neighbors(places).flatMap(([from, to]) =>
+      [0.3, 0.5, 0.7].map((share) => between(from, to, share)),
+    )
 
     return (place) => {
       const ownerDistance = distance(place, ownerPlace)
-      const isBehindWall = walls.some((wall) => crosses(wall, [ownerPlace, place]))
+      const isBehindWall = wallSegments.some((wall) => crosses(wall, [ownerPlace, place]))
       const isNearerToOther = places.some((other) => distance(place, other) < ownerDistance)
 
-      // Messages pass through the middle of the ring and along its edges.
-      const trafficDistance = edges.reduce(
-        (least, edge) => Math.min(least, distance(place, edge)),
+      // Messages pass along the rim of the ring and through its middle. The distance from the center counts half, which
+      // keeps cards twice as far from there.
+      const trafficDistance = rimPoints.reduce(
+        (least, point) => Math.min(least, distance(place, point)),
         distance(place, this.center) / 2,
       )
+      const trafficCost = 3 * Math.max(0, 60 - trafficDistance)
 
-      // Without a preference, a card would jump between two equally good sides when its text changes.
-      const bias = place.x < this.center.x ? 8 : 0
-      return bias + 3 * Math.max(0, 60 - trafficDistance) + (isNearerToOther ? 80 : 0) + (isBehindWall ? 600 : 0)
+      // Slightly prefer the right half. Otherwise a card would jump between two equal places when its text changes.
+      const leftCost = place.x < this.center.x ? 8 : 0
+      return leftCost + trafficCost + (isNearerToOther ? 80 : 0) + (isBehindWall ? 600 : 0)
     }
   }
 
   private sideOf(id: NodeId): readonly NodeId[] {
     return this.sides.find((side) => side.includes(id)) ?? []
   }
+}
+
+/** A short wall through the middle of a link, at a right angle to it. */
+function wallAcross({ from, to }: Line): readonly Place[] {
+  return [-barReach, barReach].map((by) => shifted(between(from, to), normal(from, to), by))
 }
 
 /** Each item with the next one, and the last with the first. */

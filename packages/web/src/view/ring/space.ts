@@ -25,11 +25,11 @@ export class Space {
     this.fontSize = fontSize
   }
 
-  /** An estimate for a wide font, because pictures are laid out without measuring. */
+  /** Estimates the size of a text, because pictures are laid out without measuring. It assumes a wide font. */
   sizeOf(lines: readonly string[]): Size {
-    // A narrow character counts as about half a character, and any other is taken as 0.66 em wide.
-    const lengthOf = (line: string): number => line.length - 0.45 * line.replaceAll(/[^ .,:filrt]/g, '').length
-    const longest = Math.max(...lines.map(lengthOf))
+    // A character is taken as 0.66 em wide, and a narrow one as 45% less.
+    const narrowCount = (line: string): number => line.replaceAll(/[^ .,:filrt]/g, '').length
+    const longest = Math.max(...lines.map((line) => line.length - 0.45 * narrowCount(line)))
     return { width: 0.66 * this.fontSize * longest + 8, height: (this.fontSize + 3) * lines.length + 2 }
   }
 
@@ -41,28 +41,38 @@ export class Space {
 
   /** Takes a free box that touches a circle around `anchor`, if there is one. */
   takeBeside(anchor: Place, radius: number, size: Size): Box | undefined {
+    // A box touches the circle if its center is this far from the anchor, horizontally or vertically.
     const dx = size.width / 2 + radius
     const dy = size.height / 2 + radius
 
-    // Directions in order of preference: to the sides, outward first, and then above and below.
+    // The candidates, in multiples of `dx` and `dy`, in order of preference. First come those left and right of the
+    // anchor, beginning on the side that faces away from the drawing's center. Then come those above and below it.
     const outward = anchor.x < this.bounds.x ? -1 : 1
     const sideways = [0, -0.5, 0.5].flatMap((y) => [outward, -outward].map((x) => ({ x, y })))
     const vertical = [0, 0.35, -0.35, 0.7, -0.7, 0.9, -0.9].flatMap((x) => [-1, 1].map((y) => ({ x, y })))
 
-    // A box qualifies if it overlaps no taken one and lies within the bounds, both up to 1 square unit of rounding.
     const free = [...sideways, ...vertical]
       .map(({ x, y }) => ({ x: anchor.x + x * dx, y: anchor.y + y * dy, width: size.width, height: size.height }))
-      .find((box) => this.covered(box) < 1 && overlap(box, this.bounds) > size.width * size.height - 1)
+      .find((box) => this.isFree(box))
     return free && this.take(free)
   }
 
-  /** Takes the box for which the sum of its distance from `anchor`, its cost and the area that it covers is lowest. */
+  /** Whether a box overlaps no taken one, and lies within the bounds. Both tests allow 1 square unit for rounding. */
+  private isFree(box: Box): boolean {
+    return coveredArea(box, this.taken) < 1 && overlap(box, this.bounds) > box.width * box.height - 1
+  }
+
+  /**
+   * Takes the best place for a box that must be shown even if no place is free. The best place has the lowest sum of
+   * its distance from `anchor`, the caller's `costOf`, and half the area that it covers of taken and `avoided` boxes.
+   */
   takeBest(anchor: Place, { width, height }: Size, costOf: (place: Place) => number, avoided: readonly Box[]): Box {
     const { bounds } = this
+    // The box stays within the bounds if its center is at most this far from theirs.
     const dx = (bounds.width - width) / 2
     const dy = (bounds.height - height) / 2
 
-    // Try every point of a grid. The costlier terms are skipped once a box cannot win.
+    // Try every point of a grid. No term is negative, so the slower terms are skipped once a box cannot win.
     let best = { ...bounds, width, height }
     let lowest = Infinity
     for (let y = bounds.y - dy; y <= bounds.y + dy; y += gridStep)
@@ -70,7 +80,7 @@ export class Space {
         const box = { x, y, width, height }
         let cost = distance(box, anchor)
         if (cost < lowest) cost += costOf(box)
-        if (cost < lowest) cost += (this.covered(box) + this.covered(box, avoided)) / 2
+        if (cost < lowest) cost += (coveredArea(box, this.taken) + coveredArea(box, avoided)) / 2
         if (cost < lowest) {
           best = box
           lowest = cost
@@ -79,11 +89,11 @@ export class Space {
 
     return this.take(best)
   }
+}
 
-  /** The total area in which a box overlaps the others. */
-  private covered(box: Box, others: readonly Box[] = this.taken): number {
-    return others.reduce((sum, other) => sum + overlap(box, other), 0)
-  }
+/** The total area in which a box overlaps the others. */
+function coveredArea(box: Box, others: readonly Box[]): number {
+  return others.reduce((sum, other) => sum + overlap(box, other), 0)
 }
 
 export function square({ x, y }: Place, radius: number): Box {
@@ -94,12 +104,12 @@ export function distance(one: Place, other: Place): number {
   return Math.sqrt((one.x - other.x) ** 2 + (one.y - other.y) ** 2)
 }
 
-/** The point at a share of the way. A share above 1 lies beyond `to`. */
+/** The point at a share of the way from `from` to `to`, by default the middle. A share above 1 lies beyond `to`. */
 export function between(from: Place, to: Place, share = 0.5): Place {
   return { x: from.x + (to.x - from.x) * share, y: from.y + (to.y - from.y) * share }
 }
 
-/** The unit vector to the left of the way, as seen on the screen. */
+/** The unit vector that points to the left, as seen on the screen, of someone who walks from `from` to `to`. */
 export function normal(from: Place, to: Place): Place {
   const length = distance(from, to) || 1
   return { x: (to.y - from.y) / length, y: (from.x - to.x) / length }
@@ -111,12 +121,14 @@ export function shifted({ x, y }: Place, direction: Place, by: number): Place {
 
 type Segment = readonly [Place, Place]
 
+/** Two segments cross if each has its ends on different sides of the other. */
 export function crosses(one: Segment, other: Segment): boolean {
   return separates(one, other) && separates(other, one)
 }
 
-/** Whether the second segment's ends are on different sides of the line through the first. */
+/** Whether the second segment's ends are on different sides of the line through the first, or one is on that line. */
 function separates([from, to]: Segment, [one, other]: Segment): boolean {
+  // This cross product is positive on one side of the line, and negative on the other.
   const side = ({ x, y }: Place): number => (to.x - from.x) * (y - from.y) - (to.y - from.y) * (x - from.x)
   return side(one) * side(other) <= 1e-6
 }
@@ -128,6 +140,7 @@ export function xy({ x, y }: Place): string {
 
 /** The area that two boxes have in common. */
 function overlap(a: Box, b: Box): number {
+  // On each axis, the overlap shrinks as the centers move apart, and is never more than the smaller box.
   const width = Math.min(a.width, b.width, (a.width + b.width) / 2 - Math.abs(a.x - b.x))
   const height = Math.min(a.height, b.height, (a.height + b.height) / 2 - Math.abs(a.y - b.y))
   return width > 0 && height > 0 ? width * height : 0
