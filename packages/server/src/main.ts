@@ -4,23 +4,31 @@ import { reader } from './terminal/output.ts'
 import { exitCodes } from './base/exit.ts'
 import { run } from './cli/program.ts'
 
-// A reader may close the pipe early, as in `synod get --prefix a | head`, which is not a failure. A full disk is one,
-// but must not be reported as "not applied" after the cluster has applied a write.
+// Standard output can fail in two ways. The program that reads it may close the pipe early, as in `synod get --prefix a
+// | head`, which is not a failure. Any other error, such as a full disk, is one.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   const isClosed = error.code === 'EPIPE'
   if (!isClosed) process.stderr.write(`synod: standard output cannot be written: ${error.message}\n`)
+
+  // Each command says in `reader` whether it is pointless without its output. If it is not, it keeps running.
   if (!reader.needed) return
 
   if (isClosed) process.exit()
+
+  // If the output reports a write to the cluster, that write may have been applied. The exit code `failed` would tell a
+  // script that it was not.
   process.exit(reader.waitsForWrite ? exitCodes.unknown : exitCodes.failed)
 })
 
-// There is nowhere else to report this error, and a server must keep running.
+// If standard error fails, there is nowhere left to report that, and a server must keep running.
 process.stderr.on('error', () => undefined)
 
-// Without a handler, Node.js opens its debugger to every local user. Log rotation scripts often send this signal.
+// Log rotation scripts often send SIGUSR1. Without a handler, Node.js would open its debugger to every local user.
 process.on('SIGUSR1', () => undefined)
 
-// The bundle is CommonJS, which has no top-level await. A command that never finishes must still not exit with 0.
+// If a command waits for something that can never happen, Node.js runs out of work and exits with 0, which would mean
+// success. The command has set no exit code in that case, so report that its outcome is unknown.
 process.once('beforeExit', () => (process.exitCode ??= exitCodes.unknown))
+
+// The program is bundled as CommonJS, which has no top-level await.
 void run(process.argv, process.env).then((code) => (process.exitCode = code))

@@ -13,4 +13,6 @@
  */
 export { resolveConfig } from '../config/resolve-config.ts'
 export type { StartOptions } from '../config/start-settings.ts'
+
+// These are not deprecated. They come from `legacy` because they also accept the configuration of an earlier release.
 export { startServer, type GivenConfig as ServerConfig, type RunningServer } from './legacy/adapters/server.ts'

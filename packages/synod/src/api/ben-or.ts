@@ -39,4 +39,6 @@ export { benOrCodec } from '../protocols/ben-or/codec.ts'
 export type { Bit, Durable, Message } from '../protocols/ben-or/messages.ts'
 export { commonCoin, defaultBenOrOptions, type BenOrOptions, type Coin } from '../protocols/ben-or/options.ts'
 export type { BenOrState } from '../protocols/ben-or/state.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/ben-or.ts'

@@ -21,4 +21,6 @@ export { openQuestions, readProof, type MerkleProof, type OpenQuestion } from '.
 export { mainnet, networks, type Network } from '../chain/bitcoin/networks.ts'
 export type { AcceptedHeader } from '../chain/bitcoin/rules.ts'
 export { parseTransaction, type Transaction } from '../chain/bitcoin/transaction.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/bitcoin.ts'

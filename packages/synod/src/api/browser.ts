@@ -66,5 +66,10 @@ export type { Signature, Signs } from '../core/signatures.ts'
 export { Subprotocol, subprotocolEnvironment, subprotocolTimer } from '../core/subprotocol.ts'
 export type { SubprotocolEnvironment } from '../core/subprotocol.ts'
 export { byzantineFaults, crashFaults } from '../core/fault-model.ts'
+
+// This type is not deprecated. It comes from `legacy` because it also accepts engines that were written for an earlier
+// release.
 export type { LogEngine } from './legacy/adapters/engine.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/browser.ts'

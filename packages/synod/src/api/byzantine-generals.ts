@@ -46,4 +46,6 @@ export { orders, type GeneralsOptions } from '../protocols/byzantine-generals/op
 export { OralMessages, type OralState } from '../protocols/byzantine-generals/oral-messages.ts'
 export { SignedMessages } from '../protocols/byzantine-generals/signed-messages.ts'
 export type { SignedOptions, SignedState } from '../protocols/byzantine-generals/signed-messages.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/byzantine-generals.ts'

@@ -52,4 +52,6 @@ export type { Durable, Message, StrongMessage } from '../protocols/chandra-toueg
 export type { ChandraTouegOptions, DetectorMaker } from '../protocols/chandra-toueg/options.ts'
 export type { ChandraTouegState, StrongState } from '../protocols/chandra-toueg/state.ts'
 export { StrongConsensus, type StrongEnvironment } from '../protocols/chandra-toueg/strong.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/chandra-toueg.ts'

@@ -50,4 +50,6 @@ export { defaultDelegatedProofOfStakeOptions } from '../protocols/delegated-proo
 export type { DelegatedProofOfStakeOptions, Genesis } from '../protocols/delegated-proof-of-stake/options.ts'
 export type { DelegatedProofOfStakeEnvironment } from '../protocols/delegated-proof-of-stake/node.ts'
 export type { DelegatedProofOfStakeState } from '../protocols/delegated-proof-of-stake/state.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/delegated-proof-of-stake.ts'

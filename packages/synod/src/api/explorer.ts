@@ -36,4 +36,6 @@ export { randomWalk, type WalkOptions } from '../explorer/search/random-walk.ts'
 export { search, type SearchOptions, type SearchReport } from '../explorer/search/search.ts'
 export { searchWithSleepSets, type SleepOptions } from '../explorer/search/sleep-sets.ts'
 export type { Property, Space } from '../explorer/space.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/explorer.ts'

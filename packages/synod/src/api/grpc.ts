@@ -15,8 +15,8 @@
  * A streaming route receives each message as it arrives:
  *
  * ```ts
- * const echoes = { stream: (call: Streaming) => ({ message: (sent: Uint8Array) => call.send(sent), halfClosed: () => call.end() }) }
- * ```
+ * const echoes = { stream: (call: Streaming) => ({ message: (sent: Uint8Array) => call.send(sent), halfClosed: () =>
+ * call.end() }) } ```
  *
  * @module
  */
@@ -30,4 +30,6 @@ export type { Route, StreamRoute, UnaryRoute } from '../grpc/server/routes.ts'
 export type { ServerTls } from '../grpc/server/secure-listener.ts'
 export { serve, type GrpcServer, type ServeOptions } from '../grpc/server/server.ts'
 export { Code } from '../grpc/status.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/grpc.ts'

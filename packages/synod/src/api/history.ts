@@ -50,4 +50,6 @@ export type { StoreState } from '../history/models/store-run.ts'
 export { store, type StoreInitial } from '../history/models/store.ts'
 export { Recorder } from '../history/recorder.ts'
 export { verdictText } from '../history/verdict-text.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/history.ts'

@@ -40,4 +40,6 @@ export { defaultPaxosOptions, type PaxosOptions, type Quorums } from '../protoco
 export { Paxos } from '../protocols/paxos/paxos.ts'
 export type { PaxosEnvironment } from '../protocols/paxos/replica.ts'
 export type { PaxosState } from '../protocols/paxos/state.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/paxos.ts'

@@ -46,4 +46,6 @@ export type { Genesis, ProofOfStakeOptions } from '../protocols/proof-of-stake/o
 export { ProofOfStake } from '../protocols/proof-of-stake/proof-of-stake.ts'
 export type { ProofOfStakeState } from '../protocols/proof-of-stake/state.ts'
 export type { ProofOfStakeEnvironment } from '../protocols/proof-of-stake/validator.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/proof-of-stake.ts'

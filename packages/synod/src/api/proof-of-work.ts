@@ -49,4 +49,6 @@ export { defaultProofOfWorkOptions } from '../protocols/proof-of-work/options.ts
 export type { DifficultyRules, Genesis, ProofOfWorkOptions } from '../protocols/proof-of-work/options.ts'
 export { ProofOfWork } from '../protocols/proof-of-work/proof-of-work.ts'
 export type { ProofOfWorkState } from '../protocols/proof-of-work/state.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/proof-of-work.ts'

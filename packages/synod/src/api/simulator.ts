@@ -27,7 +27,6 @@ export type { Fault, FaultName, FaultType, PartitionShape } from '../simulator/p
 export { ArtefactUnreadable, readArtefact, writeArtefact } from '../simulator/plan/plan.ts'
 export type { AdminOperation, Artefact, ClientOperation, Json, Plan } from '../simulator/plan/plan.ts'
 export { shrink, sizeOf, type ShrinkOptions, type Shrunk } from '../simulator/plan/shrink.ts'
-export type { ProtocolDescription, Responds } from './legacy/adapters/protocol-description.ts'
 export { raftInvariants, type RaftView } from '../simulator/raft-invariants.ts'
 export type { ClientRequest, Requests } from '../simulator/requests.ts'
 export { simulate, type Outcome, type RunOptions, type Violation } from '../simulator/run.ts'
@@ -51,4 +50,10 @@ export type { Deviation } from '../simulator/virtual/virtual-link.ts'
 export { VirtualNode } from '../simulator/virtual/virtual-node.ts'
 export { VirtualSignatures } from '../simulator/virtual/virtual-signatures.ts'
 export { World, type WorldOptions } from '../simulator/world.ts'
+
+// These are not deprecated. They come from `legacy` because they make `respond` optional, which environments built for
+// an earlier release lack.
+export type { ProtocolDescription, Responds } from './legacy/adapters/protocol-description.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/simulator.ts'

@@ -32,4 +32,6 @@ export type {
   TxnResult,
 } from '../wire/requests.ts'
 export { Store, type OperationResult } from '../store/store.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/store.ts'

@@ -18,6 +18,11 @@ export type { ManualEnvironment } from '../testing/manual-environment.ts'
 export { ManualWorld, type Decided, type ManualWorldOptions, type UnderWay } from '../testing/manual-world.ts'
 export type { MemberWorldOptions } from '../testing/member-world.ts'
 export type { RaftWorldOptions } from '../testing/raft-world.ts'
+
+// These are not deprecated. They come from `legacy` because they also accept the engines, and provide the member names,
+// of earlier releases.
 export { logEngineClaims, type LogEngineParts } from './legacy/adapters/log-engine-suite.ts'
 export { MemberWorld, RaftWorld, type EngineParts } from './legacy/adapters/worlds.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/testing.ts'

@@ -1,5 +1,12 @@
-// Names that `synod` exported in an earlier release, and that have since been renamed or retired. ../browser.ts re-
-// exports them, so that existing programs keep working.
+// The deprecated exports of `synod`. An earlier release exported each of these names, which has since been renamed or
+// made internal. Removing a name would break the programs that import it, so the entry point (../browser.ts) re-exports
+// this file.
+//
+// Each deprecation comment names the replacement, if any. It stands inside the braces, to apply only to this import
+// path, and not to Synod's own use of the same code. In `X as Y`, X is the present name and Y the released one.
+//
+// A name comes from ./adapters if the current code alone would no longer serve those programs, for example because a
+// field was renamed. The adapter supplies the released form.
 
 export { /** @deprecated Use `crc32` from `node:zlib`. */ crc32 } from '../../core/checksum.ts'
 export { /** @deprecated Use `EngineStatus`. */ type Standing } from './adapters/engine.ts'

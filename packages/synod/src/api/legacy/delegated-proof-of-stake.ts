@@ -1,5 +1,9 @@
-// Names that `synod/delegated-proof-of-stake` exported in an earlier release, and that have since been renamed or
-// retired. ../delegated-proof-of-stake.ts re-exports them, so that existing programs keep working.
+// The deprecated exports of `synod/delegated-proof-of-stake`. An earlier release exported each of these names, which
+// has since been renamed or made internal. Removing a name would break the programs that import it, so the entry point
+// (../delegated-proof-of-stake.ts) re-exports this file.
+//
+// Each deprecation comment names the replacement, if any. It stands inside the braces, to apply only to this import
+// path, and not to Synod's own use of the same code.
 
 export { /** @deprecated Internal, with no public replacement. */ delegatedProofOfStakeBlocks } from '../../protocols/delegated-proof-of-stake/block.ts'
 export { /** @deprecated Internal. Derive the type from `Message`. */ type Block } from '../../protocols/delegated-proof-of-stake/block.ts'

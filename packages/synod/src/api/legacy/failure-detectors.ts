@@ -1,5 +1,9 @@
-// Names that `synod/failure-detectors` exported in an earlier release, and that have since been renamed or retired.
-// ../failure-detectors.ts re-exports them, so that existing programs keep working.
+// The deprecated exports of `synod/failure-detectors`. An earlier release exported each of these names, which has since
+// been renamed or made internal. Removing a name would break the programs that import it, so the entry point
+// (../failure-detectors.ts) re-exports this file.
+//
+// Each deprecation comment names the replacement, if any. It stands inside the braces, to apply only to this import
+// path, and not to Synod's own use of the same code. In `X as Y`, X is the present name and Y the released one.
 
 export { /** @deprecated Internal, with no public replacement. */ readDetectorMessage } from '../../protocols/failure-detectors/codec.ts'
 export { /** @deprecated Internal, with no public replacement. */ writeDetectorMessage } from '../../protocols/failure-detectors/codec.ts'

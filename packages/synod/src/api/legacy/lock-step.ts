@@ -1,5 +1,9 @@
-// Names that `synod/lock-step` exported in an earlier release, and that have since been renamed or retired. ../lock-
-// step.ts re-exports them, so that existing programs keep working.
+// The deprecated exports of `synod/lock-step`. An earlier release exported each of these names, which has since been
+// renamed or made internal. Removing a name would break the programs that import it, so the entry point
+// (../lock-step.ts) re-exports this file.
+//
+// Each deprecation comment names the replacement, if any. It stands inside the braces, to apply only to this import
+// path, and not to Synod's own use of the same code.
 
 export { /** @deprecated Internal, with no public replacement. */ signedValueCodec } from '../../protocols/lock-step/codec.ts'
 export { /** @deprecated Internal, with no public replacement. */ interactiveConsistency } from '../../protocols/lock-step/invariants.ts'

@@ -1,5 +1,9 @@
-// Names that `synod/paxos` exported in an earlier release, and that have since been renamed or retired. ../paxos.ts re-
-// exports them, so that existing programs keep working.
+// The deprecated exports of `synod/paxos`. An earlier release exported each of these names, which has since been
+// renamed or made internal. Removing a name would break the programs that import it, so the entry point (../paxos.ts)
+// re-exports this file.
+//
+// Each deprecation comment names the replacement, if any. It stands inside the braces, to apply only to this import
+// path, and not to Synod's own use of the same code. In `X as Y`, X is the present name and Y the released one.
 
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ paxosInvariants } from '../../protocols/paxos/invariants.ts'
 export { /** @deprecated Internal. `synod simulate` checks the invariants. */ type PaxosNode } from '../../protocols/paxos/invariants.ts'

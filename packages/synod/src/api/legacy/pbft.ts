@@ -1,5 +1,9 @@
-// Names that `synod/pbft` exported in an earlier release, and that have since been renamed or retired. ../pbft.ts re-
-// exports them, so that existing programs keep working.
+// The deprecated exports of `synod/pbft`. An earlier release exported each of these names, which has since been renamed
+// or made internal. Removing a name would break the programs that import it, so the entry point (../pbft.ts) re-exports
+// this file.
+//
+// Each deprecation comment names the replacement, if any. It stands inside the braces, to apply only to this import
+// path, and not to Synod's own use of the same code.
 
 export { /** @deprecated Run `synod audit`. */ Audit } from '../../protocols/pbft/audit.ts'
 export { /** @deprecated Run `synod audit`. */ type Auditor } from '../../protocols/pbft/audit.ts'

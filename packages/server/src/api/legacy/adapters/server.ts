@@ -1,3 +1,10 @@
+// The package exports this `startServer` in place of the internal one, so that programs that were written for an
+// earlier release keep working. Two things have changed since then:
+//
+// 1. The configuration has gained fields. A program that builds its configuration by hand lacks them, so they are
+//    optional here, and get their defaults before the server starts.
+// 2. The field `seat` of a running server was renamed to `identity`. The result has both names.
+
 import type { Logger, WithLater } from 'synod/internal/core'
 import { authSettingsOf } from '../../../config/auth-settings.ts'
 import { corruptionCheckSettingsOf } from '../../../config/corruption-checks.ts'
@@ -5,10 +12,10 @@ import { memoryHere, storeHeapMax } from '../../../base/memory.ts'
 import { startDefaults } from '../../../config/start-settings.ts'
 import { progressInterval } from '../../../config/resolve-config.ts'
 import type { ServerConfig as FullConfig } from '../../../config/server-config.ts'
-import * as living from '../../../member/server.ts'
+import * as current from '../../../member/server.ts'
 
 /** The fields that a configuration may lack if it was built by hand for an earlier release. */
-type Later =
+type AddedField =
   | 'httpAddresses'
   | 'otherPeerAddresses'
   | 'hasDefaultPeerUrl'
@@ -33,16 +40,19 @@ type Later =
   | 'auditLog'
   | 'corruptionChecks'
 
+/** Like `Partial`, but a field may also be set to undefined explicitly. */
 type Optional<Fields> = { [Name in keyof Fields]?: Fields[Name] | undefined }
 
 /**
  * The validated settings that a member starts with. Get them from `resolveConfig`. An omitted optional field has the
  * default of its flag.
  */
-export interface GivenConfig extends Omit<FullConfig, Later>, Optional<Pick<FullConfig, Later>> {}
+export interface GivenConfig extends Omit<FullConfig, AddedField>, Optional<Pick<FullConfig, AddedField>> {}
+
+// `WithLater` lets a test double omit `identity` and `ready`, which were added after the type was released.
 
 /** A running member that serves the etcd API, as returned by {@link startServer}. */
-export interface RunningServer extends WithLater<living.RunningServer, 'identity' | 'ready'> {
+export interface RunningServer extends WithLater<current.RunningServer, 'identity' | 'ready'> {
   /** @deprecated Use `identity`. */
   readonly seat: { readonly cluster: string; readonly self: string }
 }
@@ -56,10 +66,14 @@ export interface RunningServer extends WithLater<living.RunningServer, 'identity
  * data directory belongs to another member.
  */
 export async function startServer(given: GivenConfig, log: Logger): Promise<RunningServer> {
-  const server = await living.startServer(withDefaults(given), log)
+  const server = await current.startServer(withDefaults(given), log)
   return { ...server, seat: server.identity }
 }
 
+/**
+ * Gives each added field that is missing the default of its command-line flag. Some fields, such as `signing`, have
+ * undefined as their default. Those are listed too, because the full configuration requires every key.
+ */
 function withDefaults(given: GivenConfig): FullConfig {
   const { authToken, authTokenTtl, bcryptCost } = startDefaults
 

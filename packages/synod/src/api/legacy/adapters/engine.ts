@@ -1,12 +1,19 @@
+// A program can write its own consensus engine, or read the fields of a built-in one. The engine interface has changed
+// in two ways since it was released, and either change would break such a program:
+//
+// 1. The field `standing` became `status`. Within it, `parting` became `removedPeers`, and `stranded` became
+//    `unrepairable`.
+// 2. An engine that tolerates lying members (a Byzantine engine) used to keep its extra methods in an object named
+//    `distrust`. Now it declares a `faultModel`, and has those methods itself (see `ByzantineEngine`).
+//
+// This file converts in both directions. `currentEngine` lets today's member run an old engine. `standingOf` and
+// `distrustOf` let an old program read today's engines.
+
 import { overlay } from '../../../core/overlay.ts'
 import * as current from '../../../core/index.ts'
 import type { EngineStatus, FaultModel, Index, Membership, NodeId, SnapshotId, WithLater } from '../../../core/index.ts'
 
-// Keeps consensus engines that were written for an earlier release working, and lets older programs read current ones.
-// Two things have changed: `standing` became `status`, and the separate object `distrust` of a Byzantine engine became
-// `faultModel` and the methods of `ByzantineEngine`. `currentEngine` converts from old to new, and `standingOf` and
-// `distrustOf` from new to old.
-
+/** An engine's status, with the field names of earlier releases. */
 export interface Standing extends Omit<EngineStatus, 'removedPeers' | 'unrepairable'> {
   /** @deprecated Use `removedPeers` of `EngineStatus`. */
   readonly parting: readonly NodeId[]
@@ -14,7 +21,7 @@ export interface Standing extends Omit<EngineStatus, 'removedPeers' | 'unrepaira
   readonly stranded: boolean
 }
 
-/** The members of `ByzantineEngine`, as a separate object. */
+/** The extra members of a Byzantine engine, under their earlier names and as a separate object. */
 export interface Distrust {
   readonly witnesses: number
   expects(snapshot: SnapshotId): boolean
@@ -23,6 +30,10 @@ export interface Distrust {
   publish(contact: string, sequence: number): boolean
 }
 
+/**
+ * The engine interface that the package exports. An engine of any release satisfies it: the newer fields `status` and
+ * `faultModel` may be omitted (`WithLater` does that for `status`), and the older ones are still allowed.
+ */
 export interface LogEngine<State, Message, Durable> extends WithLater<
   Omit<current.LogEngine<State, Message, Durable>, 'faultModel'>,
   'status'
@@ -42,7 +53,7 @@ export type GivenEngine<State, Message, Durable> =
 
 /** For the deprecated `standing`: a view of the status that also knows the earlier names of its fields. */
 export function standingOf(status: EngineStatus): Standing {
-  return renamed(status, { parting: 'removedPeers', stranded: 'unrepairable' }) as Standing
+  return viewWithAliases(status, { parting: 'removedPeers', stranded: 'unrepairable' }) as Standing
 }
 
 type WithStatus<State, Message, Durable> = LogEngine<State, Message, Durable> & { readonly status: EngineStatus }
@@ -55,22 +66,34 @@ export function withStatus<State, Message, Durable>(
     if (!('standing' in engine)) throw new TypeError('an engine needs the field `status`')
 
     const earlier = engine as { readonly standing: Standing }
-    const get = (): object => renamed(earlier.standing, { removedPeers: 'parting', unrepairable: 'stranded' })
+    // A getter, because the engine may replace its `standing` at any time.
+    const get = (): object => viewWithAliases(earlier.standing, { removedPeers: 'parting', unrepairable: 'stranded' })
     Object.defineProperty(engine, 'status', { get })
   }
   return engine as WithStatus<State, Message, Durable>
 }
 
-/** Returns a view in which each key of `names` reads the field that it maps to. A copy would miss later changes. */
-function renamed(fields: object, names: Readonly<Record<PropertyKey, string>>): object {
+/**
+ * Returns a view of `fields` with extra names. With the aliases `{ parting: 'removedPeers' }`, reading `view.parting`
+ * reads `fields.removedPeers`. A copy would not do, because it would miss later changes to the fields.
+ */
+function viewWithAliases(fields: object, aliases: Readonly<Record<PropertyKey, string>>): object {
   return new Proxy(fields, {
-    get: (_, name): unknown => Reflect.get(fields, Object.hasOwn(names, name) ? (names[name] ?? name) : name),
+    get(_, name): unknown {
+      const realName = Object.hasOwn(aliases, name) ? aliases[name] : undefined
+      return Reflect.get(fields, realName ?? name)
+    },
   })
 }
 
 type AnyByzantineEngine = current.ByzantineEngine<unknown, unknown, unknown>
+/** What a Byzantine engine has in addition to an ordinary one, including its `faultModel`. */
 type ByzantineMembers = Omit<AnyByzantineEngine, Exclude<keyof LogEngine<unknown, unknown, unknown>, 'faultModel'>>
 
+/** For each object that `distrustOf` has returned, the engine whose methods the object calls. */
+const engineOfDistrust = /* @__PURE__ */ new WeakMap<Distrust, object>()
+
+/** From new to old: builds the deprecated `distrust` object for a current Byzantine engine. */
 export function distrustOf(engine: AnyByzantineEngine): Distrust {
   const distrust: Distrust = {
     get witnesses() {
@@ -81,10 +104,11 @@ export function distrustOf(engine: AnyByzantineEngine): Distrust {
     giveUp: (index) => engine.abandonSnapshot(index),
     publish: (contact, sequence) => engine.publishContact(contact, sequence),
   }
-  owners.set(distrust, engine)
+  engineOfDistrust.set(distrust, engine)
   return distrust
 }
 
+/** From old to new: builds the members of `ByzantineEngine` from an old engine's `distrust` object. */
 function byzantineMembersOf(distrust: Distrust): ByzantineMembers {
   return {
     faultModel: current.byzantineFaults,
@@ -98,25 +122,7 @@ function byzantineMembersOf(distrust: Distrust): ByzantineMembers {
   }
 }
 
-/** The engine that each result of `distrustOf` calls. Such an engine needs no adapter. */
-const owners = /* @__PURE__ */ new WeakMap<Distrust, object>()
-
-/** Adapts an engine of any release. An engine with `distrust` is Byzantine, whatever `faultModel` it has inherited. */
-export function currentEngine<State, Message, Durable>(
-  given: GivenEngine<State, Message, Durable>,
-): current.LogEngine<State, Message, Durable> {
-  const engine = withStatus(given)
-  const { distrust, faultModel } = engine
-  if (distrust !== undefined && owners.get(distrust) !== engine) return extended(engine, byzantineMembersOf(distrust))
-  if ((faultModel?.isByzantine === true) !== byzantineMembers.every((name) => name in engine))
-    throw new TypeError(
-      `a Byzantine engine needs \`faultModel: byzantineFaults\` and all of: ${byzantineMembers.join(', ')}`,
-    )
-  if (faultModel === undefined) return extended(engine, { faultModel: current.crashFaults })
-  return engine as current.LogEngine<State, Message, Durable>
-}
-
-const byzantineMembers: readonly (keyof ByzantineMembers)[] = [
+const byzantineMemberNames: readonly (keyof ByzantineMembers)[] = [
   'witnesses',
   'expectsSnapshot',
   'membershipAt',
@@ -124,8 +130,36 @@ const byzantineMembers: readonly (keyof ByzantineMembers)[] = [
   'publishContact',
 ]
 
-/** Adds members to the user's engine. The result is the same object, unless it is frozen or already uses one of the names. */
-function extended<Engine extends object, Added extends object>(
+/** Takes an engine that was written for any release, and returns one with the current interface. */
+export function currentEngine<State, Message, Durable>(
+  given: GivenEngine<State, Message, Durable>,
+): current.LogEngine<State, Message, Durable> {
+  const engine = withStatus(given)
+  const { distrust, faultModel } = engine
+
+  // An engine with `distrust` is Byzantine, whatever `faultModel` it has inherited, so its methods are built from that
+  // object. The exception is a `distrust` that `distrustOf` made for this very engine: such an engine already has the
+  // current methods.
+  if (distrust !== undefined && engineOfDistrust.get(distrust) !== engine)
+    return withMembers(engine, byzantineMembersOf(distrust))
+
+  const claimsByzantine = faultModel?.isByzantine === true
+  const hasByzantineMembers = byzantineMemberNames.every((name) => name in engine)
+  if (claimsByzantine !== hasByzantineMembers)
+    throw new TypeError(
+      `a Byzantine engine needs \`faultModel: byzantineFaults\` and all of: ${byzantineMemberNames.join(', ')}`,
+    )
+
+  // An old engine without `distrust` tolerates only crashes.
+  if (faultModel === undefined) return withMembers(engine, { faultModel: current.crashFaults })
+  return engine as current.LogEngine<State, Message, Durable>
+}
+
+/**
+ * Returns the user's engine with the members of `added`. They are defined on the engine itself where possible. If the
+ * engine is frozen or already uses one of the names, it stays unchanged, and the result is a view of it (an overlay).
+ */
+function withMembers<Engine extends object, Added extends object>(
   engine: Engine,
   added: Added,
 ): Omit<Engine, keyof Added> & Added {

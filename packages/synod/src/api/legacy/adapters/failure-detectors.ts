@@ -1,3 +1,18 @@
+// The failure detectors have two protected methods that were renamed after their release: `beat` became
+// `sendHeartbeats`, and `hear` became `recordStamp`. A user's subclass may still call or override the old names, so the
+// package exports the subclasses below in place of the current classes.
+//
+// The detector itself calls only the new names. To let an override of an old name take effect, each call makes a
+// detour:
+//
+//     this.sendHeartbeats()  ->  this.beat(), which a user may override  ->  super.sendHeartbeats()
+//
+// Each class also overrides `Symbol.hasInstance`, so that the detectors that Synod's own code creates from the base
+// class pass `instanceof`.
+//
+// The three classes have the same body. A mixin cannot replace them, because the declaration of a mixin cannot have
+// protected methods.
+
 import type { NodeId } from '../../../core/index.ts'
 import type { Freshness } from '../../../protocols/failure-detectors/detector.ts'
 import type { Stamp } from '../../../protocols/failure-detectors/messages.ts'
@@ -5,11 +20,6 @@ import * as accrual from '../../../protocols/failure-detectors/accrual.ts'
 import * as heartbeat from '../../../protocols/failure-detectors/heartbeat.ts'
 import * as perfect from '../../../protocols/failure-detectors/perfect.ts'
 import { isInstance } from './instances.ts'
-
-// The failure detectors as the package exports them: the current classes, with the method names of an earlier release.
-
-// A subclass may override `beat` and `hear`, so the current methods call them. The three classes repeat this because
-// the declaration of a mixin cannot have protected methods.
 
 export class AccrualDetector extends accrual.AccrualDetector {
   static override [Symbol.hasInstance](value: unknown): boolean {

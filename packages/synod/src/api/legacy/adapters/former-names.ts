@@ -1,3 +1,10 @@
+// When a released field or method is renamed, programs that use the former name must keep working. The adapters in this
+// folder use `formerNames` to give an object both names:
+//
+//     const addAliases = formerNames({ beats: 'heartbeatRounds' })
+//     const state = addAliases({ heartbeatRounds: 3 })
+//     state.beats += 1 // `state.heartbeatRounds` is now 4
+
 /** Maps the name that a field or method had in an earlier release to its present name. */
 type Names = Readonly<Record<string, string>>
 
@@ -24,5 +31,7 @@ export function formerNames<const Renamed extends Names>(
       },
     }
   }
+
+  // The compiler cannot see which properties `defineProperties` adds, hence the cast.
   return (target) => Object.defineProperties(target, aliases) as never
 }

@@ -1,11 +1,16 @@
+// An adapter is a subclass that adds the names of earlier releases to a current class, and that the package exports in
+// place of that class. This creates a problem for `instanceof`. Synod's own code creates instances of the base class,
+// so a user's test such as `engine instanceof Raft` would fail for them. Each adapter therefore overrides
+// `Symbol.hasInstance` with a call to the function below.
+
 /**
- * Implements `instanceof` for an adapter, which is an exported subclass that adds the names of earlier releases to a
- * current class. Synod's own code creates instances of that base class, and they must count as instances of the adapter.
- * `tested` is the right operand of `instanceof`. If it is a user's subclass of the adapter, the usual test applies.
+ * Evaluates `value instanceof tested`, where `tested` is `adapter` or a subclass that has inherited its override. The
+ * adapter accepts every instance of its base class. A subclass, such as a user's, accepts only its own instances.
  */
 export function isInstance(value: unknown, tested: object, adapter: object): boolean {
-  return Function.prototype[Symbol.hasInstance].call(
-    tested === adapter ? Object.getPrototypeOf(adapter) : tested,
-    value,
-  )
+  // The prototype of a class is the class that it extends.
+  const requiredClass: unknown = tested === adapter ? Object.getPrototypeOf(adapter) : tested
+
+  // This is the built-in `instanceof`. The operator itself could call the override again.
+  return Function.prototype[Symbol.hasInstance].call(requiredClass, value)
 }

@@ -1,14 +1,17 @@
+// Users can run Synod's test suite on a consensus engine of their own. The suite knows only the current engine
+// interface, but a user's engine may have been written for an earlier release, with `standing` in place of `status`,
+// for example. So the package exports these wrappers, which convert each engine before the suite sees it.
+
 import { overlay } from '../../../core/overlay.ts'
 import type * as world from '../../../lab/log-engine/suite/engine-world.ts'
 import * as suite from '../../../lab/log-engine/suite/log-engine-suite.ts'
 import * as random from '../../../lab/log-engine/suite/random-world.ts'
 import { currentEngine, type GivenEngine } from './engine.ts'
 
-// The test suite for log engines, as the package exports it. It also accepts an engine that was written for an earlier
-// release, which it passes through `currentEngine`.
-
+/** The argument from which the suite creates an engine. */
 type Environment<Message, Durable> = Parameters<world.LogEngineParts<unknown, Message, Durable, unknown>['create']>[0]
 
+/** Describes the engine under test. `create` may return an engine of any release. */
 export interface LogEngineParts<State, Message, Durable, Node> extends Omit<
   world.LogEngineParts<State, Message, Durable, Node>,
   'create'
@@ -16,12 +19,14 @@ export interface LogEngineParts<State, Message, Durable, Node> extends Omit<
   create(env: Environment<Message, Durable>): GivenEngine<State, Message, Durable>
 }
 
+/** Returns a view of `parts` whose `create` converts each new engine to the current interface. */
 function currentParts<State, Message, Durable, Node>(
   parts: LogEngineParts<State, Message, Durable, Node>,
 ): world.LogEngineParts<State, Message, Durable, Node> {
   return overlay(parts, { create: (env: Environment<Message, Durable>) => currentEngine(parts.create(env)) })
 }
 
+/** Returns the suite's tests (its claims) for an engine. */
 export function logEngineClaims<State, Message, Durable, Node>(
   parts: LogEngineParts<State, Message, Durable, Node>,
   options?: suite.LogEngineSuiteOptions,
@@ -29,6 +34,7 @@ export function logEngineClaims<State, Message, Durable, Node>(
   return suite.logEngineClaims(currentParts(parts), options)
 }
 
+/** Runs an engine in one simulated cluster with random faults, which `seed` determines. */
 export function randomWorld<State, Message, Durable, Node>(
   parts: LogEngineParts<State, Message, Durable, Node>,
   seed: number,

@@ -1,3 +1,14 @@
+// Earlier releases exported `Member` with all of its fields and methods, including internal ones. Many have since been
+// renamed, or have moved into a part of the member such as `membership` or `disk`. Programs that use the released names
+// must keep working, so the package exports the subclass in this file in place of the current class.
+//
+// The subclass does three things:
+//
+// 1. Its constructor converts an engine and ports that were written for an earlier release.
+// 2. Its getters and methods forward each released name to the place that now has the job. Some things were renamed
+//    twice, and have two getters: `member.circle` became `member.peerSet`, and then `member.membership.peerSet`.
+// 3. `addReleasedFields` adds released names to the member's parts, which the base class has created without them.
+
 import { overlay } from '../../../core/overlay.ts'
 import { MemberWithLeases } from '../../../assembly/index.ts'
 import { present } from '../../../core/index.ts'
@@ -35,11 +46,11 @@ import type { Journal } from './journal.ts'
 import { trustPolicyOf, type TrustPolicy } from './trust-policy.ts'
 import { isInstance } from './instances.ts'
 
-// `Member` as the package exports it: the current class, with the fields and methods of earlier releases. Each old name
-// forwards to the part of the member that now has the job. The constructor also accepts an engine and ports that were
-// written for an earlier release.
-
-/** For each part of a member, the names that its fields and methods had in the first release. */
+/**
+ * The parts of a member that had other names in the first release. Each key is the part's name in that release, and
+ * each value maps the former names of its fields and methods to the present ones. For example, `member.circle.look()`
+ * is now `member.membership.peerSet.refresh()`.
+ */
 const renamed = {
   news: { due: 'sendDue' },
   acquaintances: {
@@ -65,7 +76,8 @@ const renamed = {
 } as const
 type Renamed = typeof renamed
 
-const alias = {
+/** For each part, a function that adds the former names to that part in place, and returns the part. */
+const addAliases = {
   counters: formerNames({ led: 'leaderChanged' }),
   journal: formerNames({ holder: 'dependencies' }),
   news: formerNames(renamed.news),
@@ -78,6 +90,7 @@ const alias = {
   upkeep: formerNames(renamed.upkeep),
 }
 
+/** What a member is built from. `engine` may create an engine that was written for any release. */
 export interface MemberParts<Message, Durable, Context> extends Omit<
   current.MemberParts<Message, Durable, Context>,
   'engine'
@@ -95,6 +108,7 @@ export interface Replica<Context> extends current.Replica<Context> {
 }
 
 export class MemberCounters extends current.MemberCounters {
+  // Synod's own code creates instances of the base class. This makes them pass `instanceof MemberCounters` too.
   static override [Symbol.hasInstance](value: unknown): boolean {
     return isInstance(value, this, MemberCounters)
   }
@@ -105,18 +119,28 @@ export class MemberCounters extends current.MemberCounters {
   }
 }
 
-/** Links that were written for the first release have `estrange` in place of `requireHandshake`. */
+/**
+ * Converts ports that were written for the first release. Their network (`links`) has a method `estrange`, which is now
+ * named `requireHandshake`. Links that have neither method fail only when a handshake is required.
+ */
 function currentPorts(ports: Ports): Ports {
   const { links } = ports
   if (links.requireHandshake !== undefined) return ports
-  const requireHandshake: Links['requireHandshake'] = (peer) =>
-    present(links.estrange?.bind(links), 'links can require a handshake')(peer)
+
+  const requireHandshake: Links['requireHandshake'] = (peer) => {
+    const estrange = present(links.estrange?.bind(links), 'links can require a handshake')
+    return estrange(peer)
+  }
   return overlay(ports, { links: overlay(links, { requireHandshake }) })
 }
 
+/** The part that watches disk syncs, with the released callback that receives the duration of each sync. */
 type TimedSyncWatch = SyncWatch & { onDuration: ((time: Milliseconds) => void) | undefined }
 
-/** The fields in which the apply loop kept its state. */
+/**
+ * The released fields of the apply loop, which applies committed entries to the state machine. A long command is one
+ * that is applied in several steps, and an installation replaces the state with a snapshot.
+ */
 interface ApplyLoopFields {
   readonly applied: Index
   readonly time: ApplyTime
@@ -128,11 +152,14 @@ interface ApplyLoopFields {
   run(): void
 }
 
-function applyLoopFields({
-  state,
-  applyTime,
-  afterEngineCall,
-}: current.Member<unknown, unknown, unknown>['core']): ApplyLoopFields {
+/**
+ * Derives the released fields from the member's current state. `state.allows` says what the apply loop permits at this
+ * moment. A graceful stop must wait while a long command is under way, reads must wait while a command is partly
+ * applied, and the state can be saved only between two entries.
+ */
+function applyLoopFields(core: current.Member<unknown, unknown, unknown>['core']): ApplyLoopFields {
+  const { state, applyTime, afterEngineCall } = core
+
   return {
     time: applyTime,
     run: afterEngineCall,
@@ -164,7 +191,7 @@ function applyLoopFields({
   }
 }
 
-/** What `DiskSpace` knew about the peers' disks. */
+/** The released members of `DiskSpace` that concern the peers' disks. The member's `health` now has this job. */
 interface PeerSpace {
   readonly noneReportedFull: boolean
   peerIsFull(peer: NodeId, now: Milliseconds): void
@@ -173,6 +200,7 @@ interface PeerSpace {
   hasQuorumWithSpace(membership: Membership, now: Milliseconds, without?: NodeId): boolean
 }
 
+/** Forwards to `health`, which needs neither the time nor the status that the released methods were given. */
 function peerSpace(health: current.Member<unknown, unknown, never>['health']): PeerSpace {
   return {
     get noneReportedFull() {
@@ -186,9 +214,12 @@ function peerSpace(health: current.Member<unknown, unknown, never>['health']): P
 }
 
 export class Member<Message, Durable, Context> extends MemberWithLeases<Message, Durable, Context> {
+  // Synod's own code creates instances of the base class. This makes them pass `instanceof Member` too.
   static override [Symbol.hasInstance](value: unknown): boolean {
     return isInstance(value, this, Member)
   }
+
+  // `declare` creates no field. These lines only add the released names to the types.
 
   declare readonly engine: current.Member<Message, Durable, Context>['engine'] &
     LogEngine<unknown, Message, Durable> &
@@ -208,6 +239,8 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   constructor(parts: MemberParts<Message, Durable, Context>) {
     super(
       overlay(parts, {
+        // The current member reports timings through hooks. Earlier programs get them from `syncWatch.onDuration` and
+        // `reads.timings`, so the default hooks pass them on. A hook of the caller replaces the default.
         hooks: {
           synced: (time: Milliseconds) => this.syncWatch.onDuration?.(time),
           served: (timings: current.ReadTimings) => void (this.reads.timings = timings),
@@ -332,44 +365,46 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
     return this.counters
   }
 
+  // The parts under their names of the first release. Each getter also adds the aliases that `renamed` lists.
+
   /** @deprecated Use `deferredMessages`. */
   get news(): WithFormerNames<DeferredMessages<Message>, Renamed['news']> {
-    return alias.news(this.deferredMessages)
+    return addAliases.news(this.deferredMessages)
   }
 
   /** @deprecated Use `membership.knownDisks`. */
   get acquaintances(): WithFormerNames<KnownDisks, Renamed['acquaintances']> {
-    return alias.acquaintances(this.knownDisks)
+    return addAliases.acquaintances(this.knownDisks)
   }
 
   /** @deprecated Use `membership.peerSet`. */
   get circle(): WithFormerNames<PeerSet, Renamed['circle']> {
-    return alias.circle(this.peerSet)
+    return addAliases.circle(this.peerSet)
   }
 
   /** @deprecated Use `membership.removal`. */
   get departure(): WithFormerNames<Removal, Renamed['departure']> {
-    return alias.departure(this.removal)
+    return addAliases.departure(this.removal)
   }
 
   /** @deprecated Use `membership.selfDescription`. */
   get publication(): WithFormerNames<SelfDescription, Renamed['publication']> {
-    return alias.publication(this.selfDescription)
+    return addAliases.publication(this.selfDescription)
   }
 
   /** @deprecated Use `disk.space`. */
   get room(): WithFormerNames<DiskSpace & PeerSpace, Renamed['room']> {
-    return alias.room(this.diskSpace)
+    return addAliases.room(this.diskSpace)
   }
 
   /** @deprecated Use `syncWatch`. */
   get syncs(): WithFormerNames<TimedSyncWatch, Renamed['syncs']> {
-    return alias.syncs(this.syncWatch)
+    return addAliases.syncs(this.syncWatch)
   }
 
   /** @deprecated Use `snapshots.compaction`. */
   get upkeep(): WithFormerNames<LogCompaction, Renamed['upkeep']> {
-    return alias.upkeep(this.logCompaction)
+    return addAliases.upkeep(this.logCompaction)
   }
 
   /** @deprecated Use `hasSpace`. */
@@ -383,16 +418,22 @@ export class Member<Message, Durable, Context> extends MemberWithLeases<Message,
   }
 }
 
+/** Adds the released names that a subclass cannot provide, because they belong to the member's parts. */
 function addReleasedFields<Message, Durable, Context>(member: current.Member<Message, Durable, Context>): void {
-  Object.defineProperties(member.disk.space, Object.getOwnPropertyDescriptors(peerSpace(member.health)))
-  alias.counters(member.counters)
-  alias.journal(member.journal)
+  copyWithGetters(peerSpace(member.health), member.disk.space)
+  addAliases.counters(member.counters)
+  addAliases.journal(member.journal)
   const syncWatch = Object.assign(member.disk.syncWatch, { onDuration: undefined })
-  Object.defineProperties(member.applyLoop, Object.getOwnPropertyDescriptors(applyLoopFields(member.core)))
+  copyWithGetters(applyLoopFields(member.core), member.applyLoop)
   Object.assign(member, { syncWatch, trust: trustPolicyOf(member.core) })
 }
 
-/** Adds the released names to a member that Synod's own code has created. */
+/** Copies all properties. Unlike with `Object.assign`, a getter stays a getter, and so follows later changes. */
+function copyWithGetters(from: object, to: object): void {
+  Object.defineProperties(to, Object.getOwnPropertyDescriptors(from))
+}
+
+/** Turns a member that Synod's own code has created from the base class into an instance of `Member`, in place. */
 export function releasedMember<Message, Durable, Context>(
   member: MemberWithLeases<Message, Durable, Context>,
 ): Member<Message, Durable, Context> {

@@ -1,6 +1,11 @@
+// `SchedulerChoice` describes a step of the adversary that keeps a protocol from deciding in the FLP demonstration. The
+// field `futures` was added after the type was released, so a program that builds such a value would no longer compile
+// if the field were required. The package therefore exports this type in place of the current one.
+//
+// `WithLater<Type, Names>` lets an object omit the named members, while code that reads them still sees them as
+// present.
+
 import type { WithLater } from '../../../core/index.ts'
 import type * as current from '../../../lab/flp/scheduler.ts'
-
-// The type as the package exports it. `futures` is optional here, because it was added after the type was released.
 
 export interface SchedulerChoice extends WithLater<current.SchedulerChoice, 'futures'> {}

@@ -1,7 +1,8 @@
+// The method `requireHandshake` of `Transport` was released under the name `estrange`. The package exports this
+// subclass in place of the current class, so that programs that call `estrange` keep working.
+
 import type { NodeId } from '../../../core/index.ts'
 import * as current from '../../../runtime/transport/transport.ts'
-
-// The transport as the package exports it: the current class, with a method name of an earlier release.
 
 export class Transport extends current.Transport {
   /** @deprecated Use `requireHandshake`. */

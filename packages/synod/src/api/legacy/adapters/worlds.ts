@@ -1,3 +1,8 @@
+// A world is a simulated cluster, for tests. Internally, worlds are built from the current `Member` and `Raft`. A test
+// that was written for an earlier release may use names that those classes no longer have, such as `member.standing`.
+// So the package exports the subclasses below, which build their members from the adapters of `Member` and `Raft`.
+// Those adapters have the former names too.
+
 import type { Durable as RaftDurable, Message as RaftMessage } from '../../../protocols/raft/index.ts'
 import * as current from '../../../testing/member-world.ts'
 import { raftParts, type RaftWorldOptions } from '../../../testing/raft-world.ts'
@@ -7,9 +12,7 @@ import { Member, type MemberParts } from './member.ts'
 import { Raft } from './raft.ts'
 import { isInstance } from './instances.ts'
 
-// The simulated clusters as the package exports them. They build the adapted `Member` and `Raft`, which also have the
-// field and method names of earlier releases.
-
+/** Describes the consensus engine of a world. `engine` may create an engine that was written for any release. */
 export interface EngineParts<Message, Durable> extends Omit<current.EngineParts<Message, Durable>, 'engine'> {
   readonly engine: MemberParts<Message, Durable, unknown>['engine']
 }
@@ -35,7 +38,8 @@ export class MemberWorld<
     parts: EngineParts<Message, Durable>,
     create = (given: MemberParts<Message, Durable, Context>): Running => new Member(given) as Running,
   ) {
-    // The world only passes the engine on, and `Member` adapts it.
+    // The base class expects a current engine. The cast is safe, because the base class only passes `parts.engine` on
+    // to `create`, and the `Member` adapter converts an old engine.
     super(options, parts as current.EngineParts<Message, Durable>, create)
   }
 }
@@ -49,7 +53,9 @@ export class RaftWorld<Context> extends MemberWorld<RaftMessage, RaftDurable, Co
   }
 }
 
-/** A simulated cluster of Raft members, by default a, b and c, with the tally state machine. */
+/**
+ * A simulated cluster of Raft members, by default a, b and c. They run `TallyMachine`, a small state machine for tests.
+ */
 export class TallyCluster extends TallyWorld<RaftMessage, RaftDurable, RaftMember<TallyContext>> {
   constructor(options: Partial<RaftWorldOptions<TallyContext>> = {}) {
     super(['a', 'b', 'c'], raftParts(options.raft, Raft), options, (parts) => new Member(parts))
