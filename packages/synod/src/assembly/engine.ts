@@ -14,8 +14,8 @@ import type {
 import type { EngineEnvironment, RestoredMember } from '../member/index.ts'
 
 /**
- * Describes a log engine, which is a consensus protocol such as Raft, so that a member can run any of them in the same
- * way. The type parameters are the engine's messages, its journal records, and its state in memory.
+ * Describes a consensus protocol such as Raft, so that a member can run any of them in the same way. `create` returns
+ * the running instance, a `LogEngine`. The type parameters are its messages, its journal records, and its state.
  */
 export interface Engine<Message = unknown, Durable = unknown, State = unknown> {
   /** Which faults the engine tolerates (crashes, or also lies), and how large its quorums are. */

@@ -21,7 +21,7 @@ const pairVotersMax = 3
 /**
  * Carries lease queries from a follower to the leader, as direct messages that bypass the log. A query renews a lease
  * or asks for its remaining time. Queries are made and answered by the lessor, the part of the store that times the
- * leases. A query that is lost is not sent again, but times out.
+ * leases. A query that is lost is not sent again, but times out. A Byzantine cluster does not use these queries.
  *
  * The danger is a leader that has been replaced without knowing it. It could acknowledge a renewal that the new leader
  * never hears of. So a query names its sender's term, and only the leader of that term responds. In addition, one of
@@ -72,6 +72,7 @@ class LeaseQueries implements RequestTracker {
     if (!this.core.transmit(leader, { type: 'leaseQuery', term, id, query })) return false
 
     this.pending.set(id, { responded, until: ports.clock.now() + this.timeout(leader) })
+    // This timer calls `repeat` on all request trackers. Here, that checks for timeouts.
     this.core.timers.ensure('repeat', options.retry)
     return true
   }

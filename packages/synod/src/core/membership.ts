@@ -8,7 +8,7 @@ import type { Membership, NodeId } from './contract.ts'
 // - `learners`: members that receive the log, but do not vote.
 // - `learnersNext`: outgoing voters that become learners when the joint membership ends.
 // - `autoLeave`: whether the leader ends the joint membership by itself.
-// - `joining`: learners that are promoted to voters once they have caught up.
+// - `joining`: learners, current or next, that are promoted to voters once they have caught up.
 // - `contacts`: each member's metadata, such as its addresses.
 
 /** Creates a membership with these voters, given in any order, and no learners. Contacts of other nodes are ignored. */
@@ -59,6 +59,7 @@ function bytesOf(membership: Membership): Uint8Array {
   if (bytes === undefined) {
     const writer = new Writer(256)
     encode(membership, writer)
+    // `control` is the byte buffer of a `Writer` or a `Reader`.
     bytes = writer.control.slice(0, writer.length)
     encodings.set(membership, bytes)
   }

@@ -50,7 +50,10 @@ export interface MemberHooks<Context> {
   started?(): void
   /** Called as soon as the engine decides a command, even while the state machine is blocked on an earlier one. */
   decided?(index: Index, command: Command): void
-  /** Called when the cluster has continued after a majority lost data, once the state machine has been told. */
+  /**
+   * Called when the member applies a recovery, in which the cluster has continued although a majority had lost data.
+   * The state machine's own `recovered` is called first.
+   */
   recovered?(): void
   /** Returns an extra operation to put at the start of each new command, with data that its other operations share. */
   preface?(): { readonly operation: Uint8Array; readonly context: Context } | undefined
@@ -67,14 +70,14 @@ export interface MemberHooks<Context> {
    */
   isDiverged?(): boolean
   /**
-   * While this returns true, the member saves a snapshot only if the log must be compacted or a peer needs one. This
-   * lets the next start compute the state again from the log.
+   * While this returns true, the member saves a snapshot only if the log must be compacted or a peer needs one. Without
+   * a new snapshot, the next start replays the recent commands, and so computes the state again.
    */
   defersSaving?(): boolean
   /**
-   * A member that stops with `stopAndSave` takes a final snapshot, so that the next start need not replay commands. It
-   * skips that if it already has a snapshot at the index returned here, or a later one. Default: the last applied
-   * entry.
+   * Returns the index of the last log entry that is worth saving. By default, that is the last applied entry. A member
+   * that stops with `stopAndSave` takes a final snapshot, so that the next start need not replay commands. It skips
+   * that snapshot if it already has one that covers this index.
    */
   lastCommandIndex?(): Index
   /** Called with what a peer has passed to `Member.sendToHost`. The bytes are valid only during the call. */

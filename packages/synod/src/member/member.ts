@@ -7,7 +7,7 @@ import { ApplyLoop } from './apply-loop.ts'
 import { DiskManager } from './disk/disk-manager.ts'
 import { DiskSpace, noSpace } from './disk/disk-space.ts'
 import { DurableCommits, type CommitRecorded } from './disk/durable-commits.ts'
-import { openMember, type Opened, type Recovered } from './disk/opening.ts'
+import { openMember, type Opened, type OpenedWithHistory } from './disk/opening.ts'
 import { Replay } from './disk/replay.ts'
 import { StartupSlices } from './disk/startup-slices.ts'
 import { SyncWatch } from './disk/sync-watch.ts'
@@ -273,7 +273,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
    * After a crash, what was just read may exist only in the operating system's cache. So the member writes the run's
    * first journal record, and waits for its sync. Everything that was read is then durable too.
    */
-  private beginRun(opened: Recovered, done: (opened: Opened | undefined) => void): void {
+  private beginRun(opened: OpenedWithHistory, done: (opened: Opened | undefined) => void): void {
     const { core, journal, state } = this
     const { epoch, history } = opened
 

@@ -123,7 +123,10 @@ export class OperationQueue<Context> {
     return batch
   }
 
-  /** Returns operations to the queue, at the place that their arrival time gives them. It may overwrite `bytes`. */
+  /**
+   * Returns a run to the queue, at the place that its arrival time gives it. The queue takes over the run's buffer, and
+   * may later overwrite it.
+   */
   putBack({ bytes, contexts, arrivals }: Run<Context>): void {
     if (contexts.length === 0) return
 

@@ -1,7 +1,7 @@
 import { hasGivenUp, Rejected, Slab, type Milliseconds } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
 import { lengthBytes, OperationQueue, writeOperationAt, type Inspector, type Run } from './operation-queue.ts'
-import { Shedding, type Served } from './shedding.ts'
+import { Shedding, type AbandonedWrite } from './shedding.ts'
 
 type Core<Context> = Pick<MemberCore<Context>, 'options' | 'status' | 'hooks' | 'counters' | 'fail' | 'syncTimes'>
 
@@ -311,7 +311,7 @@ export class ProposalQueue<Context> {
 
     // Ask a sample of the callers, evenly spread over the command.
     const step = Math.ceil((contexts.length - clientStart.index) / sampleSizeMax)
-    const givenUp: Served[] = []
+    const givenUp: AbandonedWrite[] = []
     let sampleSize = 0
     for (let i = clientStart.index; i < contexts.length; i += step) {
       sampleSize++

@@ -1,7 +1,7 @@
 import type { Caller, Milliseconds } from '../core/index.ts'
 
-/** A client's write whose command has been decided. */
-export interface Served {
+/** A client's write whose caller had given up by the time that the write was decided. */
+export interface AbandonedWrite {
   readonly caller: Caller
   /** How long the write was queued before it was proposed. */
   readonly waited: Milliseconds
@@ -54,11 +54,11 @@ export class Shedding {
   }
 
   /**
-   * Called when a command is decided, with a sample of its callers. `callers` is the size of the sample, and `lost`
-   * lists those in it that have given up. Shedding begins with the second wasted command within a short time.
+   * Called when a command is decided, after a sample of its callers was checked. `abandoned` lists the writes in the
+   * sample whose callers have given up. Shedding begins with the second wasted command within a short time.
    */
-  decided(proposedAt: Milliseconds, callers: number, lost: readonly Served[], now: Milliseconds): void {
-    const isWasted = lost.length > 0 && lost.length >= wastedShare * callers
+  decided(proposedAt: Milliseconds, sampleSize: number, abandoned: readonly AbandonedWrite[], now: Milliseconds): void {
+    const isWasted = abandoned.length > 0 && abandoned.length >= wastedShare * sampleSize
     if (!isWasted) return
 
     // A single stall, or a single client that exits, wastes all commands that are in flight. Count them only once.
@@ -72,15 +72,15 @@ export class Shedding {
     // Each period of shedding learns its own limit for the wait.
     if (!this.isActive(now)) this.waitMax = Infinity
     this.prolong(now)
-    this.learnWaitMax(callers, lost)
+    this.learnWaitMax(sampleSize, abandoned)
   }
 
   /**
    * A caller that announces no deadline reveals its timeout only by leaving. If many such callers have left, the wait
    * in the queue is limited to half of what they waited.
    */
-  private learnWaitMax(sampleSize: number, lost: readonly Served[]): void {
-    const unannounced = lost.filter(leftBeforeDeadline)
+  private learnWaitMax(sampleSize: number, abandoned: readonly AbandonedWrite[]): void {
+    const unannounced = abandoned.filter(leftBeforeDeadline)
     if (unannounced.length < wastedShare * sampleSize) return
 
     const meanWait = unannounced.reduce((sum, { waited }) => sum + waited, 0) / unannounced.length
@@ -92,7 +92,7 @@ export class Shedding {
  * Whether a caller that has given up had no deadline, or left well before it. A client's clock starts before the
  * member's, so even a client that keeps to its deadline seems to leave a little early. The margin allows for that.
  */
-function leftBeforeDeadline({ caller, waited }: Served): boolean {
+function leftBeforeDeadline({ caller, waited }: AbandonedWrite): boolean {
   const margin = waited / 10
   return (caller.timeLeft ?? Infinity) > margin
 }

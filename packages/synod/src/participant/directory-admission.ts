@@ -12,7 +12,7 @@ import type { Admission } from './admission.ts'
 import type { Joiners } from './joiners.ts'
 import { withAdvice, type Role } from './lost-directory.ts'
 import { Directory, runOpening, writeIdentityFiles, type Identity, type Peers } from '../member/disk/directory.ts'
-import { resultOf, type Task } from '../member/disk/task.ts'
+import { waitOrThrow, type Task } from '../member/disk/task.ts'
 import { readContact } from '../member/membership/contact.ts'
 import { KnownDisks } from '../member/membership/known-disks.ts'
 
@@ -103,7 +103,7 @@ export class DirectoryAdmission implements Admission {
     const { directory } = this
     const { identity, ports } = this.parts
 
-    const found = yield* resultOf<Identity | undefined>((done) => directory.readIdentity(done))
+    const found = yield* waitOrThrow<Identity | undefined>((done) => directory.readIdentity(done))
     const mismatch = found === undefined ? undefined : mismatchOf(found, identity)
     if (mismatch !== undefined) return mismatch
     if (found === undefined) {
@@ -113,7 +113,7 @@ export class DirectoryAdmission implements Admission {
     }
     this.identity = found ?? identity
 
-    const peers = yield* resultOf<Peers | undefined>((done) => directory.readPeers(done))
+    const peers = yield* waitOrThrow<Peers | undefined>((done) => directory.readPeers(done))
     if (peers === undefined) return corrupt('the directory has no "peers" file')
     if (peers.confirmed && !hasJournal) return corrupt('the directory has lost its journal')
 
@@ -123,7 +123,7 @@ export class DirectoryAdmission implements Admission {
 
     // An earlier process may have crashed after renaming one of these files into place, but before syncing the
     // directory. Sync it now, so that a power loss cannot undo what was just read.
-    return yield* resultOf((done) => ports.disk.syncDirectory(done))
+    return yield* waitOrThrow((done) => ports.disk.syncDirectory(done))
   }
 
   private isMember(id: NodeId): boolean {

@@ -28,7 +28,7 @@ import type { Admission } from './admission.ts'
 import { EarlyArrivals, type Arrival } from './early-arrivals.ts'
 import { EarlySends } from './early-sends.ts'
 import { diskHalt, runOpening } from '../member/disk/directory.ts'
-import { outcomeOf, resultOf, type Task } from '../member/disk/task.ts'
+import { waitFor, waitOrThrow, type Task } from '../member/disk/task.ts'
 import { Effects } from '../member/effects.ts'
 import { Timers } from '../member/timers.ts'
 
@@ -214,23 +214,23 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
   /**
    * Returns the protocol's records, or the reason why the participant must halt. Each `yield*` waits for the disk, like
-   * `await`. `resultOf` throws if the operation fails, while `outcomeOf` returns whatever its callback receives.
+   * `await`. `waitOrThrow` throws if the operation fails, while `waitFor` returns whatever its callback receives.
    */
   private *readJournal(): Task<Durable[] | Halt> {
     const { ports, admission } = this.parts
 
-    const names = yield* resultOf<readonly string[]>((done) => ports.disk.list(done))
+    const names = yield* waitOrThrow<readonly string[]>((done) => ports.disk.list(done))
     const hasJournal = names.some(isSegmentFileName)
-    const refused = yield* outcomeOf<Halt | undefined>((done) => admission.open(hasJournal, done))
+    const refused = yield* waitFor<Halt | undefined>((done) => admission.open(hasJournal, done))
     if (refused !== undefined) return refused
 
     // A new journal consists of its first segment, which begins with an empty record.
     const emptyRecord = undefined
-    if (!hasJournal) yield* resultOf((done) => this.journal.format(emptyRecord, done))
+    if (!hasJournal) yield* waitOrThrow((done) => this.journal.format(emptyRecord, done))
     const files = hasJournal ? names : [segmentFileName(1)]
 
     // A `DiskError` means that the disk has failed, which `runOpening` reports. Any other error is about the contents.
-    const scan = yield* outcomeOf<Scan<Durable | undefined> | Error>((done) => this.journal.open(files, done))
+    const scan = yield* waitFor<Scan<Durable | undefined> | Error>((done) => this.journal.open(files, done))
     if (scan instanceof DiskError) throw scan
     if (isError(scan)) return { code: 'corrupt', message: scan.message, cause: scan }
 

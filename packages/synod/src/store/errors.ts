@@ -105,12 +105,14 @@ export const errors: Readonly<Record<ErrorName, StoreError>> = {
     'synod: the transaction was applied, but its response has more keys than this member can hold in memory',
   ),
 
-  // These four apply only under PBFT, which limits what a faulty member can make the others do.
+  // These two limit what a faulty member can make the others do under PBFT.
   overBudget: error(
     resourceExhausted,
     'synod: this request, alone or with others in its batch, exceeds the work limit for PBFT: use fewer comparisons, deletions, ignore_value puts or reads of past revisions per request',
   ),
   keyTooLong: error(invalidArgument, 'synod: the key exceeds the limit of 16384 bytes for PBFT'),
+
+  // These two limit state that the storage quota does not count.
   tooManyUsers: error(
     resourceExhausted,
     'synod: users, roles and permissions are limited to 4 MiB in total: delete some first',
@@ -160,7 +162,7 @@ export function raiseRefused(level: number): StoreError {
   return error(failedPrecondition, `synod: cluster level ${level} needs the support of all members`)
 }
 
-/** The error for a decided operation that this version cannot decode. The operation has no effect on any member. */
+/** The error for a decided operation that this release cannot decode. The operation has no effect on any member. */
 export function malformedOperation(reason: string): StoreError {
   return error(internal, `synod: the operation could not be read and was not applied: ${reason}`)
 }

@@ -28,7 +28,7 @@ import {
   type Halt,
   type NodeId,
 } from '../../core/index.ts'
-import { publishFile, removeIfPresent, resultOf, runTask, type Task } from './task.ts'
+import { publishFile, removeIfPresent, runTask, waitOrThrow, type Task } from './task.ts'
 import { readStoredWatermarks, writeStoredWatermarks, type StoredWatermarks } from './watermark-file.ts'
 
 /** Says whose directory this is. */
@@ -75,9 +75,10 @@ export interface Removed {
 /** The oldest format version that can be read. All files but `openings` are also written with it. */
 export const directoryVersion = 3
 /**
- * The file `openings` has a higher version, although its layout is the same. That only serves to make older releases
- * refuse a directory with contents that they do not know: incremental snapshots (4) and Raft's commit records (5). Do
- * not raise it for a new format: `formatVersions` in core/codec.ts now does that job.
+ * The file `openings` has a higher version, although its layout is the same. Every start writes this file, so its
+ * version keeps older releases from opening a directory with contents that they do not know. Version 4 stands for
+ * incremental snapshots, and 5 for Raft's commit records. Do not raise it for a new format: `formatVersions` in
+ * core/codec.ts now does that job.
  */
 const openingsVersion = 5
 
@@ -276,8 +277,8 @@ export class Directory {
 
 /** Writes the metadata of a new directory. The identity comes last, so that a directory that has one is complete. */
 export function* writeIdentityFiles(directory: Directory, identity: Identity, introducers = {}): Task<undefined> {
-  yield* resultOf((done) => directory.writePeers({ ...noPeers, introducers }, done))
-  return yield* resultOf((done) => directory.writeIdentity(identity, done))
+  yield* waitOrThrow((done) => directory.writePeers({ ...noPeers, introducers }, done))
+  return yield* waitOrThrow((done) => directory.writeIdentity(identity, done))
 }
 
 /** Runs a task that opens a directory. If the disk or a metadata file is unusable, `done` receives a reason to halt. */

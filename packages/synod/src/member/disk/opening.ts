@@ -2,10 +2,11 @@
  * Opens a member's data directory at startup: checks who owns it, restores the consensus engine from the journal, and
  * loads the snapshot. The function `open` lists the steps.
  *
- * Each step is a `Task`, which is a generator that works like an async function: `yield*` waits for the disk. Two
- * helpers wrap a call that takes a callback. `resultOf` throws if the callback receives an error, and `outcomeOf`
- * returns that error as a value. A step that finds the directory unusable returns a `Halt`, the only result that has a
- * `code`.
+ * Each step is a `Task`, which is a generator that works like an async function: `yield*` waits for the disk. A step
+ * that finds the directory unusable returns a `Halt`, the reason why the member must stop. The test `'code' in result`
+ * recognizes a `Halt`.
+ *
+ * Lost data need not stop the member. The engine then reports that it is `repairing`, and gets the data from its peers.
  */
 import { DiskError, isError, Malformed, membersOf } from '../../core/index.ts'
 import type { Codec, Halt, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
@@ -18,7 +19,7 @@ import { isFullFile } from '../snapshots/snapshot-files.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
 import { runOpening, writeIdentityFiles } from './directory.ts'
 import type { Directory, Identity, Openings, Peers, Removed } from './directory.ts'
-import { outcomeOf, removeIfPresent, resultOf, type Task } from './task.ts'
+import { removeIfPresent, waitFor, waitOrThrow, type Task } from './task.ts'
 import { checkJournalOwner, expectedPosition, historyBefore, lastEpoch } from './watermark-file.ts'
 import type { StoredWatermarks } from './watermark-file.ts'
 
@@ -48,14 +49,14 @@ export interface Opened {
   readonly epoch: number
 }
 
-/** An open directory. `history` says how far the member's earlier runs wrote the journal. */
-export type Recovered = Opened & { readonly history: StoredWatermarks }
+/** The result of a startup, plus `history`, which says how far the member's earlier runs wrote the journal. */
+export type OpenedWithHistory = Opened & { readonly history: StoredWatermarks }
 
 /**
  * Opens a member's data directory. It formats an empty directory, and rejects one that belongs to another cluster or
  * member. It then restores the engine from the journal and loads the snapshot into the state machine.
  */
-export function openMember(parts: StartupParts, done: (outcome: Recovered | Halt) => void): void {
+export function openMember(parts: StartupParts, done: (outcome: OpenedWithHistory | Halt) => void): void {
   const { hooks } = parts.core
   const start = (isSetAside: boolean): void => runOpening(open(parts, isSetAside), done)
   if (hooks.prepare === undefined) {
@@ -72,7 +73,7 @@ export function openMember(parts: StartupParts, done: (outcome: Recovered | Halt
 }
 
 /** `isSetAside` says that the host has moved the saved state away on purpose, to get a new copy from the peers. */
-function* open(parts: StartupParts, isSetAside: boolean): Task<Recovered | Halt> {
+function* open(parts: StartupParts, isSetAside: boolean): Task<OpenedWithHistory | Halt> {
   const { core, directory, snapshots } = parts
 
   const claimed = yield* claimDirectory(parts)
@@ -80,23 +81,22 @@ function* open(parts: StartupParts, isSetAside: boolean): Task<Recovered | Halt>
   const { identity, names } = claimed
   snapshots.files.add(names)
 
-  const peers = yield* resultOf<Peers | undefined>((done) => directory.readPeers(done))
+  const peers = yield* waitOrThrow<Peers | undefined>((done) => directory.readPeers(done))
   const watermarks = yield* readWatermarks(parts, identity)
   const scan = yield* readJournal(parts, names, watermarks)
   if ('code' in scan) return scan
 
   const loaded = yield* loadSnapshot(parts, isSetAside)
   if ('code' in loaded) return loaded
-  const { snapshot, damage } = loaded
+  const { snapshot, damage: snapshotDamage } = loaded
 
-  // If the journal or the snapshot is damaged, the engine is now `repairing`: it will fetch the lost data from its
-  // peers. That is not always possible. The description of the damage is used only for the message in that case.
-  const unrepairable = whyUnrepairable(parts, peers, damage ?? lostRecords(scan))
+  // If the journal or the snapshot is damaged, the engine is now `repairing`. Halt if that repair cannot succeed.
+  const unrepairable = whyUnrepairable(parts, peers, scan, snapshotDamage)
   if (unrepairable !== undefined) return corrupt(unrepairable)
 
   if (core.engine.status.repairing) {
-    // Ignore the snapshot files that were not loaded. A peer may offer the same snapshot, and the local file must then
-    // not be used in its place, because it may be damaged.
+    // No snapshot was loaded, so any snapshot files are unverified. Forget them. Otherwise, if a peer offered the same
+    // snapshot, the member would use its own file, which may be damaged, instead of fetching the peer's.
     if (snapshot === undefined) snapshots.forget()
     logRepair(parts, isSetAside, watermarks)
   }
@@ -131,11 +131,11 @@ interface Claimed {
 function* claimDirectory(parts: StartupParts): Task<Claimed | Halt> {
   const { core, directory } = parts
   const { disk } = core.ports
-  const names = yield* resultOf<readonly string[]>((done) => disk.list(done))
-  const identity = yield* resultOf<Identity | undefined>((done) => directory.readIdentity(done))
+  const names = yield* waitOrThrow<readonly string[]>((done) => disk.list(done))
+  const identity = yield* waitOrThrow<Identity | undefined>((done) => directory.readIdentity(done))
   if (identity === undefined) {
-    const inUse = yield* checkUnused(parts, names)
-    if (inUse !== undefined) return inUse
+    const refusal = yield* refuseIfHoldsData(parts, names)
+    if (refusal !== undefined) return refusal
     return yield* format(parts, names)
   }
 
@@ -149,10 +149,11 @@ function* claimDirectory(parts: StartupParts): Task<Claimed | Halt> {
   }
 
   // A removed member halts again with the same reason, even if no peer is left to report the removal.
-  const removed = yield* resultOf<Removed | undefined>((done) => directory.readRemoved(done))
+  const removed = yield* waitOrThrow<Removed | undefined>((done) => directory.readRemoved(done))
   if (removed !== undefined) return removedHalt(removed.reason)
 
-  // Delete the temporary files of interrupted writes and downloads. They may take as much space as all others together.
+  // Delete the temporary files of interrupted writes, whose names end in "-aside", and that of an interrupted download.
+  // They may take as much space as all other files together.
   for (const name of names) if (name.endsWith('-aside') || name === fetchingFile) yield* removeIfPresent(disk, name)
 
   return { identity, names }
@@ -189,13 +190,15 @@ function identityMismatch(identity: Identity, { cluster, self }: MemberOptions):
  */
 function* reformatIfNeverUsed(parts: StartupParts, names: readonly string[]): Task<Claimed | undefined> {
   const { disk, log } = parts.core.ports
-  const peers = yield* outcomeOf<Peers | Error | undefined>((done) => parts.directory.readPeers(done))
+  const peers = yield* waitFor<Peers | Error | undefined>((done) => parts.directory.readPeers(done))
   if (peers instanceof DiskError) throw peers
 
-  // A member takes part only once the others have confirmed its disk. So an intact `peers` file without that
-  // confirmation proves that it never did. A missing or damaged file proves nothing.
+  // A new member neither votes nor acknowledges until the other members have confirmed that they never knew it with
+  // another disk. The `peers` file records that confirmation. So an intact file without it proves that the member never
+  // took part. A missing or damaged file proves nothing.
   const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
-  if (!isUnused || names.some(isFullFile)) return undefined
+  const hasSnapshot = names.some(isFullFile)
+  if (!isUnused || hasSnapshot) return undefined
 
   log.info('the settings were corrected before this member took part: reformatting its data directory')
   // These segments were preallocated but never used.
@@ -209,28 +212,29 @@ function isLaterSegment(name: string): boolean {
 }
 
 /**
- * Checks a directory that has no identity file. Formatting writes that file last, so the directory may hold the remains
- * of an interrupted format. If it holds anything more, it was in use and must not be formatted, and this returns a
- * `Halt`.
+ * Checks whether a directory without an identity file may be formatted. Formatting writes that file last, so the
+ * directory may hold the remains of an interrupted format. If it holds anything more, this returns a `Halt`.
  */
-function* checkUnused({ snapshots, journal }: StartupParts, names: readonly string[]): Task<Halt | undefined> {
-  if (names.some(isFullFile) || names.some(isLaterSegment)) return lacksIdentity('data')
+function* refuseIfHoldsData({ snapshots, journal }: StartupParts, names: readonly string[]): Task<Halt | undefined> {
+  const hasSnapshot = names.some(isFullFile)
+  if (hasSnapshot || names.some(isLaterSegment)) return lacksIdentity('data')
   // A state machine that keeps its own files, such as a SQLite database, has applied entries.
   if (snapshots.storedIndex > 0) return lacksIdentity('the state machine’s files', 'the other files')
   if (!names.some(isSegmentFileName)) return undefined
 
   // An interrupted format leaves an empty journal behind. A journal with records was in use.
-  const found = yield* outcomeOf<Scan<unknown> | Error>((done) => journal.open(names, done))
+  const found = yield* waitFor<Scan<unknown> | Error>((done) => journal.open(names, done))
   if (found instanceof DiskError) throw found
   return showsUse(found) ? lacksIdentity('a journal with records') : undefined
 }
 
 /** Whether a journal, or the error from reading it, shows more than an interrupted format. */
 function showsUse(found: Scan<unknown> | Error): boolean {
-  // Formatting writes only a checkpoint.
+  // Formatting writes only a checkpoint, the record with which every segment begins.
   if ('items' in found) return found.items.some((item) => item.type !== 'checkpoint')
 
-  // If even the checkpoint is incomplete, the journal is unreadable without any further cause.
+  // A format may have been interrupted before the checkpoint was complete. The journal reports that as
+  // `JournalUnreadable` without a `cause`.
   const isIncompleteFormat = found instanceof JournalUnreadable && found.cause === undefined
   return !isIncompleteFormat
 }
@@ -245,7 +249,7 @@ function* format({ core, directory, journal, codec }: StartupParts, names: reado
   const { cluster, self, diskId, membership, introducers } = core.options
   const identity = { cluster, self, diskId, protocol: codec.protocol }
 
-  yield* resultOf((done) => journal.format(core.engine.bootstrap(membership), done))
+  yield* waitOrThrow((done) => journal.format(core.engine.bootstrap(membership), done))
   yield* writeIdentityFiles(directory, identity, introducers)
 
   core.ports.log.info('formatted an empty directory', identity)
@@ -260,7 +264,7 @@ function* format({ core, directory, journal, codec }: StartupParts, names: reado
  */
 function* readWatermarks({ core, directory }: StartupParts, { diskId }: Identity): Task<StoredWatermarks | undefined> {
   if (core.options.watermarks !== true) return undefined
-  const found = yield* outcomeOf<StoredWatermarks | Error | undefined>((done) => directory.readWatermarks(diskId, done))
+  const found = yield* waitFor<StoredWatermarks | Error | undefined>((done) => directory.readWatermarks(diskId, done))
 
   if (found instanceof DiskError) throw found
   if (!isError(found)) return found
@@ -277,7 +281,7 @@ function* readJournal(
 ): Task<Scan<unknown> | Halt> {
   const { journal, run } = parts
   const expected = expectedPosition(watermarks)
-  const scan = yield* outcomeOf<Scan<unknown> | Error>((done) => journal.open(names, done, run, expected))
+  const scan = yield* waitFor<Scan<unknown> | Error>((done) => journal.open(names, done, run, expected))
   // A journal that could be read may still contain a file from another directory, which is an error too.
   const found = isError(scan) ? scan : (checkJournalOwner(watermarks, scan) ?? scan)
 
@@ -289,7 +293,7 @@ function* readJournal(
     return { code: 'corrupt', message, cause: found }
   }
 
-  yield* outcomeOf((done) => run(replayJournal(parts.core, found), done))
+  yield* waitFor((done) => run(replayJournal(parts.core, found), done))
   return found
 }
 
@@ -303,8 +307,9 @@ function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unk
     restoreItem(engine, item)
   }
 
-  // A hole is a stretch of missing records. It stays in the journal even after a repair has replaced them, until its
-  // segment is deleted. It does not show whether damage or an older copy of the directory was the cause.
+  // A hole is a stretch of missing records. It stays in the journal until its segment is deleted, even after a repair
+  // has replaced those records. So a hole is an error only while the engine is repairing. The message names no cause,
+  // because damage and an older copy of the directory leave the same kind of hole.
   for (const item of found.items) {
     if (item.type !== 'hole') continue
     const range = { from: item.from, to: item.to }
@@ -349,7 +354,7 @@ function* loadSnapshot({ core, snapshots }: StartupParts, isSetAside: boolean): 
   if (compacted > (snapshot?.index ?? 0)) return reportLost(`the log begins after ${compacted}`)
   if (snapshot === undefined || snapshot.index === 0) return {}
 
-  const outcome = yield* outcomeOf<SnapshotId | Malformed | DiskError>((done) => snapshots.load(snapshot, done))
+  const outcome = yield* waitFor<SnapshotId | Malformed | DiskError>((done) => snapshots.load(snapshot, done))
   if (outcome instanceof Malformed) return reportLost(outcome.message)
   if (!(outcome instanceof DiskError)) return { snapshot: outcome }
 
@@ -381,9 +386,16 @@ export function lostRecords({ lostEnd }: Scan<unknown>): string {
 }
 
 /** Returns a message for the operator if the member has lost data that no peer can restore. */
-function whyUnrepairable({ core }: StartupParts, peers: Peers | undefined, damage: string): string | undefined {
-  if (core.engine.status.repairing && isAlone(core, peers))
+function whyUnrepairable(
+  { core }: StartupParts,
+  peers: Peers | undefined,
+  scan: Scan<unknown>,
+  snapshotDamage: string | undefined,
+): string | undefined {
+  if (core.engine.status.repairing && isAlone(core, peers)) {
+    const damage = snapshotDamage ?? lostRecords(scan)
     return `${damage}, and this is the only member, so no peer can repair it: ${rescueAdvice}. To discard all data and create a new cluster instead, move the directory away and start with an empty one`
+  }
 
   if (core.engine.status.unrepairable)
     return 'the journal has lost records that were synced, including the latest vote, and the rest does not name the other members: remove this member and add it again with an empty directory'
@@ -403,15 +415,19 @@ function isAlone({ engine, options }: StartupParts['core'], peers: Peers | undef
 }
 
 /**
- * Returns the epoch, which is the number of this start, and records it. The journal counts starts too, but that count
- * is lost with its last records, so the highest of three sources is used. `usedEpoch` comes from the watermarks.
+ * Returns the epoch, which is the number of this startup, and records it in the file `openings`. An epoch must never be
+ * used twice, but any record of the last one may be lost. So the result is the highest of three:
+ *
+ * - `journal.epoch`, which is already one more than the last epoch in the journal;
+ * - one more than the epoch in the file `openings`;
+ * - one more than `usedEpoch`, the last epoch according to the watermarks.
  *
  * Writing the file also syncs the directory. After that, every file name that startup has found is durable, and peers
  * may rely on it.
  */
 function* countStartup({ directory, journal }: StartupParts, usedEpoch: number): Task<number> {
-  const openings = yield* resultOf<Openings | undefined>((done) => directory.readOpenings(done))
+  const openings = yield* waitOrThrow<Openings | undefined>((done) => directory.readOpenings(done))
   const epoch = Math.max(journal.epoch, (openings?.epoch ?? 0) + 1, usedEpoch + 1)
-  yield* resultOf((done) => directory.writeOpenings({ epoch }, done))
+  yield* waitOrThrow((done) => directory.writeOpenings({ epoch }, done))
   return epoch
 }

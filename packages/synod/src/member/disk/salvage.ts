@@ -1,8 +1,10 @@
 /**
  * Reads the data of a member that is not running, for disaster recovery.
  *
- * The state can be rebuilt from several sources: from the journal together with the snapshot that it names, or from any
- * snapshot alone. The source that reaches the highest log index is tried first, and the others serve as fallbacks.
+ * The state can be rebuilt from several _sources_: from the journal together with the snapshot that it names, or from
+ * any snapshot alone. The source that reaches the highest log index is tried first, and the others serve as fallbacks.
+ *
+ * The generators in this file are `Task`s, which work like async functions: `yield*` waits for the disk.
  */
 import {
   DiskError,
@@ -24,7 +26,7 @@ import type { MemberParts } from '../member-parts.ts'
 import { SnapshotFiles, snapshotName, type Position } from '../snapshots/snapshot-files.ts'
 import { Directory } from './directory.ts'
 import { lostRecords, restoreItem } from './opening.ts'
-import { outcomeOf, resultOf, runTask, type Task } from './task.ts'
+import { runTask, waitFor, waitOrThrow, type Task } from './task.ts'
 import { checkJournalOwner, expectedPosition } from './watermark-file.ts'
 
 /** The files of a member that is not running, and what is needed to read them. */
@@ -82,18 +84,21 @@ export function salvageMember<Message, Durable>(
 
 function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Task<Salvaged | Error> {
   const { disk, checksum } = member
-  const names = yield* resultOf<readonly string[]>((done) => disk.list(done))
-  const scan = yield* outcomeOf<Scan<Durable> | Error>((done) => scanJournal(member, names, done))
+  const names = yield* waitOrThrow<readonly string[]>((done) => disk.list(done))
+  const scan = yield* waitFor<Scan<Durable> | Error>((done) => scanJournal(member, names, done))
   if (scan instanceof UnknownFormat || scan instanceof DiskError) return scan
 
   // Any other problem with the journal is damage, and leaves the snapshots to try.
-  const damage: string[] = isError(scan) ? [scan.message] : []
-  const journalSources = isError(scan) ? [] : [readLog(member, scan, damage)]
+  const damage: string[] = []
+  let journalSource: Source | undefined
+  if (isError(scan)) damage.push(scan.message)
+  else journalSource = readJournalSource(member, scan, damage)
 
   const files = new SnapshotFiles()
   files.add(names)
   const storedIndex = member.stored?.index ?? 0
-  const sources = [...journalSources, ...snapshotOnlySources(files, storedIndex)]
+  const sources = snapshotOnlySources(files, storedIndex)
+  if (journalSource !== undefined) sources.unshift(journalSource)
 
   for (const source of sources.toSorted((a, b) => lastIndexOf(b) - lastIndexOf(a))) {
     const { snapshot, log } = source
@@ -101,9 +106,10 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
     // Nothing needs to be loaded if the state machine's own files are at least as new as the snapshot.
     if (snapshot.index <= storedIndex) return salvaged
 
-    // A snapshot may consist of several files. If they are not all there, try its main file to get an error.
+    // A snapshot may be a chain of files. If no complete chain is there, try the name that the snapshot would have as a
+    // single file, so that the disk reports what is wrong.
     const parts = { names: files.of(snapshot) ?? [snapshotName(snapshot)], membership: snapshot.membership }
-    const outcome = yield* outcomeOf((done) => loadFiles(disk, checksum, parts, member.install(snapshot.index), done))
+    const outcome = yield* waitFor((done) => loadFiles(disk, checksum, parts, member.install(snapshot.index), done))
     if (!isError(outcome)) return salvaged
 
     // Only a damaged or missing file is a reason to try an older source.
@@ -112,7 +118,7 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
 
     // Report the damage only if the journal names this snapshot. The member did not rely on any other.
     const why = files.describeGap(snapshot) ?? outcome.message
-    if (journalSources.includes(source)) damage.push(`the snapshot at index ${snapshot.index} is unusable (${why})`)
+    if (source === journalSource) damage.push(`the snapshot at index ${snapshot.index} is unusable (${why})`)
   }
 
   return new NothingToSalvage(damage)
@@ -138,23 +144,24 @@ export function scanJournal<Durable>(
   // The journal is only read, so the segment size and the random numbers for new segments do not matter.
   const journal = new Journal(disk, codec, { segmentBytes: 0, checksum, random: () => 0 }, readOnlyJournalEvents)
 
-  // The `watermarks` file reveals a journal that has lost its end, or that contains another directory's files. If that
-  // file or the identity is missing or damaged, the journal is read without these checks.
+  // The `watermarks` file says how far the journal had been written. It reveals a journal that has lost its end, or
+  // that contains another directory's files. If the `watermarks` or the `identity` file is missing or damaged, the
+  // journal is read without these checks.
   directory.readIdentity((identity) => {
     if (identity instanceof DiskError) return done(identity)
     if (isError(identity) || identity === undefined) return journal.open(names, done)
 
-    directory.readWatermarks(identity.diskId, (watermarks) => {
-      if (watermarks instanceof DiskError) return done(watermarks)
+    directory.readWatermarks(identity.diskId, (outcome) => {
+      if (outcome instanceof DiskError) return done(outcome)
 
-      const stored = isError(watermarks) ? undefined : watermarks
+      const watermarks = isError(outcome) ? undefined : outcome
       const checkOwner: typeof done = (scan) => {
         if (isError(scan)) done(scan)
-        else done(checkJournalOwner(stored, scan) ?? scan)
+        else done(checkJournalOwner(watermarks, scan) ?? scan)
       }
       // A running member reads its journal in time slices. Here, it is read in one go.
       const runInSlices = undefined
-      journal.open(names, checkOwner, runInSlices, expectedPosition(stored))
+      journal.open(names, checkOwner, runInSlices, expectedPosition(watermarks))
     })
   })
 }
@@ -164,20 +171,20 @@ function lastIndexOf({ snapshot, log }: Source): Index {
 }
 
 /** Returns the snapshot and the log that the journal holds. Adds to `damage` if records are lost. */
-function readLog<Message, Durable>(
+function readJournalSource<Message, Durable>(
   member: StoppedMember<Message, Durable>,
   scan: Scan<Durable>,
   damage: string[],
 ): Source {
   const { items } = scan
-  const whole = replay(member, items)
-  if (!whole.isIncomplete) return whole
+  const fromAllItems = replay(member, items)
+  if (!fromAllItems.isIncomplete) return fromAllItems
 
   damage.push(lostRecords(scan))
-  // A hole is a stretch of missing records. A Byzantine engine discards its whole log when it meets one, so it is
-  // restored again from only the items before the hole.
+  // A hole is a stretch of missing records. A Byzantine engine discards its whole log when it meets one. To save the
+  // log up to the hole, replay only the items before the hole.
   const firstHole = items.findIndex(({ type }) => type === 'hole')
-  return whole.discardsLogAfterLoss && firstHole >= 0 ? replay(member, items.slice(0, firstHole)) : whole
+  return fromAllItems.discardsLogAfterLoss && firstHole >= 0 ? replay(member, items.slice(0, firstHole)) : fromAllItems
 }
 
 /** Restores a new engine from these items of the journal, and takes its log. */

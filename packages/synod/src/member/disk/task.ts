@@ -3,8 +3,8 @@
 // An async function would do the same, but it resumes later, from the promise queue. A member must handle a result
 // inside the disk's callback, so that the order of events stays deterministic. Generators make that possible:
 //
-//   const result = await operation()                           // in an async function
-//   const result = yield* resultOf((done) => operation(done))  // in a task
+//   const result = await operation()                              // in an async function
+//   const result = yield* waitOrThrow((done) => operation(done))  // in a task
 
 import { DiskError, isError, type Disk } from '../../core/index.ts'
 
@@ -18,13 +18,13 @@ type StartOperation<Outcome> = (done: (outcome: Outcome) => void) => void
 export type Task<Result> = Generator<StartOperation<unknown>, Result, unknown>
 
 /** Waits for an operation, and returns its outcome, even if the outcome is an error. */
-export function* outcomeOf<Outcome>(start: StartOperation<Outcome>): Task<Outcome> {
+export function* waitFor<Outcome>(start: StartOperation<Outcome>): Task<Outcome> {
   return (yield start) as Outcome
 }
 
 /** Waits for an operation, and returns its result. If the operation fails, its error is thrown. */
-export function* resultOf<Result = undefined>(start: StartOperation<Result | Error>): Task<Result> {
-  const outcome = yield* outcomeOf(start)
+export function* waitOrThrow<Result = undefined>(start: StartOperation<Result | Error>): Task<Result> {
+  const outcome = yield* waitFor(start)
   if (isError(outcome)) throw outcome
   return outcome
 }
@@ -57,7 +57,7 @@ export function runTask<Result>(task: Task<Result>, done: (outcome: Result | Dis
 
 /** Removes a file. It is not an error if the file does not exist. */
 export function* removeIfPresent(disk: Disk, name: string): Task<void> {
-  const error = yield* outcomeOf<DiskError | undefined>((done) => disk.remove(name, done))
+  const error = yield* waitFor<DiskError | undefined>((done) => disk.remove(name, done))
   if (error !== undefined && error.code !== 'not-found') throw error
 }
 
@@ -66,7 +66,7 @@ export function* removeIfPresent(disk: Disk, name: string): Task<void> {
  * leave a half-written file under that name. The directory is synced last, to make the rename itself durable.
  */
 export function* publishFile(disk: Disk, temporary: string, name: string): Task<undefined> {
-  yield* resultOf((done) => disk.sync(temporary, done))
-  yield* resultOf((done) => disk.rename(temporary, name, done))
-  return yield* resultOf((done) => disk.syncDirectory(done))
+  yield* waitOrThrow((done) => disk.sync(temporary, done))
+  yield* waitOrThrow((done) => disk.rename(temporary, name, done))
+  return yield* waitOrThrow((done) => disk.syncDirectory(done))
 }

@@ -10,8 +10,8 @@ type Core = Pick<MemberCore, 'options' | 'status' | 'sequences' | 'syncTimes'>
  * Finds out whether the other voters could commit entries without this member. A member asks that before it gives up or
  * declines leadership, because otherwise it would leave the cluster without any leader.
  *
- * If the member's reason is a slow disk, the others' disks may be just as slow. They are therefore tested first with a
- * survey: a health query for which each voter must sync its disk before it responds.
+ * If the member's reason is a slow disk, the others' disks may be just as slow. The member then calls `testDisks`
+ * first. The test consists of a _survey_: a health query for which each voter must sync its disk before it responds.
  */
 export class OtherVoters {
   private readonly core: Core
@@ -51,7 +51,8 @@ export class OtherVoters {
     const able = new Set(this.otherVoterIds.filter(counts))
 
     // During a membership change, the others may not know the new membership yet. So they must form a quorum of both
-    // the latest membership and the committed one. A membership without voters needs no quorum.
+    // the latest membership and the committed one. A membership without voters needs no quorum. `spare` returns by how
+    // many the able voters exceed a quorum.
     const formQuorumOf = (group: Membership): boolean =>
       group.voters.length === 0 || health.spare(group, (id) => able.has(id)) >= 0
     return formQuorumOf(membership) && formQuorumOf(committedMembership)
@@ -61,7 +62,9 @@ export class OtherVoters {
   private isAble(id: NodeId): boolean {
     const condition = this.health.conditionOf(id)
     if (condition === 'unreachable') return !this.isDown(id)
-    return conditions[condition].votes && !this.health.peers.isFull(id)
+    const { votes: helpsToCommit } = conditions[condition]
+    // `isFull` says that the voter has recently refused entries for lack of disk space.
+    return helpsToCommit && !this.health.peers.isFull(id)
   }
 
   /**
@@ -74,12 +77,13 @@ export class OtherVoters {
   }
 
   /**
-   * A voter that cannot answer the survey gets the benefit of the doubt. That goes for one that is unreachable, and for
-   * one whose release knows no surveys, for which `awaits` is false.
+   * Whether the voter has answered the survey, and has a fast enough disk. A voter that cannot answer gets the benefit
+   * of the doubt: an unreachable one passes at once, and one whose release knows no surveys counts as having answered.
    */
   private hasPassedTest(id: NodeId, limit: Milliseconds): boolean {
     if (this.health.conditionOf(id) === 'unreachable') return true
-    return this.survey !== undefined && !this.health.awaits(id, this.survey) && this.isFasterThan(id, limit)
+    const hasAnswered = this.survey !== undefined && !this.health.awaits(id, this.survey)
+    return hasAnswered && this.isFasterThan(id, limit)
   }
 
   private isFasterThan(id: NodeId, limit: Milliseconds): boolean {

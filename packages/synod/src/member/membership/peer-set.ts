@@ -6,7 +6,7 @@ import type { KnownDisks } from './known-disks.ts'
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'faultModel' | 'effects' | 'timers' | 'state' | 'halt'>
 
 interface PeerSetEvents {
-  /** Called when the latest or the committed membership has changed. */
+  /** Called when the newest or the committed membership has changed. */
   membershipChanged(): void
   selfRemoved(): void
 }
@@ -34,6 +34,9 @@ interface UnknownPeer {
  * - An unknown peer is one that connects although it is not in this member's membership. This member may be lagging,
  *   and the peer may be the new leader, so its requests must be accepted (also §4.1). Responses go to the address in
  *   its handshake. A Byzantine cluster refuses such peers.
+ *
+ * Each data directory has a random disk ID, which a peer states in its handshake, and which the membership records in
+ * the peer's contact. A peer that returns with another disk has forgotten its votes. `knownDisks` detects that.
  */
 export class PeerSet {
   private readonly core: Core
@@ -76,7 +79,8 @@ export class PeerSet {
    * Followers skip the check: their membership may be stale, and the "learner" may be the current leader.
    */
   acceptsMessagesFrom(from: NodeId): boolean {
-    // A Byzantine cluster is exempt, because its learners publish their disks only after they have caught up.
+    // A Byzantine cluster is exempt. Its learners publish their disk IDs only after they have caught up, so an ignored
+    // learner would wait forever.
     return !this.learnersWithoutDisk.has(from) || !this.core.status.leading || this.core.faultModel.isByzantine
   }
 
@@ -86,7 +90,7 @@ export class PeerSet {
     this.refresh()
   }
 
-  /** Called after anything that may have changed the latest or the committed membership. */
+  /** Called after anything that may have changed the newest or the committed membership. */
   refresh(): void {
     const { membership, committedMembership, repairing } = this.core.status
     // There is nothing to do if neither membership has changed, with one exception: a repair at startup has just ended,
@@ -102,10 +106,7 @@ export class PeerSet {
       membership.learners.filter((id) => diskIn(membership.contacts, id) === undefined),
     )
 
-    this.admitUnknownPeers(membersOf(membership))
-    this.keepRemovedPeers(formerContacts)
-    this.connect()
-    for (const id of this.knownDisks.forgetMismatches()) this.requireHandshake(id)
+    this.updateLinks(membership, formerContacts)
 
     const { self } = this.core.options
     const registeredDisk = diskIn(membership.contacts, self)
@@ -115,13 +116,24 @@ export class PeerSet {
       return
     }
 
+    // A member has been removed if it was in the previous baseline, and is not in the new one.
     if (!repairing) this.removalBaseline = committedMembership
     if (previousBaseline !== undefined && this.removalBaseline !== previousBaseline)
       this.reportRemovals(previousBaseline, committedMembership)
     this.events.membershipChanged()
   }
 
-  /** Treats peers that were unknown as members once the newest membership names them. */
+  /** Adapts the links to a new membership. `formerContacts` are those of the members before the change. */
+  private updateLinks(membership: Membership, formerContacts: Readonly<Record<NodeId, string>>): void {
+    this.admitUnknownPeers(membersOf(membership))
+    this.keepRemovedPeers(formerContacts)
+    this.connect()
+
+    // A peer may have been accepted with another disk than the new membership records. It must be checked again.
+    for (const id of this.knownDisks.forgetMismatches()) this.requireHandshake(id)
+  }
+
+  /** Treats peers that were unknown as members once the newest membership names them, and checks their disks. */
   private admitUnknownPeers(members: readonly NodeId[]): void {
     for (const id of members) {
       const peer = this.unknownPeers.get(id)
@@ -191,7 +203,7 @@ export class PeerSet {
     return this.isMember(id) || this.removedPeers.has(id) || Object.hasOwn(this.introducersInUse(), id)
   }
 
-  /** Whether the node is in the latest or the committed membership. */
+  /** Whether the node is in the newest or the committed membership. */
   isMember(id: NodeId): boolean {
     return isMemberOf(this.newest, id) || isMemberOf(this.committed, id)
   }
@@ -204,12 +216,12 @@ export class PeerSet {
       return
     }
 
-    const known = this.unknownPeers.get(from)
-    if (known?.contact === contact && known.disk === disk) return
+    const previous = this.unknownPeers.get(from)
+    if (previous?.contact === contact && previous.disk === disk) return
 
     // At the limit, the peer that has been here longest makes room.
     const [oldest] = this.unknownPeers.keys()
-    if (known === undefined && this.unknownPeers.size >= unknownPeersMax && oldest !== undefined) {
+    if (previous === undefined && this.unknownPeers.size >= unknownPeersMax && oldest !== undefined) {
       this.unknownPeers.delete(oldest)
       this.requireHandshake(oldest)
     }

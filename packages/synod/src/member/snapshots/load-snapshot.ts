@@ -44,9 +44,9 @@ export function loadFiles(
   // The first problem with the contents. The rest of that file is still read, but no longer reaches the sink.
   let problem: Malformed | Incompatible | undefined
 
-  const writePiece = (part: Uint8Array): void => {
-    bytes += part.length
-    problem ??= dataErrorOf(() => sink.write(part))
+  const writePiece = (piece: Uint8Array): void => {
+    bytes += piece.length
+    problem ??= dataErrorOf(() => sink.write(piece))
   }
 
   const readFile = (fileIndex: number): void => {
@@ -62,15 +62,16 @@ export function loadFiles(
         return done(new Malformed(`${name} belongs to another cluster: put this member’s own file back`))
 
       if (problem === undefined && !isLast) return readFile(fileIndex + 1)
-      finish(snapshot)
+      conclude(snapshot)
     })
   }
 
-  const finish = (snapshot: SnapshotId): void => {
+  // Finishes the sink, unless there was a problem, and reports the outcome.
+  const conclude = (snapshot: SnapshotId): void => {
     // The sink may have lengthy work to do before it can finish. Each call of `prepare` does one step of it, and
     // returns true if more remain. The event loop must run between two steps. The only asynchronous service available
     // here is the disk, so the next step waits for a cheap disk call, whose result is ignored.
-    if (problem === undefined && sink.prepare?.() === true) return disk.size(names[0] ?? '', () => finish(snapshot))
+    if (problem === undefined && sink.prepare?.() === true) return disk.size(names[0] ?? '', () => conclude(snapshot))
 
     problem ??= dataErrorOf(() => sink.finish())
     done(problem ?? { snapshot, bytes, files: names.length })

@@ -11,7 +11,7 @@ interface Served {
 }
 
 /** A snapshot is kept for this long after the last request for it. */
-const servedFor: Milliseconds = 30_000
+const keptAfterRequest: Milliseconds = 30_000
 /** The speed of the slowest link that is allowed for: one megabyte per second. */
 const slowestBytesPerMs = 1000
 
@@ -67,10 +67,10 @@ export class ServedSnapshots {
 
   /** Whether the snapshot must still be kept for a peer. */
   private isHeld({ askedAt, supersededAt, bytes }: Served, now: Milliseconds): boolean {
-    if (!this.isBounded) return now < askedAt + servedFor
+    if (!this.isBounded) return now < askedAt + keptAfterRequest
 
     // Once a snapshot is superseded, requests count only for as long as the slowest link needs to carry the file.
     const lastCountedRequest = Math.min(askedAt, supersededAt + bytes / slowestBytesPerMs)
-    return now < lastCountedRequest + servedFor
+    return now < lastCountedRequest + keptAfterRequest
   }
 }

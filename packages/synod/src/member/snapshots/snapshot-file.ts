@@ -115,8 +115,8 @@ class Parser {
   private crc = 0
   /** Whether the end marker has been read. */
   private ended = false
-  /** The fields of the file's head, once they have been read. */
-  head: SnapshotId | undefined
+  /** The fields of the file's head, or undefined until the head has been read. */
+  snapshot: SnapshotId | undefined
 
   constructor(checksum: Checksum, onPiece: (bytes: Uint8Array) => void) {
     this.checksum = checksum
@@ -131,9 +131,10 @@ class Parser {
       return
     }
 
-    // The previous block ended in the middle of something. If that is a piece whose length has been read, copy only its
-    // missing bytes, and parse the remainder of this block in place. Otherwise, copy the whole block.
-    const isLengthKnown = this.head !== undefined && unparsed.length >= pieceHeadLength
+    // The previous block ended in the middle of the head or of a piece, which must now be joined with its rest. If the
+    // piece's length is known, only its missing bytes are copied, and the remainder of this block is parsed in place.
+    // Otherwise, the whole block is copied.
+    const isLengthKnown = this.snapshot !== undefined && unparsed.length >= pieceHeadLength
     const missing = isLengthKnown
       ? pieceHeadLength + viewOf(unparsed).getUint32(0, true) - unparsed.length
       : bytes.length
@@ -149,11 +150,9 @@ class Parser {
   private parse(bytes: Uint8Array): void {
     let at = 0
     const view = viewOf(bytes)
-    if (this.head === undefined) {
-      at = this.readHead(bytes, view)
-    }
+    if (this.snapshot === undefined) at = this.readHead(bytes, view)
 
-    while (this.head !== undefined && bytes.length - at >= pieceHeadLength) {
+    while (this.snapshot !== undefined && bytes.length - at >= pieceHeadLength) {
       if (this.ended) throw new Malformed('bytes after the end')
       const length = view.getUint32(at, true)
       const crc = view.getUint32(at + 4, true)
@@ -199,7 +198,7 @@ class Parser {
     if (this.crc !== view.getUint32(checksumOffset, true)) throw new Malformed('checksum mismatch in the header')
 
     const input = new Reader(fields)
-    this.head = readSnapshotId(input)
+    this.snapshot = readSnapshotId(input)
     input.done()
     return headLength + length
   }
@@ -214,10 +213,10 @@ export function readSnapshot(
   disk: Disk,
   name: string,
   checksum: Checksum,
-  piece: (bytes: Uint8Array) => void,
+  onPiece: (bytes: Uint8Array) => void,
   done: (outcome: SnapshotId | Malformed | DiskError) => void,
 ): void {
-  const parser = new Parser(checksum, piece)
+  const parser = new Parser(checksum, onPiece)
   const readFrom = (offset: number): void => {
     disk.read(name, offset, readBlockBytes, (bytes) => {
       if (bytes instanceof DiskError) return done(bytes)
@@ -231,7 +230,7 @@ export function readSnapshot(
       }
 
       if (bytes.length > 0) readFrom(offset + bytes.length)
-      else done(parser.head ?? new Malformed('it has no header'))
+      else done(parser.snapshot ?? new Malformed('it has no header'))
     })
   }
   readFrom(0)

@@ -34,6 +34,7 @@ export const pauseAfterFailure: Milliseconds = 10_000
  * copy.
  */
 export class SnapshotStore {
+  /** The names of the snapshot files on the disk. */
   readonly files: SnapshotFiles = new SnapshotFiles()
   /** The latest saved state, which an incremental snapshot can follow. */
   readonly saved: SavedStates
@@ -68,7 +69,7 @@ export class SnapshotStore {
 
   /**
    * Forgets all files, without deleting them. It is called if the newest snapshot is unusable. The older files were
-   * never checked, so from now on any snapshot that a peer offers is fetched.
+   * never verified, and must not be used in place of a snapshot that a peer offers.
    */
   forget(): void {
     this.files.clear()

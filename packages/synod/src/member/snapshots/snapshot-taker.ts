@@ -16,7 +16,7 @@ interface TakerEvents {
 interface Taking {
   readonly snapshot: SnapshotId
   readonly name: string
-  /** The state machine's own number for the state that is being saved, such as the store's revision. */
+  /** The state machine's own number for the state that is being saved, such as a key-value store's revision. */
   readonly version: number
   /** The size and the number of the earlier files that this one builds on. Both are 0 for a whole snapshot. */
   readonly before: { readonly bytes: number; readonly files: number }
@@ -41,12 +41,19 @@ const smallestIntervalShare = 1 / 16
 const syncShare = 1 / 64
 
 /**
- * Writes the state machine to a snapshot file in small steps, while writes go on. `LogCompaction` calls `take`. Each
- * `step` then copies a few pieces to a temporary file, which is renamed when it is complete.
+ * Writes the state machine to a snapshot file in small steps, while writes go on. A snapshot has three stages:
  *
- * A snapshot is either whole, or incremental: it then has only the changes since an earlier one. Some state machines,
- * such as SQLite's, keep their state in files of their own (`machine.stored`). For those, taking a snapshot only means
- * syncing their files, unless a peer needs a copy.
+ * 1. `LogCompaction` asks whether one is `due`, and calls `take`, which sets `taking`.
+ * 2. Each `step` copies a few pieces of the state to a temporary file.
+ * 3. The complete file is _published_: it is synced, and gets its final name.
+ *
+ * Meanwhile, the snapshot may be cancelled or abandoned, which clears `taking`. So each disk callback first checks that
+ * its snapshot is still the one in `taking`.
+ *
+ * A snapshot is either whole, or incremental: it then has only the changes since an earlier one.
+ *
+ * Some state machines, such as SQLite's, keep their state in files of their own (`machine.stored`). For those, taking a
+ * snapshot only means syncing their files (`syncOwnFiles`). A snapshot file is written only if a peer needs a copy.
  */
 export class SnapshotTaker {
   /** The last attempt failed for lack of space. */
@@ -54,13 +61,14 @@ export class SnapshotTaker {
   /** The number of steps in all snapshots so far. It grows while the disk makes progress. */
   steps = 0
   private readonly core: SnapshotHost
+  /** The snapshot files. `store.saved` knows the latest saved state, and `store.served` what peers are fetching. */
   private readonly store: SnapshotStore
   private readonly events: TakerEvents
   private taking: Taking | undefined
   /** A finished file is being renamed, or the machine's own files synced. No other snapshot begins meanwhile. */
   private publishing = false
-  /** The state machine was replaced while its own files were being synced. */
-  private isCancelled = false
+  /** Set by `cancel`, for `syncOwnFiles`, which has no `taking` by which to notice a cancellation. */
+  private isSyncCancelled = false
   /**
    * Set when a file is damaged, or a peer needs a whole snapshot. The next snapshot is then whole, and is due at once,
    * even if nothing was decided since the last one.
@@ -82,19 +90,20 @@ export class SnapshotTaker {
 
   /**
    * Whether a snapshot is due. `entries` and `bytes` say how much the log has grown since the last one. Each is
-   * compared with its limit, multiplied by `share`.
+   * compared with a fraction of its limit: with a `share` of 0.5, the snapshot is due at half the limit.
    */
   due(entries: number, bytes: number, share: number): boolean {
     const now = this.core.ports.clock.now()
     if (this.busy || now < this.store.pausedUntil) return false
     if (this.wantsWhole) return true
 
-    if (this.core.machine.stored !== undefined && this.store.files.names.size > 0) {
-      // This machine has files of its own, so a snapshot file can only be a copy that was written for a peer. The next
-      // snapshot gets rid of that copy, and is due as soon as nobody fetches it. Any earlier, the peer would be offered
-      // the new snapshot in its place, and the log could not be shortened yet anyway.
-      const isNobodyFetching = this.store.served.least(now) === Infinity
-      return entries > 0 && isNobodyFetching
+    // A machine with files of its own has a snapshot file only as a copy for a peer. Taking the next snapshot deletes
+    // that copy, so do it soon, but not while a peer is fetching the copy. The peer would be offered the new snapshot
+    // instead, and the log could not be shortened yet anyway.
+    const hasCopyForPeer = this.core.machine.stored !== undefined && this.store.files.names.size > 0
+    if (hasCopyForPeer) {
+      const oldestBeingFetched = this.store.served.least(now)
+      return entries > 0 && oldestBeingFetched === Infinity
     }
 
     const limits = this.core.options.snapshots
@@ -116,10 +125,11 @@ export class SnapshotTaker {
     const { ports, machine, digests } = this.core
     const { increments } = this.store.saved
     if (machine.stored !== undefined) {
+      // Bring the machine's own files up to date.
       if (machine.stored.index < snapshot.index) machine.stored.save(snapshot.index)
       // If the index is still behind, the save has failed, and has halted the member.
       if (machine.stored.index < snapshot.index) return
-      if (!this.wantsWhole) return this.syncStored(snapshot)
+      if (!this.wantsWhole) return this.syncOwnFiles(snapshot)
     }
 
     // `base` is the earlier state that an incremental snapshot follows.
@@ -154,16 +164,17 @@ export class SnapshotTaker {
   }
 
   /** A state machine that keeps its own files is not copied. The log can be cut as soon as those files are durable. */
-  private syncStored(snapshot: SnapshotId): void {
+  private syncOwnFiles(snapshot: SnapshotId): void {
     this.publishing = true
-    this.isCancelled = false
+    this.isSyncCancelled = false
     this.store.adoptStored(snapshot, (outcome) => {
       this.publishing = false
       if (!isError(outcome)) {
-        if (!this.isCancelled) this.events.taken(snapshot)
+        if (!this.isSyncCancelled) this.events.taken(snapshot)
       } else if (outcome.lacks === undefined) {
         this.core.diskFailed(outcome)
       } else {
+        // The disk lacks space or file descriptors, which may be temporary.
         this.store.pausedUntil = this.core.ports.clock.now() + pauseAfterFailure
       }
     })
@@ -193,7 +204,8 @@ export class SnapshotTaker {
     for (let i = 0; i < limits.piecesPerTurn || taking.writer.length < catchUpTo; i++) {
       // `true` lets the source reuse its buffer, since each piece is written before the next is requested.
       const piece = taking.source.next(true)
-      // A state machine that has failed returns empty pieces without end.
+      // A state machine that fails halts the member, and from then on returns only empty pieces. Without this check,
+      // the loop would never catch up.
       if (this.core.state?.isHalted === true) return
 
       if (piece === undefined) return this.endFile(taking)
@@ -250,8 +262,8 @@ export class SnapshotTaker {
   /** If space or a file descriptor is lacking, the snapshot is tried again later. Any other error halts the member. */
   private abandon(error: DiskError): void {
     const { clock, log } = this.core.ports
-    const wasFullSnapshot = this.taking?.before.files === 0
-    if (error.lacks === 'space' && wasFullSnapshot) this.store.saved.noRoomForWhole(clock.now())
+    const wasWhole = this.taking?.before.files === 0
+    if (error.lacks === 'space' && wasWhole) this.store.saved.noRoomForWhole(clock.now())
     this.close()
     if (error.lacks === undefined) {
       this.core.diskFailed(error)
@@ -269,7 +281,7 @@ export class SnapshotTaker {
 
   /** Called before the state machine is replaced: a snapshot of its old state is of no use. */
   cancel(): void {
-    this.isCancelled = true
+    this.isSyncCancelled = true
     this.close()
     this.store.saved.forget()
   }
@@ -280,14 +292,15 @@ export class SnapshotTaker {
   }
 
   /**
-   * A peer asks for a snapshot that is not here as one file. If it is the newest state, a full snapshot becomes due.
+   * Called when a peer asks for a snapshot that this member does not have as one whole file, the only form that peers
+   * can fetch. If that snapshot is the newest saved state, a whole snapshot becomes due.
    */
   requestWhole(snapshot: Position, now: Milliseconds): void {
     if (!this.busy && this.store.saved.askWhole(snapshot, now)) this.wantsWhole = true
   }
 
   /**
-   * Makes a full snapshot due because a file is damaged. Waiting for the next regular one could take forever: a peer
+   * Makes a whole snapshot due because a file is damaged. Waiting for the next regular one could take forever: a peer
    * may need the snapshot before anything more can be decided.
    */
   replaceDamaged(error: Malformed | DiskError): void {

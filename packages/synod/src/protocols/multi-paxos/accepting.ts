@@ -1,17 +1,19 @@
-import { assert, generationOf, type NodeId } from '../../core/index.ts'
+import { assert, generationOf, type Index, type NodeId } from '../../core/index.ts'
 import { isLower, isSame } from './ballot.ts'
 import { hardState } from './durable.ts'
 import { recognizeLeader } from './following.ts'
 import { decideThrough, isChanging, learnFrom, reportDecided } from './learning.ts'
 import { acceptedAt, isSameValue } from './log.ts'
-import type { Accept, Placed } from './messages.ts'
+import type { Accept, Ballot, Placed } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 import { askAgainIfUnheard, mayAccept } from './repair.ts'
 
 // The acceptor's side of phase 2. The leader sends `accept` messages, which propose values for slots (positions in the
 // log) and announce how far the leader has decided. An `accept` without proposals is a heartbeat.
 //
-// A member is _under repair_ if it has lost journal records, and so may have forgotten promises and accepted values.
+// - A _ballot_ identifies one attempt to lead. `ballot.round` counts the elections, like a term in Raft.
+// - `state.promised` is the highest ballot that this member has promised to follow. It refuses all lower ones.
+// - A member is _under repair_ if it has lost journal records, and so may have forgotten promises and accepted values.
 
 /**
  * Phase 2b: stores the leader's proposals and acknowledges them. The host holds back each message until the records
@@ -21,10 +23,10 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
   const { state, env } = paxos
   const { ballot, decided } = message
 
-  // A member under repair that does not know its latest promise might break that promise by accepting. So it only goes
-  // on asking its peers what it has promised, and fetches the values that are already decided.
+  // A member under repair that does not know its latest promise might break that promise by accepting. All it can do
+  // is to ask its peers again what it has promised, and to fetch the values that are already decided.
   if (!mayAccept(paxos)) {
-    if (message.proposals.length === 0) askAgainIfUnheard(paxos, from)
+    if (isHeartbeat(message)) askAgainIfUnheard(paxos, from)
     if (decided > state.decided) learnFrom(paxos, from)
     return
   }
@@ -36,13 +38,11 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
     return
   }
 
-  // If most members lose records, the operator may allow a _recovery election_, which can discard values. Its round is
-  // the first of a new _generation_ of rounds. A ballot from a later generation than this member's promise therefore
-  // shows that a recovery has taken place without this member.
-  const missedRecovery = generationOf(ballot.round) > generationOf(state.promised.round)
+  // This must be computed first, because `recognizeLeader` raises the promise to the leader's ballot.
+  const missedRecovery = isAfterRecovery(ballot, state.promised)
   recognizeLeader(paxos, ballot, from)
-  // This member may have decided values that the recovery has discarded. Stop here, so that the host can check for that
-  // before it delivers the next message.
+  // This member may have decided values that the recovery has discarded. Stop here, so that the host can check for such
+  // values before it delivers the next message.
   if (missedRecovery) return
 
   const accepted = newlyAccepted(paxos, message)
@@ -57,7 +57,20 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
 
   // The leader also announces `stable`: the last slot that a quorum of the newest voters has decided.
   state.stable = Math.max(state.stable, message.stable)
-  catchUp(paxos, message, from)
+  if (isHeartbeat(message)) catchUp(paxos, decided, from)
+}
+
+function isHeartbeat({ proposals }: Accept): boolean {
+  return proposals.length === 0
+}
+
+/**
+ * Whether a recovery has taken place since this member made its promise. If most members lose records, the operator may
+ * allow a _recovery election_, which can discard values. The rounds of ballots are divided into ranges, called
+ * _generations_, and each recovery election jumps to the start of a new one.
+ */
+function isAfterRecovery(ballot: Ballot, promised: Ballot): boolean {
+  return generationOf(ballot.round) > generationOf(promised.round)
 }
 
 /** Tells the leader which slots this member has accepted, and how far it has decided. */
@@ -71,9 +84,9 @@ function acknowledge({ state, env }: MultiPaxosContext, message: Accept, leader:
   const reported = state.repair === undefined ? state.decided : Math.min(state.decided, state.claimed)
   env.send(leader, { type: 'accepted', ballot, slots, decided: reported, round: heartbeatRound })
 
-  // A slow disk delays even the response to a heartbeat. A sign of life does not wait for the disk.
-  const isHeartbeat = slots.length === 0
-  if (isHeartbeat && env.isSyncSlow?.() === true) env.sendSignOfLife?.(leader, ballot.round, heartbeatRound)
+  // A slow disk delays even the response to a heartbeat. So that the leader does not take this member for dead, it also
+  // gets a "sign of life", a message that does not wait for the disk.
+  if (isHeartbeat(message) && env.isSyncSlow?.() === true) env.sendSignOfLife?.(leader, ballot.round, heartbeatRound)
 }
 
 /**
@@ -93,15 +106,19 @@ function newlyAccepted({ state }: MultiPaxosContext, { ballot, proposals }: Acce
 }
 
 /**
- * Called for each `accept`, but acts only on heartbeats. `state.missed` is the last slot that the previous heartbeat
- * announced as decided. If this member has still not reached it, then a value was lost in transit or came from an
- * earlier leader, and must be requested. Otherwise the member is up to date, and resets the backoff of such requests.
+ * Called for each heartbeat, to fetch the decided values that this member lacks. A value is not requested at once,
+ * because it may still be on its way. If it is still missing one heartbeat later, then it was lost in transit, or this
+ * member has it only from an earlier leader.
  */
-function catchUp(paxos: MultiPaxosContext, { decided, proposals }: Accept, from: NodeId): void {
+function catchUp(paxos: MultiPaxosContext, leaderDecided: Index, leader: NodeId): void {
   const { state } = paxos
-  if (proposals.length > 0) return
+  const { missed: decidedAtPreviousHeartbeat, learning: isRequestPending } = state
 
-  if (state.decided < state.missed) learnFrom(paxos, from)
-  else if (!state.learning) state.learnBackoff = undefined
-  state.missed = decided
+  if (state.decided < decidedAtPreviousHeartbeat) {
+    learnFrom(paxos, leader)
+  } else if (!isRequestPending) {
+    // This member is up to date, so its next request starts with the shortest timeout again.
+    state.learnBackoff = undefined
+  }
+  state.missed = leaderDecided
 }

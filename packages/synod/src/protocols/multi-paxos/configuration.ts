@@ -43,10 +43,12 @@ export function electorateAt({ memberships }: MembershipHistory, slot: Index, al
     if (isInForce) return { voters: placed.membership.voters, outgoing: [] }
   }
 
-  // No known membership has been chosen α slots before `slot`. That happens at the start of the log, and right after
-  // this member has installed a snapshot, whose membership is listed at the snapshot's last slot. The oldest known
-  // membership applies then. If the snapshot was taken during a change, that membership is joint. Requiring a majority
-  // of both its old and its new voters is safe, because one of the two is the slot's true electorate.
+  // No known membership was chosen α or more slots before `slot`, so use the oldest one. There are two cases:
+  //
+  // - The slot is at the start of the log, and the oldest membership is the initial one.
+  // - This member has just installed a snapshot. It does not know in which slot the snapshot's membership was chosen,
+  //   and lists it at the snapshot's last slot. If the snapshot was taken during a change, that membership is joint.
+  //   Either its old or its new voters are the slot's true electorate, so requiring a majority of both is safe.
   const oldest = memberships[first]
   if (oldest === undefined) return noMembers.membership
   return { voters: oldest.membership.voters, outgoing: oldest.membership.outgoing }
@@ -115,43 +117,48 @@ export function voteResultOfAll(
  */
 export function membershipAt(state: MembershipHistory, index: Index, alpha: number): Membership {
   const [newest, previous] = newestTwoUpTo(state, index)
-  const { membership } = newest
   const isInForce = index + 1 >= newest.index + alpha
-
-  // A membership that came from a snapshot may be joint already.
-  if (isJoint(membership)) return isInForce ? withoutOutgoing(membership) : membership
-  if (isInForce || previous === undefined || !changesVoters(previous.membership, membership)) return membership
-  return jointMembership(withoutOutgoing(previous.membership), membership)
+  if (isInForce) return withoutOutgoing(newest.membership)
+  return membershipDuringChange(previous, newest)
 }
 
 /**
- * Returns the membership that this member shows to the rest of Synod. After a change of voters, it stays joint until a
- * majority of the new voters has learned all slots that the old voters decided. If the old voters left earlier, those
- * values could leave with them. In the result, `settled` is true once the old voters are no longer needed.
+ * Returns the membership that this member shows to the rest of Synod, with the slot in which it was chosen (`index`).
+ *
+ * After a change of voters, the result stays joint even when the change is in force. The old voters must first _hand
+ * over_: a majority of the new voters must learn all slots that the old voters decided. If the old voters left earlier,
+ * those values could leave with them. `settled` is true once the old voters are no longer needed.
  */
 export function activeMembership(
   state: MembershipHistory & Pick<MultiPaxosState, 'stable'>,
   alpha: number,
 ): MultiPaxosState['activeMembership'] {
-  const [{ index, membership }, previous] = newestTwoUpTo(state, state.decided)
+  const [newest, previous] = newestTwoUpTo(state, state.decided)
+  const { index } = newest
   const lastSlotOfOldVoters = index + alpha - 1
-  const learnedByNewVoters = state.stable
-  const isHandedOver = Math.min(state.decided, learnedByNewVoters) >= lastSlotOfOldVoters
+  // `stable` is the slot up to which a majority of the new voters has decided.
+  const isHandedOver = Math.min(state.decided, state.stable) >= lastSlotOfOldVoters
+  if (isHandedOver) return { index, membership: withoutOutgoing(newest.membership), settled: true }
 
+  const membership = membershipDuringChange(previous, newest)
+  return { index, membership, settled: !isJoint(membership) }
+}
+
+/** Returns the membership that applies during the change from `previous` to `newest`. It is joint if voters change. */
+function membershipDuringChange(previous: PlacedMembership | undefined, { membership }: PlacedMembership): Membership {
   // A membership that came from a snapshot may be joint already.
-  if (isJoint(membership))
-    return { index, membership: isHandedOver ? withoutOutgoing(membership) : membership, settled: isHandedOver }
-  if (isHandedOver || previous === undefined || !changesVoters(previous.membership, membership))
-    return { index, membership, settled: true }
-  return { index, membership: jointMembership(withoutOutgoing(previous.membership), membership), settled: false }
+  if (isJoint(membership)) return membership
+  if (previous === undefined || !changesVoters(previous.membership, membership)) return membership
+  return jointMembership(withoutOutgoing(previous.membership), membership)
 }
 
 /**
  * A change of voters completes only as the log grows. So that it need not wait for clients' commands, the leader fills
  * the log with no-ops. Returns the last slot to fill, or 0 if the newest membership did not change the voters.
  *
- * For a change that was chosen in slot i, the result is i + 2α. The first α slots bring the change into force. A
- * snapshot taken in one of those slots is joint, and a member that installs it needs the old voters for α more slots.
+ * For a change that was chosen in slot i, the result is i + 2α. The first α slots bring the change into force. The
+ * other α are for a member that installs a snapshot from one of those first slots. Such a snapshot is joint, and the
+ * member uses the joint electorate for the α slots after the snapshot (see `electorateAt`).
  */
 export function noOpsThrough({ memberships }: MembershipHistory, alpha: number): Index {
   const newest = memberships.at(-1) ?? noMembers
@@ -204,7 +211,10 @@ function jointMembership(before: Membership, after: Membership): Membership {
   }
 }
 
-/** Completes a joint membership: drops the old voters and their contacts, and makes the demoted voters learners. */
+/**
+ * Completes a joint membership: drops the old voters and their contacts, and makes the demoted voters learners. Any
+ * other membership is returned as it is.
+ */
 function withoutOutgoing(membership: Membership): Membership {
   if (!isJoint(membership)) return membership
 

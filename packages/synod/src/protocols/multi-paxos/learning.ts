@@ -7,8 +7,9 @@ import { acceptedAt, chosenAt, isSameValue, isVoid, positionOf, prefixWithin } f
 import type { Accepted, Chosen, InstallSnapshot, Learn, Placed } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 
-// The learner's role. A value is _chosen_ once a quorum has accepted it. A member _decides_ a slot when it knows the
-// chosen values of that slot and all earlier ones, and then passes the value to its host.
+// The learner's role. The log consists of numbered _slots_. A value is _chosen_ for a slot once a quorum has accepted
+// it. A member _decides_ a slot when it knows the chosen values of that slot and all earlier ones. It then passes the
+// value to its host (`env`), the code that runs the state machine and does all input and output.
 //
 // A follower normally learns what is chosen from the leader's `accept` messages (`decideThrough`). If it lacks a value,
 // it sends `learn` to a member that is ahead, which responds with `chosen` or with a snapshot. `state.learning` is true
@@ -40,8 +41,9 @@ export function decideNext(paxos: MultiPaxosContext): void {
   delete state.open[slot]
 
   const { term, command, membership } = value
-  // A value is _void_ if it was first proposed in an older term than a value decided before it. The member that
-  // submitted the command has given it up by now, and may have submitted it again. So decide a no-op (term 0) instead.
+  // A value's `term` is the number of the election whose winner first proposed the value. The value is _void_ if a
+  // value of a later term was decided before it. The member that submitted the command has then given it up, and may
+  // have submitted it again. So that the command cannot run twice, decide a no-op (term 0) instead.
   if (isVoid(value, state.decidedTerm)) {
     env.decide(slot, 0, undefined)
     return
@@ -59,7 +61,8 @@ function recordMembership(paxos: MultiPaxosContext, slot: Index): void {
   const newest = state.memberships.at(-1)
   // After a restart, slots are decided again, so the membership may be known already.
   if (membership === undefined || slot <= (newest?.index ?? -1)) return
-  // The initial members already know the membership in the first slot.
+  // Slot 1 repeats the initial membership, for members that join later. Those start with a placeholder that has no
+  // voters. Any other member has the initial membership already.
   if (slot === 1 && newest !== undefined && newest.membership.voters.length > 0) return
 
   state.memberships.push({ index: slot, membership })
@@ -67,14 +70,17 @@ function recordMembership(paxos: MultiPaxosContext, slot: Index): void {
 }
 
 /**
- * Updates the active membership after any event that may have changed it. A membership is `settled` once it has fully
- * taken effect. One without voters is the placeholder with which a member starts.
+ * Updates `state.activeMembership`, the membership that this member shows to its host. Called after any event that may
+ * have changed it. The active membership changes twice for a change of voters: when the change is decided, which gives
+ * it a new `index`, and when the old voters are no longer needed, which makes it `settled`.
  */
 export function refreshMembership(paxos: MultiPaxosContext): void {
   const { state, options } = paxos
   const next = activeMembership(state, options.alpha)
   const { activeMembership: before } = state
-  const isNew = before.index !== next.index || before.settled !== next.settled || before.membership.voters.length === 0
+  // A member starts with a placeholder that has no voters. It is replaced even by a membership with the same index.
+  const isPlaceholder = before.membership.voters.length === 0
+  const isNew = before.index !== next.index || before.settled !== next.settled || isPlaceholder
   if (isNew) state.activeMembership = next
 
   // A restart must not take this member back to an earlier membership, so write the decisions to the journal.
@@ -90,9 +96,11 @@ export function isChanging({ state, options }: MultiPaxosContext): boolean {
 }
 
 /**
- * Writes the decided slot to the journal, so that the next report of it survives a power failure. The leader releases
- * the old voters on the strength of such reports. A follower reports in its next response. A leader reports by a
- * message to itself, which arrives only once the record is durable.
+ * Makes this member's decisions count toward `state.stable`. The leader releases the old voters once a quorum of the
+ * new ones has reported enough decisions, so a decision must be in the journal before it is reported.
+ *
+ * The host holds back each message until the records written before it are durable. A follower's report is simply its
+ * next response to the leader. A leader has nobody to respond to, so it sends such a response to itself.
  */
 export function reportDecided(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
@@ -109,14 +117,14 @@ export function persistDecided(paxos: MultiPaxosContext): void {
 }
 
 /** Requests decided slots from a member that is ahead. A timer allows a retry, in case a message is lost. */
-export function learnFrom(paxos: MultiPaxosContext, from: NodeId): void {
+export function learnFrom(paxos: MultiPaxosContext, peer: NodeId): void {
   const { state, env, options } = paxos
   if (state.learning) return
 
   state.learning = true
-  const delay = (options.electionTimeoutMin / 2) * 2 ** (state.learnBackoff ?? 0) + (env.roundTrip?.(from) ?? 0)
+  const delay = (options.electionTimeoutMin / 2) * 2 ** (state.learnBackoff ?? 0) + (env.roundTrip?.(peer) ?? 0)
   env.setTimer('learn', delay, delay)
-  env.send(from, { type: 'learn', from: state.decided + 1 })
+  env.send(peer, { type: 'learn', from: state.decided + 1 })
 }
 
 /**
@@ -133,14 +141,16 @@ export function onLearnTimeout({ state }: MultiPaxosContext): void {
  * Responds to a request for the decided slots from `first` on. Any member that is ahead can respond, regardless of who
  * leads, because a chosen value never changes.
  */
-export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, from: NodeId): void {
+export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, asker: NodeId): void {
   const { state, env, options } = paxos
   if (first > state.decided) return
-  if (mayBeOnTheirWay(paxos, from, first)) return
+  // If the values are probably still on their way to the asker, more copies would only queue up behind them.
+  if (areProposalsInTransit(paxos, asker, first) || isEarlierResponseQueued(paxos, asker)) return
 
+  // Unlike `send`, `sendAhead` does not wait for this member's disk.
   if (first <= state.compacted) {
     const { snapshot } = state
-    if (snapshot !== undefined) env.sendAhead(from, { type: 'installSnapshot', snapshot })
+    if (snapshot !== undefined) env.sendAhead(asker, { type: 'installSnapshot', snapshot })
     return
   }
 
@@ -152,21 +162,29 @@ export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, from: 
     gathered.push(chosen)
   }
   const values = prefixWithin(gathered, options.maxMessageBytes)
-  env.sendAhead(from, { type: 'chosen', first, values, decided: state.decided })
+  env.sendAhead(asker, { type: 'chosen', first, values, decided: state.decided })
 }
 
-/** Whether the values from slot `first` on may still be queued on the link to `to`, so that copies would be wasted. */
-function mayBeOnTheirWay({ state, env, options }: MultiPaxosContext, to: NodeId, first: Index): boolean {
-  // Only a leader has `progress`. Its heartbeat may have overtaken the proposals, and made the follower ask for them
-  // too early. If they are in fact lost, the follower will accept a later one and ask again. That does not hold for a
-  // member under repair, which ignores proposals. Such a member does not count as accepting, and always gets the
-  // values.
+/**
+ * Whether this member is the leader, and its proposals from slot `first` on may still be queued on the link to `to`.
+ * A heartbeat can overtake those proposals, and the follower then asks for the values too early. If the proposals were
+ * in fact lost, the follower will accept a later one and ask again, and that request is answered.
+ */
+function areProposalsInTransit({ state, env }: MultiPaxosContext, to: NodeId, first: Index): boolean {
+  // `progress` is the leader's view of a follower. Other members have none.
   const progress = state.progress[to]
-  const isAccepting = progress !== undefined && (progress.recentActive || progress.wasActive)
-  if (isAccepting && first > progress.accepted && isInTransit(env, to)) return true
+  // A member under repair ignores proposals, so it must always get the values. It is recognized by its silence: it has
+  // not responded to an `accept` in this election timeout (`recentActive`) or in the previous one (`wasActive`).
+  const isResponding = progress !== undefined && (progress.recentActive || progress.wasActive)
+  return isResponding && first > progress.accepted && isInTransit(env, to)
+}
 
-  // Any other member is asked by candidates, which repeat their requests without backing off. If messages wait on the
-  // link for longer than a heartbeat interval, the previous response may be among them.
+/**
+ * Whether this member is not the leader, and its previous response may still be queued on the link to `to`. Such a
+ * member is asked by candidates, which repeat their requests without backing off.
+ */
+function isEarlierResponseQueued({ state, env, options }: MultiPaxosContext, to: NodeId): boolean {
+  // The backlog is how long the oldest large message has been in transit. The distance explains one round trip of it.
   const queuedFor = (env.backlog?.(to) ?? 0) - (env.roundTrip?.(to) ?? 0)
   return state.role !== 'leader' && queuedFor > options.heartbeatInterval
 }
@@ -183,8 +201,8 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
   // A member must not hold a value whose ballot is higher than its promise, so the promise may have to be raised.
   const highestBallot = values.reduce((ballot, value) => highest(ballot, value.ballot), state.promised)
   const isHigher = isLower(state.promised, highestBallot)
-  // Phase 1 reported everything that was chosen before the leader's ballot, so a chosen value that it did not propose
-  // means that it was deposed.
+  // In phase 1, a leader has learned of every value that earlier leaders got chosen. So a chosen value in a slot that
+  // this leader has not reached yet (`nextSlot`) must come from a later leader.
   const isDeposed = state.role === 'leader' && last >= state.nextSlot
   if (isDeposed || isHigher) becomeFollower(paxos, undefined)
   if (isHigher) promise(paxos, highestBallot)
@@ -221,7 +239,10 @@ function continueAfterLearning(paxos: MultiPaxosContext): void {
   if (state.role === 'candidate') awaitElection(paxos)
 }
 
-/** Called once the snapshot is durable. Drops the slots that it covers, and keeps later accepted values. */
+/**
+ * Handles a peer's snapshot. The host delivers this message only after it has fetched the snapshot and made it durable.
+ * The slots that the snapshot covers are dropped, and the values accepted for later slots are kept.
+ */
 export function onInstallSnapshot(paxos: MultiPaxosContext, { snapshot }: InstallSnapshot): void {
   const { state, env } = paxos
   if (snapshot.index <= state.decided) return
@@ -237,7 +258,11 @@ export function onInstallSnapshot(paxos: MultiPaxosContext, { snapshot }: Instal
   continueAfterLearning(paxos)
 }
 
-/** Decides the slots up to `through`, as announced by the leader. A value accepted in its ballot is the chosen one. */
+/**
+ * Decides the slots up to `through`, which the leader has announced as chosen. The announcement has no values. But a
+ * value that this member has accepted in the leader's ballot (`state.promised`) must be the chosen one. Stops at the
+ * first slot without such a value.
+ */
 export function decideThrough(paxos: MultiPaxosContext, through: Index): void {
   const { state } = paxos
   while (state.decided < through) {

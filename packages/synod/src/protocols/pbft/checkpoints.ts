@@ -43,6 +43,7 @@ export function onCheckpoint(pbft: PbftContext, message: Checkpoint, from: NodeI
   const { sequence, digest } = message
   if (!isInWindow(pbft, sequence) || sequence % options.checkpointInterval !== 0) return
 
+  // `state.checkpoints` collects the votes of all replicas, by sequence number.
   const votes = (state.checkpoints[sequence] ??= {})
   if (votes[from] !== undefined) return
 

@@ -13,7 +13,7 @@ import { digestOf, nullRequest } from './statements.ts'
 
 // Executes requests in the agreed order (§4.2 of the PBFT paper). A request is "decided" once a quorum has committed it
 // and all requests with lower sequence numbers are decided. The replica then appends it to its log, and hands it to the
-// environment, which runs the state machine. The "null request" is a no-op that only fills a sequence number.
+// environment (`env`), which runs the state machine. The "null request" is a no-op that only fills a sequence number.
 //
 // The quorum's commits reach a replica in one of two ways: as votes, which it collects in `state.slots`
 // (`executeCommitted`), or as finished certificates from a peer's log (`onEntries`).
@@ -37,7 +37,7 @@ export function executeCommitted(pbft: PbftContext): void {
   }
 }
 
-/** Records the next decision, reports it to the member, and resumes whatever was waiting for it. */
+/** Records the next decision, reports it to the environment, and resumes whatever was waiting for it. */
 function decide(pbft: PbftContext, certificate: CommitCertificate, request: Request | undefined): void {
   const { state, env, options } = pbft
   const { sequence, digest } = certificate
@@ -48,18 +48,25 @@ function decide(pbft: PbftContext, certificate: CommitCertificate, request: Requ
   const isStored = state.slots[sequence]?.requests[digest] !== undefined
   recordLater(pbft, { type: 'decided', certificate, request: isStored ? undefined : request })
   reportDecision(pbft, sequence)
+  // Applying the decision may have changed the membership.
   if (state.membership !== membershipBefore) env.reconfigured(state.membership, sequence)
+  // Remove the request from those that wait to be executed.
   forgetExecuted(pbft)
 
   // A replica limits the total size of its undecided requests. If it put off the next pre-prepare for that reason, it
   // can accept that pre-prepare now.
   acceptProposed(pbft, sequence + 1)
 
-  // Our own request is ordered after everything that was decided before we signed it. Reads that began before we signed
-  // it can therefore be served now.
-  if (request?.command.origin === env.self) answerReadsBefore(pbft, request.command.sequence, sequence)
+  // If this replica has signed the request, it is ordered after everything that was decided before the signing. So the
+  // reads that began before the signing can be served now.
+  if (request?.command.origin === env.self) {
+    // Each replica numbers its own requests. That number is unrelated to `sequence`, the position in the total order.
+    const requestNumber = request.command.sequence
+    answerReadsBefore(pbft, requestNumber, sequence)
+  }
 
-  // A replica that has lost data on its disk learns from its own next request how far its forgotten votes can reach.
+  // A replica that has lost data on its disk abstains until the cluster is past all votes that it may have forgotten.
+  // It finds out where that is from the decision on a request that it has signed since the loss.
   if (request !== undefined) learnLostVoteBound(pbft, certificate, request)
 
   const isCheckpoint = sequence % options.checkpointInterval === 0
@@ -71,7 +78,7 @@ function decide(pbft: PbftContext, certificate: CommitCertificate, request: Requ
 
 /**
  * Reports a decision to the environment. The command is included only if the state machine must run it. That is not so
- * for the null request, for a member's metadata, or for a request that had no effect, such as a duplicate.
+ * for the null request, for a replica's metadata, or for a request that had no effect, such as a duplicate.
  */
 export function reportDecision({ state, env }: PbftContext, sequence: number): void {
   const { certificate, request, executed } = present(entryAt(state, sequence), 'a decided request must be in the log')
@@ -104,6 +111,6 @@ function isProved(pbft: PbftContext, { certificate, request }: Entry): boolean {
   if (request === undefined) return certificate.digest === nullRequest
 
   // The request's own signature is not checked, because the quorum did that before it committed. We may not even have
-  // the key any more, if the member that signed the request has been removed.
+  // the key any more, if the replica that signed the request has been removed.
   return digestOf(env, request.command, request.content) === certificate.digest
 }

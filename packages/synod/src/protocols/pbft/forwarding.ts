@@ -6,23 +6,35 @@ import { graceIntervals, mayResend, resendRequest, transferIntervals, distanceIn
 import type { Waiting } from './state.ts'
 
 // A backup replaces a primary that leaves a request waiting. But a faulty member could send its request to the backups
-// only, to get an honest primary replaced. A backup therefore forwards a late request to the primary (§4.1 of the PBFT
-// paper), and blames the primary only for the time since then, or since it saw the request ordered.
+// only, to get an honest primary replaced. A backup therefore forwards a delayed request to the primary (§4.1 of the
+// PBFT paper), and blames the primary only for the time since then, or since it saw the request ordered.
 //
-// `state.waiting` has one unexecuted request for each member, with three ages. All are counted in status intervals, the
-// period of the replica's main timer:
-// - `age` counts from the request's arrival, or from the start of the view if that is later.
-// - `ageOfOrigin` is the same, but for our own request it includes the time that it was queued behind earlier ones.
-// - `ageAtPrimary` counts from when the primary is known to have the request, and is undefined until then.
+// `state.waiting` has one unexecuted request for each member, which is called the request's _origin_. As long as
+// another member's request keeps waiting, a backup takes these steps:
+//
+// 1. After a short delay, it forwards the request to the primary, if the link is not busy (`forwardIfDelayed`).
+// 2. After a grace period for slow networks, the request is _late_ (`isLate`). If the primary has not been sent a copy
+//    yet, it now gets one even over a busy link.
+// 3. Once the primary too has had the request for a grace period, the request is _overdue_ (`isOverdue`), and the
+//    view-change timer may start.
+//
+// For its own request, a replica's first step is to send the request again to all replicas (`resendOwnIfDelayed`).
+//
+// All times are counted in status intervals, the period of the replica's main timer. A waiting request has three ages:
+// - `age` counts from when the request began to wait, or from the start of the view if that is later. It times step 2.
+// - `ageOfOrigin` times step 1. It equals `age`, except that for our own request it includes the time that the request
+//   was queued behind our earlier ones.
+// - `ageAtPrimary` times step 3. It counts from when the primary is known to have the request, or was sent a copy, and
+//   is undefined until then.
 
 /**
- * A request is late at this age, in status intervals. It may arrive just before an interval ends, so an age of 1 does
- * not show that it has waited.
+ * No step is taken for a request that is younger than this. A request may arrive just before an interval ends, so an
+ * age of 1 does not show that it has waited.
  */
-const lateAge = 2
+const ageMin = 2
 
-/** Called each status interval. Ages the waiting requests, and sends the late ones again. */
-export function forwardLateRequests(pbft: PbftContext): void {
+/** Called each status interval. Ages the waiting requests, and sends the delayed ones again. */
+export function forwardDelayedRequests(pbft: PbftContext): void {
   const { state, env, options } = pbft
   const isPrimary = primaryOf(state, state.view) === env.self
 
@@ -31,31 +43,33 @@ export function forwardLateRequests(pbft: PbftContext): void {
     waiting.ageOfOrigin++
 
     let primaryHasIt = isPrimary || isOrdered(state, waiting.request)
-    // Old versions timed a request even if nobody had forwarded it, and took a member's only ordered request to be the
-    // waiting one. The simulator sets this option to replay the runs that those versions recorded.
+    // Only the simulator sets this option, to replay the runs that old versions recorded.
     if (options.blamesUnforwarded === true) {
+      // Those versions took a member's only ordered request to be the waiting one.
       primaryHasIt ||= orderedRequestNumbers(state, origin).length === 1
+      // They also blamed the primary for the whole wait. The 1 is added back at the end of the loop.
       waiting.ageAtPrimary = waiting.ageOfOrigin - 1
     }
     if (primaryHasIt) waiting.ageAtPrimary ??= 0
 
-    if (origin === env.self) resendOwnIfLate(pbft, waiting)
-    else if (!primaryHasIt) forwardIfLate(pbft, waiting)
+    if (origin === env.self) resendOwnIfDelayed(pbft, waiting)
+    else if (!primaryHasIt) forwardIfDelayed(pbft, waiting)
 
+    // This age grows last, because `sendToPrimary` may only just have started it.
     if (waiting.ageAtPrimary !== undefined) waiting.ageAtPrimary++
   }
 }
 
 /** Forwards another member's request to the primary, unless the replicas' distance explains its delay. */
-function forwardIfLate(pbft: PbftContext, waiting: Waiting): void {
-  if (waiting.ageOfOrigin >= lateAge + distanceIntervals(pbft, waiting.request)) sendToPrimary(pbft, waiting)
+function forwardIfDelayed(pbft: PbftContext, waiting: Waiting): void {
+  if (waiting.ageOfOrigin >= ageMin + distanceIntervals(pbft, waiting.request)) sendToPrimary(pbft, waiting)
 }
 
 /** Resends our own request to all replicas, unless its size and the replicas' distance explain its delay. */
-function resendOwnIfLate(pbft: PbftContext, waiting: Waiting): void {
+function resendOwnIfDelayed(pbft: PbftContext, waiting: Waiting): void {
   const { state, env } = pbft
   const explainedDelay = transferIntervals(pbft, waiting.request) + distanceIntervals(pbft, waiting.request)
-  if (waiting.ageOfOrigin < lateAge + explainedDelay) return
+  if (waiting.ageOfOrigin < ageMin + explainedDelay) return
 
   const primary = primaryOf(state, state.view)
   const others = state.replicas.filter((id) => id !== env.self)
@@ -87,12 +101,12 @@ function sendToPrimary(pbft: PbftContext, waiting: Waiting): void {
   waiting.ageAtPrimary ??= 0
 }
 
-/** Whether the request has waited for longer than its size and the replicas' distance explain. */
+/** Whether the request has waited beyond its grace period, which grows with its size and the replicas' distance. */
 function isLate(pbft: PbftContext, { age, request }: Waiting): boolean {
-  return age >= lateAge + graceIntervals(pbft, request)
+  return age >= ageMin + graceIntervals(pbft, request)
 }
 
-/** Whether the request is late, and has also had the time to reach the primary. The view-change timer may then start. */
+/** Whether the request is late, and the primary has had it for longer than the grace period too. */
 export function isOverdue(pbft: PbftContext, waiting: Waiting): boolean {
   const { ageAtPrimary = 0, request } = waiting
   return isLate(pbft, waiting) && ageAtPrimary > graceIntervals(pbft, request)

@@ -179,9 +179,7 @@ export interface AskCommitted {
   readonly configuration: number
 }
 
-/**
- * The response to `AskCommitted`. No request above `sequence` can be decided with a commit that the sender has sent.
- */
+/** The response to `AskCommitted`. `sequence` is the highest that the sender's commits may have helped to decide. */
 export interface TellCommitted {
   readonly type: 'tellCommitted'
   readonly id: ReadId
@@ -205,7 +203,8 @@ export interface ExecutedState {
   /** The configuration number, which counts the changes to the set of voters. */
   readonly configuration: number
   /**
-   * The checkpoint at which the current configuration began. Its `votes` are empty, since each voter reached it itself.
+   * The checkpoint at which the current configuration began. Each voter has executed up to that checkpoint itself, and
+   * needs no proof of it, so `votes` is empty.
    */
   readonly since: StableCheckpoint
   /** A change of voters that is agreed, but has not taken effect yet. */
@@ -227,17 +226,17 @@ export interface NextVoters {
 export interface Snapshot {
   readonly id: SnapshotId
   readonly executed: ExecutedState
-  /** Attestations: signatures of replicas that wrote the same snapshot. f + 1 of them prove that it is correct. */
+  /** The signatures of replicas that wrote the same snapshot. f + 1 of them prove that it is correct. */
   readonly vouchers: readonly Signed[]
 }
 
-/** Attests that the signers have written the snapshot at this index. */
+/** Carries vouchers: signatures which confirm that their signers have written the snapshot at this index. */
 export interface Vouch {
   readonly type: 'vouch'
   readonly index: Sequence
   readonly digest: Digest
   readonly vouchers: readonly Signed[]
-  /** Whether the sender still needs attestations. A receiver that has enough for this snapshot responds with them. */
+  /** Whether the sender still needs vouchers. A receiver that has enough for this snapshot responds with them. */
   readonly asks: boolean
 }
 
@@ -307,14 +306,14 @@ export type Durable =
   | { readonly type: 'snapshot'; readonly snapshot: Snapshot; readonly through: Sequence }
   | Head
   /**
-   * A replica that has lost data goes through a "repair", during which it catches up without voting. This record then
-   * takes the place of each `Head`. The one with `isAnew` begins the repair, and all records before that one are
-   * ignored.
+   * A replica that has lost data goes through a "repair", during which it catches up without voting. Meanwhile, each
+   * journal segment begins with this record instead of a plain `Head`. `isAnew` is true in the first such record, and a
+   * restart ignores all records before that one.
    */
   | ({ readonly type: 'repairing'; readonly head: Head; readonly isAnew: boolean } & KnownVoters)
   /** The repair is over, and the replica may vote again. */
   | { readonly type: 'repaired' }
-  /** Has no effect. It is the last record in the journal while the replica is idle. */
+  /** Changes no state. An idle journal writes it to show that the records before it were synced. */
   | { readonly type: 'mark' }
 
 /** The first record of each journal segment. It holds all persistent state except the decided requests. */

@@ -51,7 +51,7 @@ export function inheritanceOf(viewChanges: readonly ViewChange[]): Inheritance {
   return { stable, digests }
 }
 
-/** The highest stable checkpoint in the messages. Without any message, it is that of an empty cluster. */
+/** The highest stable checkpoint in the messages. Without any message, it is the initial one, before any request. */
 function highestStableCheckpoint(viewChanges: readonly ViewChange[]): StableCheckpoint {
   const [first, ...rest] = viewChanges.map(({ stable }) => stable)
   let stable: StableCheckpoint = first ?? { sequence: 0, digest: nullRequest, votes: [] }
@@ -63,9 +63,12 @@ function highestStableCheckpoint(viewChanges: readonly ViewChange[]): StableChec
  * On the new primary, starts the view once a quorum has sent view-change messages for it.
  *
  * Those messages name requests only by digest. A faulty replica may name a request that the honest replicas lost in a
- * power failure, and a view that inherits a lost request cannot make progress. At first, the primary therefore uses
- * only messages whose requests it has. It waits up to one status interval, a tick of its main timer, for a quorum of
- * those.
+ * power failure, and a view that inherits a lost request cannot make progress. The primary therefore prefers messages
+ * whose requests it has:
+ *
+ * 1. At first, only those messages count toward the quorum.
+ * 2. If a quorum has sent messages, but too few of them count, the primary waits for the remaining replicas.
+ * 3. At the next tick of the periodic status timer, `stopWaitingForOthers` ends the wait. Then all messages count.
  */
 export function beginView(pbft: PbftContext): void {
   const { state, env, options } = pbft
@@ -74,9 +77,8 @@ export function beginView(pbft: PbftContext): void {
 
   const received = Object.values(state.viewChanges).filter((message) => message.view === view)
   const withKnownRequests = received.filter((message) => hasRequests(pbft, message))
-  // `waitedFor` is the last view in which that wait ran out (`stopWaitingForOthers`). From then on, any message will
-  // do.
-  const usable = state.waitedFor >= view ? received : withKnownRequests
+  const isWaitOver = state.waitedFor >= view
+  const usable = isWaitOver ? received : withKnownRequests
   if (usable.length < quorumOf(state)) return
 
   // Take exactly one quorum. The messages with known requests come first, and the set drops their second occurrence.
@@ -101,7 +103,7 @@ function hasRequests({ state }: PbftContext, { prepared }: ViewChange): boolean 
   )
 }
 
-/** Called each status interval. If a quorum has requested the view, the primary stops waiting for the rest. */
+/** Called at each tick of the status timer. Ends the wait in `beginView`, if a quorum has requested the view. */
 export function stopWaitingForOthers({ state }: PbftContext): void {
   const received = Object.values(state.viewChanges).filter(({ view }) => view === state.view)
   if (state.changing !== undefined && received.length >= quorumOf(state)) state.waitedFor = state.view
@@ -142,7 +144,7 @@ function isValidNewView(pbft: PbftContext, message: NewView): boolean {
 function enterView(pbft: PbftContext, newView: NewView): void {
   const { state } = pbft
   record(pbft, { type: 'newView', newView })
-  // Reset the timers and measurements of the previous view.
+  // The previous view is over, so reset the timers and measurements that concerned its primary.
   leaveView(pbft)
 
   const { stable } = inheritanceOf(newView.viewChanges)
@@ -150,7 +152,10 @@ function enterView(pbft: PbftContext, newView: NewView): void {
   proposeInherited(pbft)
 }
 
-/** Processes the new-view message's pre-prepares like any others. Also called after a restart or a repair. */
+/**
+ * Handles the pre-prepares in the new-view message as if the primary had sent them one by one. Also called after a
+ * restart, and when a replica that had lost data may vote again.
+ */
 export function proposeInherited(pbft: PbftContext): void {
   const { state } = pbft
   if (state.newView === undefined || state.changing !== undefined || !mayVote(state, pbft.env.self)) return

@@ -1,7 +1,7 @@
 import { present, type NodeId } from '../../core/index.ts'
 import { repeatCheckpointVote } from './checkpoints.ts'
 import { configurationOf, isJoining, isVoter, mayVote } from './configuration.ts'
-import { forwardLateRequests, isOverdue } from './forwarding.ts'
+import { forwardDelayedRequests, isOverdue } from './forwarding.ts'
 import type { Entry, Fetch, FetchRequest, Sequence, Status } from './messages.ts'
 import { stopWaitingForOthers } from './new-view.ts'
 import { repeatVotes } from './ordering.ts'
@@ -55,7 +55,7 @@ export function onStatusTimer(pbft: PbftContext): void {
   const { changing } = state
 
   sendStatus(pbft, followersOf(state))
-  forwardLateRequests(pbft)
+  forwardDelayedRequests(pbft)
   // During a view change, `changing` is our view-change message. Repeat it until the view starts.
   if (changing !== undefined) multicast(pbft, changing)
 

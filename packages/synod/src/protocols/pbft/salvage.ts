@@ -20,6 +20,7 @@ export function salvage(pbft: Folding): SalvagedLog {
   // requests in between are gone. `lose` then discards the state, as after any other loss of data.
   if (state.compacted > snapshotIndex) lose(state)
 
+  // The result says how far the log is really decided, so note that before `decideAccepted` extends the log.
   const decided = decidedOf(state)
   // A slot holds the votes and requests for one sequence number. Deciding may discard slots, so work from a copy.
   const slots = { ...state.slots }

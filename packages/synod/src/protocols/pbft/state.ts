@@ -34,12 +34,32 @@ import { nullRequest } from './statements.ts'
 // The state of a PBFT replica. Terms:
 // - Up to f replicas may be faulty. In each "view", one replica is the primary and the others are backups.
 // - A request is ordered in three phases: pre-prepare, prepare and commit. It is then "decided", and is executed.
-// - Every member signs its own requests and numbers them. It may "pipeline" several behind its oldest one.
+// - A "member" is a replica in its role as a client: it signs its own requests and gives each a "request number". It
+//   may "pipeline" several behind its oldest one. A "sequence number" is a request's position in the total order.
 // - At a checkpoint, each replica signs the digest of its state. The checkpoint is "stable" once a quorum has.
 // - A "configuration" is a numbered period with one set of voters. A learner follows the log without voting.
 // - A "status interval" is the period of the timer with which a replica reports its progress and resends messages.
 // - A "repair" follows a loss of data on disk: the replica starts over, and catches up without voting.
 // - Persistent fields are rebuilt from the journal after a restart. Volatile ones start empty.
+//
+// Three mechanisms are spread over several fields of `PbftState`.
+//
+// Prepares that are sent early. To save a disk sync, a replica sends a prepare before that prepare is on disk:
+// 1. It first records a range of sequence numbers in which it may do so (`voting`).
+// 2. Once that record is known to be on disk (`promised`), prepares in the range are sent at once.
+// 3. After a restart, it cannot know what it has sent in the range (`forgotten`), so it casts no new vote there.
+//
+// Snapshots. All replicas take them at the same sequence numbers:
+// 1. After enough requests or bytes (`snapshotDue`, `bytesSince`), a snapshot becomes due (`due`).
+// 2. The replica writes it (`taking`).
+// 3. The snapshot waits (`taken`) until its checkpoint is stable, and f + 1 replicas have signed a "voucher" for it.
+// 4. It becomes the replica's `snapshot`, and the requests that it covers can be discarded (`compacted`).
+//
+// A change of voters:
+// 1. The change is agreed, and is scheduled for a later checkpoint (`next`).
+// 2. If there are too few requests to reach that checkpoint, the primary orders no-ops (`filled`).
+// 3. At the checkpoint, the new voters take over (`configuration`, `since`, `seals`).
+// 4. The old members stay (`former`) until a quorum of the new voters has the change on disk (`crossed`).
 
 /** A replica's state for one sequence number above its stable checkpoint. */
 export interface Slot {
@@ -109,9 +129,9 @@ export interface Queued {
 export type Awaited =
   /** The new-view message that starts the requested view. */
   | 'newView'
-  /** The execution of the request that the member `origin` has numbered `sequence`. */
+  /** The execution of a request of the member `origin`. Here, `sequence` is the member's request number. */
   | { readonly origin: NodeId; readonly sequence: number }
-  /** A decision for this sequence number. */
+  /** A decision for this sequence number, which a membership change needs. */
   | { readonly decided: Sequence }
 
 /** A linearizable read in progress. */
@@ -125,7 +145,10 @@ export interface PendingRead {
 
 /** The complete state of a PBFT replica, as a plain object that can be copied and hashed. */
 export interface PbftState {
-  /** The voters, sorted. Empty until the first record is restored. A joining member uses `options.introduced`. */
+  /**
+   * The voters, sorted. Empty until the first record is restored. A replica that is joining a running cluster has the
+   * voters that it was given at startup.
+   */
   replicas: readonly NodeId[]
 
   // Persistent. These fields change only when a journal record is applied.
@@ -153,7 +176,7 @@ export interface PbftState {
   log: LoggedEntry[]
   /** Decided requests up to this sequence number have been discarded, because a snapshot covers them. */
   compacted: Sequence
-  /** The latest snapshot on disk. */
+  /** The latest snapshot on disk that f + 1 replicas have vouched for. */
   snapshot: Snapshot | undefined
   /** A digest of all decided requests. */
   history: Digest
@@ -162,7 +185,7 @@ export interface PbftState {
   membership: Membership
   /** The sequence number at which the latest snapshot became due. */
   snapshotDue: Sequence
-  /** The size of the requests since `snapshotDue`. To force a snapshot, it is raised to the limit. */
+  /** The size of the requests since `snapshotDue`. Setting it to `options.snapshotBytes` forces a snapshot. */
   bytesSince: number
   /** The number of the current configuration, which is how often the voters have changed. */
   configuration: number
@@ -194,13 +217,16 @@ export interface PbftState {
 
   /** The number of the first request that the replica has signed since it started, or infinity if there is none. */
   firstSigned: number
-  /** A small command is deferred a few times, so that it can gather more operations. This tracks those deferrals. */
+  /**
+   * A request holds one command, which is a batch of client operations. A member puts off a small command a few times,
+   * so that the command can gather more operations.
+   */
   gathering: {
     /** The size of this member's previous command. */
     readonly last: number
-    /** The size of the current command when it was last deferred. */
+    /** The size of the current command when it was last put off. */
     readonly offered: number
-    /** How often the current command has been deferred. */
+    /** How often the current command has been put off. */
     readonly times: number
   }
   /** One request for each member, which is the next of that member's requests to be executed. */
@@ -217,11 +243,11 @@ export interface PbftState {
   /** Sequence numbers for which the replica has a pre-prepare or commits, but not the request. */
   missing: Sequence[]
   /**
-   * To save messages, a commit goes at once only to the replicas that are waiting for it. For each sequence number,
-   * this lists the other replicas, until the commit is on disk and moves to `heldBack`.
+   * To save messages, our commit goes at once only to the replicas that are waiting for it. For each sequence number,
+   * this lists the replicas that get the commit later. Once the commit is on disk, it is put in `heldBack` for them.
    */
   unsaid: Record<Sequence, readonly NodeId[]>
-  /** For each replica, the commits to send along with the next message. */
+  /** For each replica, our commits that wait to be sent along with the next message to it. */
   heldBack: Record<NodeId, Commit[]>
   /** Votes for checkpoints above the stable one. */
   checkpoints: Record<Sequence, Record<NodeId, Checkpoint>>
@@ -260,13 +286,19 @@ export interface PbftState {
 
   /** The last decided sequence number that each peer has reported in this status interval. */
   claims: Record<NodeId, Sequence>
-  /** The highest number that f + 1 of the previous interval's `claims` reached, or infinity if there were too few. */
+  /**
+   * Peers may lie, so a claim is believed only if f + 1 peers claim at least as much. This is the highest such number
+   * in the previous interval, or infinity if fewer than f + 1 peers reported.
+   */
   claimed: Sequence
   /** Whether this replica has caught up with the others. A learner sends no requests until then. */
   caughtUp: boolean
   /** The last decided sequence number when the status timer last fired. */
   decidedBefore: Sequence
-  /** Number of status intervals in which the replica was stuck or lagging. Selects the next peer to fetch from. */
+  /**
+   * Number of status intervals in which the replica was stuck or lagging. It fetches from a different peer each time,
+   * and this counter says whose turn it is.
+   */
   fetches: number
   /** Peers whose status message has been handled in this status interval. */
   answered: NodeId[]
@@ -280,13 +312,13 @@ export interface PbftState {
   /** Our snapshots that are being written. */
   taking: OwnSnapshot[]
   /**
-   * Our written snapshots that still need a stable checkpoint and the attestations of f + 1 replicas. The requests up
-   * to `through` are discarded once they have both.
+   * Our written snapshots that still need a stable checkpoint and the vouchers of f + 1 replicas. The requests up to
+   * `through` are discarded once a snapshot has both.
    */
   taken: (OwnSnapshot & { readonly through: Sequence })[]
   /** The digest of the snapshot that each replica offered last. */
   offers: Record<NodeId, Digest>
-  /** Snapshots that f + 1 replicas have offered or attested to, by digest. */
+  /** Snapshots that f + 1 replicas have offered or vouched for, by digest. */
   confirmed: Record<Digest, Snapshot>
 
   // Volatile: the handover to new voters
@@ -306,7 +338,7 @@ export interface Repair extends KnownVoters {
 /** A local snapshot that has not replaced any requests yet. */
 export interface OwnSnapshot {
   readonly snapshot: Snapshot
-  /** The first valid attestation from each replica. A faulty replica's may be for a different digest. */
+  /** The first valid voucher from each replica. A faulty replica's may be for a different digest. */
   readonly vouchers: Record<NodeId, { readonly digest: Digest; readonly signature: Signature }>
 }
 

@@ -115,7 +115,7 @@ export interface TellTerm {
   readonly type: 'tellTerm'
   readonly term: Term
   readonly lastIndex: Index
-  /** The newest membership that the sender knows to be committed, and those after it. */
+  /** The members according to the newest membership that the sender knows to be committed, and to each later one. */
   readonly memberships: readonly PlacedMembers[]
 }
 
@@ -155,8 +155,8 @@ export interface Repair {
    */
   readonly bounded: boolean
   /**
-   * Whether the member can rely on its term and vote: a readable record after the gap has them, or a forgotten term or
-   * vote can no longer matter.
+   * Whether the member can rely on its `HardState`, that is, its term and vote. It can if a readable record after the
+   * gap has them, or if a forgotten term or vote can no longer matter.
    */
   readonly hardState: boolean
   /**

@@ -23,8 +23,8 @@ export function read(raft: RaftContext, id: ReadId): boolean {
     'the id of a read is never used twice',
   )
 
-  // A new leader may not know the commit index yet. But its own first entry, at `termStart`, follows everything that
-  // earlier leaders have committed. Round 0 means that no round has begun for this read.
+  // A new leader's commit index may lag behind what earlier leaders have committed. But its own first entry, at
+  // `termStart`, follows all of that. Round 0 means that no round has begun for this read.
   state.reads.push({ id, index: Math.max(state.commitIndex, state.termStart), round: 0 })
   proceedWithReads(raft)
   return true
@@ -36,7 +36,7 @@ export function read(raft: RaftContext, id: ReadId): boolean {
  */
 export function proceedWithReads(raft: RaftContext): void {
   const { state } = raft
-  // Until it commits an entry from its own term, a leader does not know which entries are committed.
+  // Reads wait until the leader has committed its first entry. Only then is its commit index up to date.
   if (state.role !== 'leader' || state.reads.length === 0 || state.commitIndex < state.termStart) return
 
   answerConfirmed(raft)

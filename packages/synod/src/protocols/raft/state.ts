@@ -32,13 +32,17 @@ export interface Progress {
   /** The member's log is known to match the leader's up to this index. */
   matchIndex: Index
   /**
-   * The round in which `matchIndex` became known. A member that rejects that index in a later round has lost entries.
+   * The leader's round when `matchIndex` was last raised. If the member rejects that index in a request of a later
+   * round, the rejection cannot be an old one, so the member has lost entries.
    */
   matchRound: number
   /** The unacknowledged appends, oldest first. */
   inflight: Inflight[]
   inflightBytes: number
-  /** The latest round whose heartbeat may have overtaken appends, because they were still queued on a slow link. */
+  /**
+   * Heartbeats overtake appends that are queued on a slow link. This is the latest round that began while appends were
+   * queued, so a response to it does not show that they were lost.
+   */
   overtakingRound?: number
   /** Whether the member has responded since the last quorum check. The leader checks once per election timeout. */
   recentActive: boolean

@@ -26,6 +26,7 @@ export function transfer(raft: RaftContext, to: NodeId | undefined): boolean {
   // On slow disks, the host extends the timer by the time of this many syncs.
   env.allowForSyncs?.('transfer', transferSyncs)
 
+  // Send the target the entries that it lacks. If it lacks none, it can start its election at once.
   sendEntries(raft, target)
   continueTransfer(raft)
   return true

@@ -57,7 +57,7 @@ export function refuseLeaseChange(store: Guarded, caller: Caller | undefined, id
 
 /** Returns an error unless the caller has the root role. */
 export function refuseRoot(store: Guarded, caller: Caller | undefined): StoreError | undefined {
-  // Root never reaches the check, so it can deny everyone who does.
+  // `checkAsUser` lets root pass without running the check. So the check sees only other users, and denies them all.
   return checkAsUser(store, caller, () => errors.permissionDenied)
 }
 

@@ -66,7 +66,7 @@ export class Alarms {
   }
 }
 
-/** Whether this version knows the alarm. */
+/** Whether this release of Synod knows the alarm type. */
 export function isAlarmType(alarm: number): boolean {
   return alarm === alarmTypes.noSpace || alarm === alarmTypes.corrupt
 }

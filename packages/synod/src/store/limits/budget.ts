@@ -26,6 +26,7 @@ const unreclaimedFactor = 1.25
  * Normally, a request is checked by the member that proposes it. A faulty member can skip those checks, so here every
  * member checks each operation before applying it. All must reach the same verdict. So an operation is rejected only
  * because of state that is equal on all members, and never because of a cache or of how much memory has been freed.
+ * A member that is short of memory may only delay a command, which does not change the command's result.
  */
 export class Budget {
   private readonly limits: typeof budgetLimits
@@ -58,7 +59,7 @@ export class Budget {
     return !isStillReclaiming
   }
 
-  /** Counts one more operation, even a malformed one. Returns false if the command now has too many. */
+  /** Counts one more operation, even a malformed one. Returns true if the command may have that many. */
   takesMore(): boolean {
     return ++this.operations <= this.limits.operations
   }

@@ -57,6 +57,7 @@ export class StateHash {
       }
 
       const lengthBefore = this.buffer.length
+      // The reader is at one change. `place` is the change's position in the log, and `page` is the part that holds it.
       const isObsolete = this.reader.page.obsolete(this.reader.place, this.compactRevision)
       if (!isObsolete) writeChange(this.buffer, this.reader)
 

@@ -23,9 +23,9 @@ export interface OperationRow<Op> {
   /** A code is never reused. */
   readonly code: Code
   /**
-   * The cluster level that the operation needs. The level says which features all members support, and a member on an
-   * older release skips an operation that it does not know. This is 0 if all releases know the operation, or if
-   * skipping it does no harm.
+   * The cluster level that the operation needs. The level says which features all members support. A member on an older
+   * release skips an operation that it does not know, so a new operation must normally wait for a level at which all
+   * members know it. Use 0 if all releases know the operation, or if it does no harm that some members skip it.
    */
   readonly level: number
   /** Writes the fields after the code. */
@@ -60,8 +60,9 @@ export interface OperationBudget<Op> {
    */
   readonly isOutsideQuota?: true
   /**
-   * Set if the operation must not be sent on behalf of a user. Checking the user's permissions would count as work.
-   * Older releases skip the operation and would not count that work, but all members must count the same.
+   * Set if the operation must not be sent on behalf of a user. For a user's operation, the permission check counts
+   * toward the work of the whole command. A member on an older release would skip the operation and not count that
+   * work. Members could then disagree on whether the command's later operations are within the budget.
    */
   readonly forbidsCaller?: true
 }

@@ -8,7 +8,7 @@ import { costs, type Pace } from './pace.ts'
 /**
  * At least this many candidates are collected between two sorts, so that a small limit does not cause constant sorting.
  */
-const batch = 256
+const candidatesPerSortMin = 256
 /** Values are sorted by a number made of this many of their first bytes, which is as many as a double holds exactly. */
 const rankedBytes = 6
 
@@ -50,13 +50,14 @@ export class Selection {
   private readonly target: number
   private readonly direction: 1 | -1
   private readonly limit: number
+  /** Counts the work, and says when a step is full, so that it is time to yield. */
   private readonly pace: Pace
   private candidates: Float64Array = new Float64Array(8)
   /** The number of array elements in use, which is twice the number of candidates. */
   private length = 0
   /** Whether a cut has left `limit` sorted candidates at the front. Nothing that sorts after them can be selected. */
   private isCut = false
-  /** Counts the offered keys, which gives their rank when the sort target is the key. */
+  /** If the sort target is the key, this counts the offered keys, and so gives each its rank. */
   private offered = 0
 
   constructor(log: RevisionLog, request: RangeRequest, limit: number, pace: Pace) {
@@ -67,10 +68,10 @@ export class Selection {
     this.pace = pace
   }
 
-  /** Whether it is time to `cut`, because there are twice as many candidates as needed, and a batch more. */
+  /** Whether enough candidates have piled up that it is time to `cut`. */
   get isFull(): boolean {
     const candidateCount = this.length / 2
-    return candidateCount >= 2 * this.limit + batch
+    return candidateCount >= 2 * this.limit + candidatesPerSortMin
   }
 
   /**

@@ -75,10 +75,10 @@ export class UnreadRange implements UnreadPairs {
   private readonly limit: number
   /** The server's limit. A result with more pairs than this is an error. */
   private readonly pairsMax: number
-  /** How many keys were visited. */
-  private seen = 0
-  /** How many of them pass the request's filters on revisions. */
-  private matching = 0
+  /** How many keys the scan has visited. */
+  private visitedCount = 0
+  /** How many of them match, which means that they pass the request's filters on revisions. */
+  private matchCount = 0
 
   constructor(store: Ranged, request: RangeRequest, moment: Moment, pairsMax: number) {
     this.store = store
@@ -90,7 +90,7 @@ export class UnreadRange implements UnreadPairs {
   }
 
   get found(): number {
-    return Math.min(this.matching, this.limit)
+    return Math.min(this.matchCount, this.limit)
   }
 
   *read(kvs: KeyValue[], pace: Pace): ReturnType<UnreadPairs['read']> {
@@ -106,44 +106,46 @@ export class UnreadRange implements UnreadPairs {
     // In key order, the scan adds each pair as it finds it. For any other order, it offers the keys to a `Selection`,
     // which sorts them, and the pairs are added afterward.
     const selection = needsSorting(request) ? new Selection(store.log, request, this.limit, pace) : undefined
-    const isComplete = yield* this.scan(pace, selection, addPair)
+    const isComplete = yield* this.scanKeys(pace, selection, addPair)
     if (this.found > this.pairsMax) return errors.tooManyPairs
     if (selection !== undefined) yield* selection.each(addPair)
 
-    // The count covers the whole interval, regardless of the limit and the filters.
-    const more = this.matching > this.limit
-    const count = isComplete ? this.seen : yield* countKeys(store, keys, end, pace)
+    // `more` tells the client that its limit has cut off the result.
+    const more = this.matchCount > this.limit
+    // `count` covers the whole interval, regardless of the limit and the filters.
+    const count = isComplete ? this.visitedCount : yield* countKeys(store, keys, end, pace)
     return { more, count }
   }
 
   /**
-   * The scan can stop once it has found more matching keys than this.
+   * Returns the most matching keys that the scan passes on. It stops at the next one, which settles the outcome.
    *
-   * - If the client's limit is above `pairsMax`, one key more than `pairsMax` makes the request fail.
-   * - Otherwise, in key order, one key more than the limit shows that there are `more`.
-   * - In any other order, even the last key may belong to the result.
+   * - If the client's limit is above the server's (`pairsMax`), one key too many for the server makes the request fail.
+   * - Otherwise, in key order, one key beyond the client's limit shows that there are `more`.
+   * - In any other order, even the last key may belong to the result, so the scan cannot stop early.
    */
-  private matchesNeeded(isSorted: boolean): number {
+  private matchesMaxOfScan(mustSort: boolean): number {
     if (this.limit > this.pairsMax) return this.pairsMax
-    return isSorted ? Infinity : this.limit
+    return mustSort ? Infinity : this.limit
   }
 
   /**
    * Passes the matching keys to `selection` if there is one, or else to `addPair`. Returns false if it stopped early.
    */
-  private *scan(pace: Pace, selection: Selection | undefined, addPair: (place: Place) => void): Steps<boolean> {
+  private *scanKeys(pace: Pace, selection: Selection | undefined, addPair: (place: Place) => void): Steps<boolean> {
     const { store, request } = this
     const isFiltered = hasRevisionFilters(request)
-    const matchesNeeded = this.matchesNeeded(selection !== undefined)
+    const mustSort = selection !== undefined
+    const matchesMax = this.matchesMaxOfScan(mustSort)
 
-    // Returns false to interrupt the scan: because there are enough keys, or because the selection is full, and must
-    // first drop the keys that cannot be in the result (`cut`).
+    // Returns false to make `scan.advance` return to the loop below. That happens when there are enough keys, and when
+    // the selection is full.
     const visit = (place: Place): boolean => {
-      this.seen++
+      this.visitedCount++
       if (isFiltered && !passesRevisionFilters(request, store.log, place)) return true
 
-      this.matching++
-      if (this.matching > matchesNeeded) return false
+      this.matchCount++
+      if (this.matchCount > matchesMax) return false
 
       if (selection !== undefined) return selection.offer(place)
       addPair(place)
@@ -151,7 +153,8 @@ export class UnreadRange implements UnreadPairs {
     }
 
     const scan = new RangeScan(store, this.keys, this.end)
-    while (!scan.isDone && this.matching <= matchesNeeded) {
+    while (!scan.isDone && this.matchCount <= matchesMax) {
+      // A full selection makes room by dropping the keys that cannot be in the result.
       if (selection?.isFull === true) yield* selection.cut()
       if (pace.endsStep()) yield
       scan.advance(pace, visit)
@@ -186,14 +189,14 @@ export function* countKeysToRead(store: Ranged, request: RangeRequest, moment: M
 
 function readSingleKey(store: Ranged, request: RangeRequest, moment: Moment): RangeResult {
   const { revision } = moment
-  const key = store.find(request.key)
-  // `key` is the key's ID, or 0 if it is unknown. `found` is the place of its value, or 0 if it did not exist at that
-  // time.
-  const found = key === 0 ? 0 : store.log.before(key, endFor(store, request, moment))
-  if (found === 0) return { type: 'range', revision, kvs: [], more: false, count: 0 }
+  // The key's ID is 0 if the store does not know the key.
+  const keyId = store.find(request.key)
+  // The change that holds the key's value, or 0 if the key did not exist at the requested revision.
+  const place = keyId === 0 ? 0 : store.log.before(keyId, endFor(store, request, moment))
+  if (place === 0) return { type: 'range', revision, kvs: [], more: false, count: 0 }
 
-  const isReturned = !request.countOnly && passesRevisionFilters(request, store.log, found)
-  const kvs = isReturned ? [store.log.pageOf(found).keyValue(found, !request.keysOnly)] : []
+  const isReturned = !request.countOnly && passesRevisionFilters(request, store.log, place)
+  const kvs = isReturned ? [store.log.pageOf(place).keyValue(place, !request.keysOnly)] : []
   return { type: 'range', revision, kvs, more: false, count: 1 }
 }
 
