@@ -9,9 +9,9 @@ export interface MemberIdentity {
   readonly self: NodeId
   /** For an initial member: the initial membership. */
   readonly membership?: Membership
-  /** For a member that was added later: how to reach the other members, as of the time when it joined. */
+  /** For a member that was added later: the addresses of the peers through which it joins, by ID. */
   readonly introducers?: Readonly<Record<NodeId, string>>
-  /** For a member that is joining right now: the current voters. */
+  /** For such a member, while it is joining: the current voters, as those peers have reported them. */
   readonly voters?: readonly NodeId[]
 }
 
@@ -31,7 +31,7 @@ export type MemberSettings = MemberIdentity & Pick<MemberOptions, 'diskId'> & Op
  * `Context` is the type through which the state machine responds to a request.
  */
 export interface AssemblyParts<Message, Durable, Context> extends Pick<EngineSettings, 'signatures' | 'digests'> {
-  /** The consensus protocol. Only `codec` and `create` are required, because a user-defined engine has no more. */
+  /** The consensus protocol. A user-defined engine has only `codec` and `create`, so all other fields are optional. */
   readonly engine: Pick<Engine<Message, Durable>, 'codec' | 'create'> & Partial<Engine<Message, Durable>>
   readonly ports: Ports
   readonly machine: StateMachine<Context>

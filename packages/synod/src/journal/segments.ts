@@ -9,8 +9,9 @@ const segmentFilePattern = /^journal-\d{10}$/
 /** A new file has this name until it is complete and synced. */
 const temporaryName = 'journal-aside'
 
-// A segment that is no longer needed is _released_. Its file is kept and reused, because overwriting a file needs no
-// new space or zero-filling, and avoids the disk stalls of allocation and deletion.
+// Once the log is compacted, its old segments are no longer needed, and are _released_. Their files are kept and
+// reused, because overwriting a file needs no new space or zero-filling, and avoids the disk stalls of allocation and
+// deletion.
 
 /** At least this many released files are kept. More are kept while the total number is within `Segments.filesMax`. */
 const keptFilesMin = 2
@@ -31,16 +32,20 @@ export function isSegmentFileName(name: string): boolean {
 export interface SegmentsDependencies {
   /** The next segment's file is prepared. */
   ready(): void
-  /** Called with `low` when the next file cannot be created for lack of space, and with `ready` once it could be. */
+  /**
+   * Reports free space: `low` when there is too little to create the next file, and `ready` when there is enough again.
+   */
   room(state: 'ready' | 'low', cause: DiskError | undefined): void
   failed(error: DiskError): void
 }
 
 /**
- * Manages a journal's files: the segments in use, the prepared file for the next one, and the released ones. A file
- * goes through this cycle, which `Journal` drives:
+ * Manages a journal's files. At any time, a file has one of three roles:
  *
- *     allocated --> next --`advance`--> in use --`cut`--> reusable --> renamed to be the next one, or removed
+ * 1. It is _prepared_ for the next segment, so that the journal need not wait when the current one is full. `maintain`
+ *    makes that file by renaming a released one, or else by allocating a new one.
+ * 2. It is _in use_, from the call of `advance` that begins its segment.
+ * 3. It is _released_, by `cut`. It then waits to be prepared again, or is removed if there are too many files.
  *
  * Only one rename or removal is in progress at a time, and each is durable before the next begins. The oldest segment
  * therefore always disappears first, and a power loss never leaves a gap that looks like corruption.
@@ -59,17 +64,17 @@ export class Segments {
   /** A failure was reported, and nothing more is written. */
   halted = false
 
-  /** Size of the next segment's file. */
-  private nextBytes = 0
-  /** The size that the next segment needs, if the prepared file was too small for its head and first record. Else 0. */
+  /** The size of the file that is prepared, or being prepared, for the next segment. */
+  private preparedBytes = 0
+  /** Normally 0. If the prepared file was too small for a head and one record, this is the size that they need. */
   private neededBytes = 0
   /** The lowest ID that the next segment may have. Set by `skipTo`. */
   private nextIdMin = 0
   /** The segment whose name the getter `file` has cached. */
   private cachedFileId = 0
   private cachedFileName = segmentFileName(0)
-  /** Released segments, oldest first, still under their names. */
-  private reusable: string[] = []
+  /** The names of the released files, in the order in which they will be reused. */
+  private released: string[] = []
   /** Number of files that the journal needs between two snapshots, so that it can keep reusing the same ones. */
   private filesMax = filesMaxAtFirst
   /** Whether a file is being prepared or removed. */
@@ -108,10 +113,10 @@ export class Segments {
 
   /** How many files there are, the next segment included. */
   private get fileCount(): number {
-    return this.inUse.length + 1 + this.reusable.length
+    return this.inUse.length + 1 + this.released.length
   }
 
-  /** The offset of the last segment's first record. */
+  /** The offset of the last segment's first record, which follows the head. `length` is the size of that head. */
   get firstOffset(): number {
     return this.inUse.at(-1)?.length ?? 0
   }
@@ -122,11 +127,12 @@ export class Segments {
   }
 
   /**
-   * Says how far to compact the log in order to shrink the journal to at most `bytes`. `position` is the journal's end.
-   * If no compaction is enough, it returns the index that releases the most.
+   * Returns the log index up to which to compact, so that the journal shrinks to at most `bytes`. `position` is the
+   * journal's end. If no compaction is enough, it returns the index that releases the most.
    *
-   * A segment's `index` is the last log index when it began, so compacting up to it releases all earlier segments. A
-   * segment whose head was unreadable has `checkpointLost` instead, and cannot become the first one.
+   * Compacting up to a segment's `index`, the last log index when it began, releases all segments before it. So this
+   * looks for the oldest segment that starts within `bytes` of the end. It skips any segment whose head was unreadable
+   * (`checkpointLost`), because the journal's first segment must have a head.
    */
   indexWithin(bytes: number, position: number): number {
     const candidates = this.inUse.filter((segment) => segment.index !== checkpointLost)
@@ -134,7 +140,10 @@ export class Segments {
     return candidates.at(-1)?.index ?? 0
   }
 
-  /** The counterpart of `indexWithin`: how far the log may be compacted while at least `bytes` remain, or else 0. */
+  /**
+   * Like `indexWithin`, but with a lower limit instead of an upper one: returns the highest index up to which the log
+   * can be compacted while at least `bytes` of the journal remain. Returns 0 if there is none.
+   */
   indexBefore(bytes: number, position: number): number {
     return this.inUse.findLast(({ index, start }) => index !== checkpointLost && position - start >= bytes)?.index ?? 0
   }
@@ -153,11 +162,11 @@ export class Segments {
     this.fileBytes = fileBytes
 
     // Files before the first segment were released. Files after the last one were prepared, and at most partly written.
-    // All are reused, and the later ones first, because one of them already has the next segment's name.
+    // Both kinds can be reused. The prepared ones go first, because one of them already has the next segment's name.
     const firstId = heads[0]?.id ?? 0
     const beyond = files.filter(({ id }) => id > this.lastId)
     const before = files.filter(({ id }) => id < firstId)
-    this.reusable = [...beyond, ...before].map(({ id }) => segmentFileName(id))
+    this.released = [...beyond, ...before].map(({ id }) => segmentFileName(id))
   }
 
   /**
@@ -167,13 +176,13 @@ export class Segments {
   skipTo(id: number): void {
     this.nextIdMin = id
     // The IDs in the names are padded with zeros, so the names compare as the IDs do.
-    this.reusable = this.reusable.filter((name) => name < this.file || name >= segmentFileName(id))
+    this.released = this.released.filter((name) => name < this.file || name >= segmentFileName(id))
   }
 
   /** Whether the next file is prepared and large enough. If it is too small, this starts to prepare a larger one. */
   isReadyFor(bytes: number): boolean {
     if (!this.nextReady) return false
-    if (bytes <= this.nextBytes) return true
+    if (bytes <= this.preparedBytes) return true
 
     this.neededBytes = bytes
     this.nextReady = false
@@ -184,7 +193,7 @@ export class Segments {
   /** Begins the segment that was prepared. `bytes` is its encoded head. Returns the error if writing that fails. */
   advance(head: SegmentHead, bytes: Uint8Array): DiskError | undefined {
     this.inUse.push(head)
-    this.fileBytes = this.nextBytes
+    this.fileBytes = this.preparedBytes
     this.neededBytes = 0
     this.nextReady = false
 
@@ -215,8 +224,8 @@ export class Segments {
       const wanted = Math.ceil((4 / 3) * this.inUse.length) + 1
       this.filesMax = Math.max(filesMaxAtFirst, Math.min(wanted, keptBytesMax / this.segmentBytes))
 
-      const released = this.inUse.splice(0, firstNeeded)
-      this.reusable.push(...released.map((segment) => segmentFileName(segment.id)))
+      const unneeded = this.inUse.splice(0, firstNeeded)
+      this.released.push(...unneeded.map((segment) => segmentFileName(segment.id)))
     }
     this.maintain()
   }
@@ -226,27 +235,27 @@ export class Segments {
     if (this.isMaintaining || this.halted) return
 
     if (!this.nextReady) this.prepareNext()
-    else if (this.reusable.length > keptFilesMin && this.fileCount > this.filesMax) this.removeOldest()
+    else if (this.released.length > keptFilesMin && this.fileCount > this.filesMax) this.removeOldest()
   }
 
   private prepareNext(): void {
     this.isMaintaining = true
     const name = segmentFileName(this.nextId)
     const done = (error: DiskError | undefined): void => this.onPrepared(error)
-    const oldest = this.reusable[0]
+    const oldest = this.released[0]
     if (oldest === undefined || this.neededBytes > this.segmentBytes) this.allocate(name, undefined, done)
     else this.reuse(oldest, name, done)
   }
 
   private removeOldest(): void {
-    const oldest = present(this.reusable[0], 'there is an old segment')
+    const oldest = present(this.released[0], 'there is an old segment')
     this.isMaintaining = true
     this.disk.remove(oldest, (error) => this.syncDirectoryAfter(error, () => this.onRemoved(oldest)))
   }
 
   private onRemoved(name: string): void {
     this.isMaintaining = false
-    this.reusable = this.reusable.filter((other) => other !== name)
+    this.released = this.released.filter((other) => other !== name)
     this.maintain()
   }
 
@@ -269,33 +278,38 @@ export class Segments {
     this.dependencies.ready()
   }
 
-  /** Turns the file `old` into the next segment's file, `name`. It may have that name already. */
+  /** Turns the released file `old` into the next segment's file, `name`. It may have that name already. */
   private reuse(old: string, name: string, done: (error: DiskError | undefined) => void): void {
     this.disk.size(old, (size) => {
       // The outcome is either the size or a `DiskError`.
       if (typeof size !== 'number') return done(size)
 
-      if (size !== this.segmentBytes && old === name) {
-        // The file has the wrong size, but the right name. Replace it in one step instead of removing it first, because
-        // recovery concludes from a missing name that a segment is lost.
-        this.reusable.shift()
-        return this.allocate(name, undefined, done)
-      }
-      if (size !== this.segmentBytes) {
-        // Remove the file. `done` is not called, because `onRemoved` starts the preparation again.
-        this.disk.remove(old, (error) => this.syncDirectoryAfter(error, () => this.onRemoved(old)))
-        return
-      }
+      if (size !== this.segmentBytes) return this.discard(old, name, done)
 
-      this.nextBytes = size
+      this.preparedBytes = size
       const onRenamed = (error: DiskError | undefined): void =>
         this.syncDirectoryAfter(error, () => {
-          this.reusable = this.reusable.filter((other) => other !== old)
+          this.released = this.released.filter((other) => other !== old)
           done(undefined)
         })
       if (old === name) onRenamed(undefined)
       else this.disk.rename(old, name, onRenamed)
     })
+  }
+
+  /**
+   * Gets rid of the released file `old`, which cannot become the file `name` because it does not have the usual size.
+   */
+  private discard(old: string, name: string, done: (error: DiskError | undefined) => void): void {
+    if (old === name) {
+      // Replace the file in one step. If it were removed first, a start after a crash would conclude from the missing
+      // name that a segment is lost.
+      this.released.shift()
+      this.allocate(name, undefined, done)
+    } else {
+      // `done` is not called here, because `onRemoved` starts the preparation again.
+      this.disk.remove(old, (error) => this.syncDirectoryAfter(error, () => this.onRemoved(old)))
+    }
   }
 
   /**
@@ -306,7 +320,7 @@ export class Segments {
     // The size is a multiple of the usual one. A head is stored twice.
     const needed = head === undefined ? this.neededBytes : 2 * head.length
     const size = Math.max(1, Math.ceil(needed / this.segmentBytes)) * this.segmentBytes
-    this.nextBytes = size
+    this.preparedBytes = size
 
     this.disk.allocate(temporaryName, size, (error) => {
       const failure = error ?? (head === undefined ? undefined : this.writeHead(temporaryName, head, size))

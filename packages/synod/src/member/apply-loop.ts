@@ -56,7 +56,7 @@ const ended: ApplyStage = { type: 'ended' }
  * The loop is always in one stage, `state.stage`. While it is `idle`, an output is carried out at once. In every other
  * stage, outputs wait in a backlog:
  *
- * - `yielding`: the state machine has used up its time slice, and pauses to keep the event loop responsive.
+ * - `yielding`: the state machine has run for a whole time slice (some milliseconds), and pauses for other work.
  * - `awaitingSync`: a follower waits for its disk before it applies more.
  * - `inEntry`: the state machine is working through an entry. A long entry takes several steps.
  * - `blocked`: in the middle of an entry, the state machine waits for something else.
@@ -73,12 +73,15 @@ export class ApplyLoop<Context> implements ApplyControl {
   private readonly backlog: Output[] = []
   /** The term of the last entry or snapshot that was applied. */
   private lastTerm: Term = 0
-  /** The total apply time when the current command began, for measuring how long that command takes. */
+  // The next three fields describe the command that is being applied. They are reported when its last step ends.
+
+  /** The total apply time when the command began, for measuring how long it takes. */
   private applyTimeBeforeCommand: Milliseconds = 0
-  /** The size of the command that is being applied. */
+  /** The size of the command. */
   private commandBytes = 0
-  /** Whether clients of this member wait for the command that is being applied. */
+  /** Whether clients of this member wait for the command. */
   private hasLocalClients = false
+
   /** Set by `end`: no further entry may begin. */
   private isEnding = false
 
@@ -111,7 +114,7 @@ export class ApplyLoop<Context> implements ApplyControl {
   /** Takes the outputs of one call into the engine. */
   accept(outputs: readonly Output[]): void {
     if (this.shouldAcknowledgeFirst(outputs)) {
-      this.pause({ type: 'awaitingSync', records: this.core.effects.appended }, syncWaitMax)
+      this.waitIn({ type: 'awaitingSync', records: this.core.effects.appended }, syncWaitMax)
     }
     this.carryOutAll(outputs)
   }
@@ -125,9 +128,11 @@ export class ApplyLoop<Context> implements ApplyControl {
     const { options, state, status } = this.core
     const { journal, proposals, reads } = this.parts
 
-    // An open batch holds journal records that are not written yet.
+    // An open batch holds journal records that are not written yet. Without one, there is nothing to acknowledge.
     if (options.acknowledgesFirst !== true || !journal.hasOpenBatch || status.leading) return false
     if (state.stage.type !== 'idle' || proposals.outstanding + reads.outstanding > 0) return false
+
+    // Only decided entries are delayed in this way, and no other kind of output.
     return state.phase === 'running' && outputs.every(({ type }) => type === 'decided')
   }
 
@@ -146,15 +151,15 @@ export class ApplyLoop<Context> implements ApplyControl {
       // An earlier output may have halted the member, and left the state machine in the middle of an entry.
       if (!state.runsEngine) return
 
-      // `led` means that the leader or the term has changed. Client requests hear of that in order, in `carryOut`. The
-      // part that manages leadership is told at once.
+      // The output `led` says that the leader or the term has changed. The part that manages leadership is told at
+      // once, even if the output then goes into the backlog. Client requests are told later, by `carryOut`.
       if (output.type === 'led') this.parts.leadership.update()
 
       const mustYield = output.type === 'decided' && state.stage.type === 'idle' && this.isSliceOver
-      if (mustYield) this.pause({ type: 'yielding' }, yieldTime)
+      if (mustYield) this.waitIn({ type: 'yielding' }, yieldTime)
 
-      // `readable` names the log index that must be applied before some reads may be served. It skips the backlog, so
-      // that a peer that asked for it gets it without delay. This member's own reads still wait for that index.
+      // The output `readable` names the log index that must be applied before some reads may be served. It skips the
+      // backlog, because a peer may be waiting for that index. This is safe: no read is served until it is applied.
       const overtakes = output.type === 'readable' && state.stage.type !== 'installing'
       if (state.stage.type === 'idle' || overtakes) this.carryOut(output)
       else this.backlog.push(output)
@@ -185,8 +190,8 @@ export class ApplyLoop<Context> implements ApplyControl {
     }
   }
 
-  /** Enters a stage in which outputs wait. The timer calls `proceed` after `duration`. */
-  private pause(stage: ApplyStage, duration: Milliseconds): void {
+  /** Enters a stage in which outputs wait, and sets the timer that calls `proceed` after `duration`. */
+  private waitIn(stage: ApplyStage, duration: Milliseconds): void {
     this.core.state.enterStage(stage)
     this.core.timers.set('apply', duration)
   }
@@ -205,8 +210,8 @@ export class ApplyLoop<Context> implements ApplyControl {
 
     // An entry without a command, such as a no-op or a membership change, belongs to the engine.
     if (command === undefined) {
-      const isInternal = true
-      this.entryApplied(index, term, isInternal)
+      const belongsToEngine = true
+      this.entryApplied(index, term, belongsToEngine)
       return
     }
 
@@ -220,10 +225,11 @@ export class ApplyLoop<Context> implements ApplyControl {
 
     applyTime.start()
     try {
-      // `applyInSteps` returns true if more steps follow, and false if the command is done. If the state machine does
-      // not work in steps, the result is undefined, and the whole command is applied in one call instead.
+      // A state machine may apply a long command in steps. `applyInSteps` takes the first, and returns whether more
+      // follow. The result is undefined if the state machine does not work in steps.
       const hasMoreSteps = machine.applyInSteps?.(index, command.bytes, contexts, this)
-      if (hasMoreSteps === undefined) machine.apply(index, command.bytes, contexts)
+      const worksInSteps = hasMoreSteps !== undefined
+      if (!worksInSteps) machine.apply(index, command.bytes, contexts)
       this.stepEnded(index, term, hasMoreSteps === true)
     } catch (error) {
       this.haltIfIncompatible(error)
@@ -277,14 +283,14 @@ export class ApplyLoop<Context> implements ApplyControl {
     this.parts.proposals.applied(this.commandBytes, duration)
     this.core.hooks.applied?.(duration, this.hasLocalClients ? this.parts.proposals.timings : undefined)
 
-    const isInternal = false
-    this.entryApplied(index, term, isInternal)
+    const belongsToEngine = false
+    this.entryApplied(index, term, belongsToEngine)
   }
 
-  /** `isInternal` is true for an entry of the engine itself, which has no command. */
-  private entryApplied(index: Index, term: Term, isInternal: boolean): void {
+  /** `belongsToEngine` is true for an entry that has no command. */
+  private entryApplied(index: Index, term: Term, belongsToEngine: boolean): void {
     this.core.state.applied = index
-    this.parts.changes.decided(index, term, isInternal)
+    this.parts.changes.decided(index, term, belongsToEngine)
   }
 
   get isSliceOver(): boolean {
@@ -298,9 +304,9 @@ export class ApplyLoop<Context> implements ApplyControl {
     const blocked: ApplyStage = { type: 'blocked', on, since: ports.clock.now() }
     if (state.runsEngine) state.enterStage(blocked)
 
-    // Go back to the interrupted entry. A timer without delay then takes its next step.
+    // To resume, go back to the stage of the interrupted entry, and let the timer take its next step without delay.
     return () => {
-      if (state.stage === blocked && state.runsEngine) this.pause(interruptedStage, 0)
+      if (state.stage === blocked && state.runsEngine) this.waitIn(interruptedStage, 0)
     }
   }
 

@@ -9,7 +9,7 @@ type Outcome = 'taken' | 'overloaded' | 'no-space'
 
 /** What the leader has done with the commands that one follower forwarded in the current term. */
 interface FollowerOutcomes {
-  /** The follower already knows the outcomes of all its commands with a sequence number below this one. */
+  /** The follower no longer waits for any of its commands with a sequence number below this one. */
   lowest: number
   readonly bySequence: Map<number, Outcome>
 }
@@ -52,7 +52,7 @@ export class ForwardedCommands {
 
     const outcomes = this.updateOutcomes(from, term, lowest)
 
-    // Ignore a late duplicate whose outcome the follower already knows, and a command that is not the sender's own.
+    // Ignore a late duplicate that the follower no longer waits for, and a command that is not the sender's own.
     if (command.sequence < outcomes.lowest || command.origin !== from) return
 
     const earlierOutcome = outcomes.bySequence.get(command.sequence)

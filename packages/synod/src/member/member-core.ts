@@ -49,6 +49,9 @@ interface Owner<Durable> {
  * the core first, and passes it to each part. A part declares what it uses with `Pick<MemberCore, …>`. The core knows
  * none of the parts: a part that needs another one gets it as a constructor argument.
  *
+ * A _tick_ is one turn of the event loop. The member collects work during a tick, and _flushes_ it at the end: it
+ * writes the journal, for example, and proposes the writes that have arrived.
+ *
  * `Context` identifies a waiting client. `Message` is what the engine sends, and `Durable` is what it stores.
  */
 export class MemberCore<Context = unknown, Message = unknown, Durable = unknown> {
@@ -75,14 +78,17 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
   readonly effects: Effects<Message, Durable>
   readonly engine: LogEngine<unknown, Message, Durable>
   readonly faultModel: FaultModel
-  /** Hash functions for snapshots. If they are set, a snapshot is identified by its hash, and is never incremental. */
+  /**
+   * Hash functions, which a Byzantine engine needs to verify snapshots. If they are set, a snapshot is identified by
+   * its hash, and is never incremental.
+   */
   readonly digests: Digests | undefined
   /**
-   * Carries out what the engine has requested. A part must call this after calling the engine, except while the member
-   * is handling a message, a timer or the end of a tick. In those cases, the member does it.
+   * Passes on the events that the engine has reported, such as decisions. The member calls this itself after each
+   * message, timer and flush. A part that calls the engine at any other time must call this afterward.
    */
   readonly afterEngineCall: () => void
-  /** Asks for the work that ends a tick (one turn of the event loop), such as writing the journal. */
+  /** Asks for a flush at the end of this tick. */
   readonly scheduleFlush: () => void
   /** Stops the member immediately and for good. */
   readonly halt: (reason: Halt) => void
@@ -120,7 +126,8 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       delay: options.newsDelay,
       now: () => ports.clock.now(),
       scheduleSend: (delay) => timers.ensure('deferred', delay),
-      // Only messages with log entries are `bulk`. They also carry the news that a deferred message would bring.
+      // The codec classes each message as `bulk` if it has log entries, and otherwise as `urgent`. A deferred message
+      // only announces the commit index. A message with entries announces that too, and so replaces the deferred one.
       supersedes: (message) => codec.urgency(message) === 'bulk',
       transmit: (to, message) => {
         if (this.transmit(to, { type: 'protocol', message })) return true
@@ -158,8 +165,11 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       links: this.links,
       mayPromote: (learner) => owner.mayPromote(learner),
       syncs: {
-        // True if records are waiting for a disk that is slow. The expected time of a fast disk counts as 0.
-        isSyncSlow: () => this.effects.durable < this.effects.appended && expectedSyncTime(this.syncTimes.own) > 0,
+        isSyncSlow: () => {
+          const hasUnsyncedRecords = this.effects.durable < this.effects.appended
+          // For a fast disk, `expectedSyncTime` returns 0.
+          return hasUnsyncedRecords && expectedSyncTime(this.syncTimes.own) > 0
+        },
         quorumSyncTime: () => this.syncTimes.ofQuorum,
         allowForSyncs: (timer, syncs) => this.syncAllowances.allow(timer, syncs),
         sendSignOfLife: (leader, term, round) => void this.transmit(leader, { type: 'signOfLife', term, round }),

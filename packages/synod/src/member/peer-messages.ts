@@ -29,11 +29,11 @@ import { changeRefusals, readChanges, writeChanges, type ChangeRefusal } from '.
 export type PeerMessage<Message> =
   | { readonly type: 'protocol'; readonly message: Message }
   /**
-   * A follower, called the origin, forwards a command to the leader of `term`. The leader proposes it in that term or
-   * never, so once a later term has committed an entry, the origin knows that an undecided command is lost.
+   * A follower forwards a command to the leader of `term`. The leader proposes it in that term or never. So if the
+   * command is still undecided when a later term commits an entry, the follower knows that the command is lost.
    *
-   * The origin may send this again. It gives each command a sequence number, and `lowest` is the smallest one whose
-   * outcome it is still waiting for. The leader may forget all commands below that.
+   * The follower numbers its commands, and may send one several times. To recognize such duplicates, the leader
+   * remembers the numbers. It may forget those below `lowest`, the oldest command that the follower still waits for.
    */
   | { readonly type: 'forward'; readonly term: Term; readonly lowest: number; readonly command: Command }
   /** The leader has not proposed the forwarded command with this sequence number, and never will. */
@@ -73,7 +73,9 @@ export type PeerMessage<Message> =
       readonly id: number
       readonly changes: readonly MembershipChange[]
     }
-  /** The leader has appended the change at `index`. The origin's own log will show whether it is committed or lost. */
+  /**
+   * The leader has appended the change at `index`. The receiver's own log will show whether it is committed or lost.
+   */
   | { readonly type: 'changing'; readonly id: number; readonly index: Index }
   /** The change was refused, and is not in the log. */
   | { readonly type: 'unchanged'; readonly id: number; readonly code: ChangeRefusal['code']; readonly message: string }
@@ -84,12 +86,15 @@ export type PeerMessage<Message> =
   /** How far the sender has synced its journal. */
   | { readonly type: 'watermark'; readonly watermark: Watermark }
   /**
-   * Asks for a health report. `survey` is 0 for a routine query. Any other value is the ID of a stricter query, for
-   * which the receiver first proves that its disk works, by syncing a record.
+   * Asks for a health report. In a routine query, `survey` is 0. If the sender needs proof that the receiver's disk
+   * works, it sets `survey` to a nonzero ID. The receiver then syncs a record before it responds.
    */
   | { readonly type: 'healthQuery'; readonly survey: number }
   | { readonly type: 'healthReport'; readonly report: HealthReport }
-  /** Like `read`. The sender also confirms that it has not voted in a later term, as a response to a heartbeat does. */
+  /**
+   * Like `read`, but the sender also confirms that it has not voted in a later term. If the sender and the leader
+   * together are a quorum, the leader can then respond without asking anyone else.
+   */
   | { readonly type: 'confirmingRead'; readonly term: Term; readonly id: ReadId }
   /** The leader has proposed a forwarded command. */
   | { readonly type: 'taken'; readonly term: Term; readonly sequence: number }
@@ -120,7 +125,16 @@ export type LogReport = {
   readonly voters: readonly NodeId[]
 }
 
-type LeaseQuery = Readonly<{ lease: bigint; renews: boolean; followsRead: boolean }>
+type LeaseQuery = Readonly<{
+  lease: bigint
+  /** False if the query only asks for the time that is left. */
+  renews: boolean
+  /**
+   * Whether the sender has completed a linearizable read since the client's request. Such a read proves that the leader
+   * had not been replaced by then.
+   */
+  followsRead: boolean
+}>
 
 type Codec<Message> = Pick<ProtocolCodec<Message, never>, 'message' | 'readMessage'>
 
@@ -156,7 +170,7 @@ const changes: Field<readonly MembershipChange[]> = { write: writeChanges, read:
 const watermark: Field<Watermark> = { write: writeWatermark, read: readWatermark }
 const report: Field<HealthReport> = { write: writeHealthReport, read: readHealthReport }
 const reason = oneOf(['overloaded', 'no-space'])
-const code = oneOf(changeRefusals)
+const refusalCode = oneOf(changeRefusals)
 const seconds: Field<number | undefined> = {
   write: (value, out) => writeOptional(value, (given) => out.u53(given), out),
   read: (input) => readOptional(input, () => input.u53()),
@@ -208,7 +222,7 @@ export const messageTypes: { readonly [Type in MemberMessage['type']]: MessageTy
   gone: { code: 9, channel: 'urgent', needsTrust: false, fields: { index: u53, term: u53 } },
   change: { code: 10, channel: 'urgent', needsTrust: true, fields: { term: u53, id: u53, changes } },
   changing: { code: 11, channel: 'urgent', needsTrust: true, fields: { id: u53, index: u53 } },
-  unchanged: { code: 12, channel: 'urgent', needsTrust: true, fields: { id: u53, code, message: text } },
+  unchanged: { code: 12, channel: 'urgent', needsTrust: true, fields: { id: u53, code: refusalCode, message: text } },
   leaseQuery: { code: 13, channel: 'urgent', needsTrust: true, fields: { term: u53, id: u53, query } },
   leaseTime: { code: 14, channel: 'urgent', needsTrust: true, fields: { id: u53, seconds } },
   watermark: { code: 15, channel: 'urgent', needsTrust: false, fields: { watermark } },
@@ -269,7 +283,7 @@ export function writePeerMessage<Message>(message: PeerMessage<Message>, codec: 
   for (const [name, field] of layout.fields) field.write(values[name], out)
 }
 
-/** Throws `Malformed` for bytes that no member of this version writes. */
+/** Throws `Malformed` for bytes that no member of this release writes. */
 export function readPeerMessage<Message>(input: Reader, codec: Codec<Message>): PeerMessage<Message> {
   const typeCode = input.u8()
   const message =

@@ -12,11 +12,14 @@ type Core = Pick<
  */
 export const spacingMin: Milliseconds = 2
 
-/** The engine accepts only `undecidedMax` undecided commands. A member that is alone aims to use this share of them. */
+/** A leader's engine accepts a limited number of undecided commands. The members aim to use this share of the limit. */
 const utilization = 0.95
-/** The commands of several members reach the leader in uneven bursts. To leave room, each counts this many times. */
+/**
+ * The commands of several members reach the leader in uneven bursts. To leave room for those bursts, a member counts
+ * each command of the other members this many times.
+ */
 const burstFactor = 1.25
-/** Each decision moves the spacing by 1/16 of the distance to its target. */
+/** Each decision moves the time between two commands by 1/16 of the distance to its target. */
 const smoothing = 16
 
 /** While a quorum's disks are slow, this many commands are proposed during one sync. */
@@ -34,7 +37,7 @@ const longQueueCommands = 16
 
 /** In a Byzantine cluster, a member aims to have this many commands in flight. */
 const byzantineCommandsInFlight = 16
-/** In a Byzantine cluster, a member may exceed its window by only this much. */
+/** In a Byzantine cluster, a member's bytes in flight may exceed what the links can carry by only this much. */
 const byzantineExtraBytes = 64 * 1024
 
 /** A load within these limits is light, and gains nothing from batching. */
@@ -43,10 +46,13 @@ const lightLoad = { operations: 32, bytes: 1024 * 1024 }
 const lightLoadWaitMax: Milliseconds = 10
 
 /**
- * Returns how many bytes may be in flight, given that `delivered` bytes have just arrived after a time of `took`.
+ * Returns the _window_, which is how much may be in flight on a path. It is estimated from the last transfer, in which
+ * the amount `delivered` was in flight, and needed the time `took`.
  *
- * If they took only one round trip, they met no queue, and the window doubles. If they took longer, the result is twice
- * what the path delivers in one round trip.
+ * The result is twice what the path delivers in one round trip. For example, with a round trip of 50 ms:
+ *
+ * - If 1 MB took 50 ms, it met no queue. The window doubles to 2 MB.
+ * - If 1 MB took 200 ms, the path delivers 0.25 MB per round trip. The window is 0.5 MB.
  */
 export function windowAfter(delivered: number, took: Milliseconds, roundTrip: Milliseconds): number {
   return 2 * delivered * Math.min(1, roundTrip / Math.max(took, 1))
@@ -67,7 +73,7 @@ export interface Departure {
   /** The total size of those commands. */
   readonly bytes: number
   /** The commit index at that time. */
-  readonly decided: Index
+  readonly commitIndex: Index
 }
 
 /**
@@ -78,8 +84,12 @@ export interface Departure {
  * instead, as long as the links and the consensus engine keep up. The links report a round trip of 0 for a nearby
  * member.
  *
- * The caller asks for the `nextDeparture`, and reports each decision to `decided`. From the decisions, this class
- * learns two limits: the spacing, which is the time between two commands, and the window, which is the bytes in flight.
+ * The caller asks for the `nextDeparture`, and reports each decision to `commandDecided`. From the decisions, this
+ * class learns two limits: the spacing, which is the time between two commands, and the window, which is the bytes in
+ * flight.
+ *
+ * A command's `receiver` is the member that it is handed to. That is the leader, except in a Byzantine cluster, where
+ * each member hands its commands to its own engine.
  */
 export class Pipeline {
   private readonly core: Core
@@ -103,24 +113,24 @@ export class Pipeline {
     if (bytes <= smallCommandBytes || queued >= longQueueCommands) return false
     if (faultModel.isByzantine || status.leader === undefined) return false
 
-    // During the time on the links, `linkTime / spacing` commands leave. A command is too large if that many of its
-    // size would exceed the window. Both sides are multiplied by the spacing.
+    // About `linkTime / spacing` commands are on the links at once. If all had this size, would they exceed the window?
+    // That is `bytes * linkTime / spacing > windowBytes`, written here without the division.
     return bytes * this.linkTime(status.leader) > this.windowBytes * this.spacing
   }
 
   /**
-   * Returns when the next command may leave, or Infinity if it must wait for a decision. `oldest` and `newest` are
-   * among the commands in flight. `isFull` says that the queued operations already fill a command.
+   * Returns when the next command may leave, or Infinity if it must wait for a decision. `oldest` and `newest` are the
+   * first and the last of the commands in flight. `isFull` says that the queued operations already fill a command.
    */
   nextDeparture(
-    leader: NodeId,
+    receiver: NodeId,
     oldest: Departure,
     newest: Departure,
     bytesInFlight: number,
     isFull: boolean,
   ): Milliseconds {
     const { options, ports, faultModel, status } = this.core
-    const linkTime = this.linkTime(leader)
+    const linkTime = this.linkTime(receiver)
     const areAllNearby = linkTime === 0
     if (areAllNearby) return this.nextDepartureNearby(oldest, newest, bytesInFlight)
 
@@ -142,8 +152,9 @@ export class Pipeline {
   }
 
   /**
-   * Between nearby members, a command waits for a decision, with one exception. The route may just have become longer,
-   * which the links take seconds to notice. A light load therefore waits only briefly for an unexplained delay.
+   * Between nearby members, a command normally waits for a decision. But the members may no longer be nearby: if the
+   * route has just become longer, the links take seconds to notice. A light load gains nothing from waiting, so its
+   * next command leaves anyway once the oldest has taken `lightLoadWaitMax`.
    */
   private nextDepartureNearby(oldest: Departure, newest: Departure, bytesInFlight: number): Milliseconds {
     const { faultModel, effects } = this.core
@@ -156,9 +167,11 @@ export class Pipeline {
   }
 
   /**
-   * Like `nextDeparture`, but considers slow disks instead of distance. If a command waited for a decision, it would
-   * just miss the next sync, and its writes would take three syncs instead of one or two. So several commands leave per
-   * sync.
+   * Like `nextDeparture`, but considers slow disks instead of distance.
+   *
+   * A decision comes when a sync ends, so a command that waited for it would just miss the start of the next sync. Its
+   * writes would then take three syncs: the one before the decision, the missed one, and their own. To make that one or
+   * two, several commands leave during each sync.
    */
   nextDepartureForSlowDisks(oldest: Departure, newest: Departure, bytesInFlight: number): Milliseconds {
     const { options, ports, faultModel, syncTimes } = this.core
@@ -172,42 +185,44 @@ export class Pipeline {
   }
 
   /** Returns the time that a command spends on the links, from its proposal to its decision. */
-  private linkTime(leader: NodeId): Milliseconds {
+  private linkTime(receiver: NodeId): Milliseconds {
     const { faultModel, status, links } = this.core
-    if (!faultModel.isByzantine) return roundTripsVia(this.core, leader)
+    if (!faultModel.isByzantine) return roundTripsVia(this.core, receiver)
 
     // A Byzantine engine needs up to four message delays, or two round trips, among its leader and the nearest quorum.
     const nearestFirst = status.membership.voters.map((id) => links.roundTrip(id)).toSorted((a, b) => a - b)
     const toQuorum = nearestFirst[faultModel.quorum(nearestFirst.length) - 1] ?? 0
-    // Here the caller names this member as `leader`, because it proposes to its own engine. The status has the real
-    // one.
-    const toLeader = links.roundTrip(status.leader ?? leader)
+    // The receiver is this member itself. It stands in for the leader only while no leader is known.
+    const toLeader = links.roundTrip(status.leader ?? receiver)
     return 2 * Math.max(toQuorum, toLeader)
   }
 
-  /** Called when a command is decided, with its departure. Adjusts the window and the spacing. */
-  decided(leader: NodeId, { at, commands, bytes, decided }: Departure, now: Milliseconds): void {
-    const linkTime = this.linkTime(leader)
-    if (linkTime === 0) return
+  /** Called when one of this member's commands is decided. Adjusts the window and the spacing. */
+  commandDecided(receiver: NodeId, departure: Departure, now: Milliseconds): void {
+    const linkTime = this.linkTime(receiver)
+    const areAllNearby = linkTime === 0
+    if (areAllNearby) return
 
     const { engine, status, links } = this.core
-    const latency = now - at
-    this.windowBytes = windowAfter(bytes, latency, linkTime)
+    const latency = now - departure.at
+    this.windowBytes = windowAfter(departure.bytes, latency, linkTime)
+
+    // The spacing keeps the engine within `undecidedMax`, its limit on undecided commands. Not every engine has one.
     if (engine.undecidedMax === undefined || latency <= 0) return
 
-    // How many commands could the leader have decided while this one was in flight? It has room for `undecidedMax` at
-    // once, and each occupies its place for `timeAtLeader`.
-    const timeAtLeader = Math.max(spacingMin, latency - links.roundTrip(leader))
+    // Step 1: how many commands could the leader have decided while this one was in flight? If the leader has room for
+    // 32 at once, and each stays there for half of the latency, that capacity is about 64.
+    const timeAtLeader = Math.max(spacingMin, latency - links.roundTrip(receiver))
     const capacity = (utilization * engine.undecidedMax * latency) / timeAtLeader
 
-    // This member may use the capacity that the others have left, and is always entitled to an equal part.
-    const decidedMeanwhile = status.decided - decided
-    const usedByOthers = Math.max(0, decidedMeanwhile - commands)
+    // Step 2: how many of those may be this member's? It gets what the others have left, but at least an equal part.
+    const decidedMeanwhile = status.decided - departure.commitIndex
+    const usedByOthers = Math.max(0, decidedMeanwhile - departure.commands)
     const equalPart = capacity / burstFactor / status.membership.voters.length
     const ownShare = Math.max(capacity - burstFactor * usedByOthers, equalPart)
 
-    // Spread that many commands over one latency. Adjust gradually, or members that react to each other would
-    // oscillate.
+    // Step 3: spread that many commands evenly over the latency. The spacing changes only gradually, because members
+    // that react to each other at once would oscillate.
     const targetSpacing = Math.max(spacingMin, Math.min(latency / ownShare, linkTime))
     this.spacing += (targetSpacing - this.spacing) / smoothing
   }

@@ -29,36 +29,43 @@ interface Position {
 
 /** Why an operation leaves the queue without being proposed. */
 type DropReason =
-  /** The caller has cancelled it. */
+  /** The client has cancelled the operation. */
   | 'cancelled'
-  /** The caller's own deadline has passed. */
-  | 'expired'
-  /** It has waited for longer than the member's request timeout. */
-  | 'stale'
-  /** The cluster is overloaded, and the response would probably come after the caller has left. */
-  | 'late'
+  /** The deadline that the client has set for the operation has passed. */
+  | 'pastClientDeadline'
+  /** The operation has waited for longer than the member's own request timeout. */
+  | 'pastRequestTimeout'
+  /** No time limit has passed yet, but under the current overload, the client would probably give up too soon. */
+  | 'predictedLate'
   /** The member is stopping. */
   | 'stopping'
 
 /**
- * What the caller is told. A timeout is blamed on a missing leader, and not on overload, if nothing was being decided.
+ * What the client is told. An operation that has run out of time is normally reported as a victim of overload. But if
+ * the cluster was deciding nothing while the operation waited, the cause is `leaderless` instead.
  */
 type RejectionCause = DropReason | 'leaderless'
 
-/** Client operations join a command only if its internal ones take at most this much. It then still fits in a frame. */
+/**
+ * A command must fit in one network frame. So if its internal operations are larger than this, it gets no client
+ * operations as well.
+ */
 const sharedInternalBytes = 256 * 1024
-/** Checking a caller's deadline reads the clock, which is not worth it until the operation has waited this long. */
+/** Checking a client's deadline reads the clock, which is not worth it until the operation has waited this long. */
 const deadlineCheckAfter: Milliseconds = 50
-/** To find out whether a command's callers have given up, it is enough to ask this many of them. */
+/** To find out whether a command's clients have given up, it is enough to ask this many of them. */
 const sampleSizeMax = 32
 
 /**
- * Holds the write operations that wait to be proposed. The caller pushes each submitted operation, and takes the
- * content of a command whenever it may propose one. If that command is lost, the caller puts the operations back.
+ * Holds the write operations that wait to be proposed. The owner of the queue calls `push` for each submitted
+ * operation, and `take` whenever it may propose a command. If that command is lost, the owner calls `putBack`.
  *
  * There are two queues. The host program's internal operations, such as those that renew leases, go first. Client
  * operations keep their order, and are dropped if nobody would receive the response. A dropped operation is in no log,
- * so its caller gets `Rejected`, which means that it was certainly not applied.
+ * so its client gets `Rejected`, which means that the operation was certainly not applied.
+ *
+ * Each operation comes with a `Context`, through which it is answered. The host's hook `callerOf` maps a context to the
+ * waiting client, called the _caller_, which knows its own deadline and whether it has cancelled.
  *
  * Each queue stores its operations in _batches_ of about the size of a command. What is taken from a batch at one time
  * is called a _run_.
@@ -119,8 +126,10 @@ export class ProposalQueue<Context> {
   }
 
   /**
-   * Queues a copy of the operation, or returns false if too many operations or bytes are waiting. For a client
-   * operation, everything counts: both queues, and the operations `inFlight`. For an internal operation, only its own
+   * Queues a copy of the operation, or returns false if too many operations or bytes are waiting. `inFlight` describes
+   * the operations that have left the queue, but are not decided yet.
+   *
+   * For a client operation, both queues and `inFlight` count toward the limits. For an internal operation, only its own
    * queue counts, so that clients cannot lock it out.
    */
   push(
@@ -170,10 +179,12 @@ export class ProposalQueue<Context> {
    * of a batch, for example because an operation in the middle was dropped. Further runs then fill up the command.
    */
   private takeRuns(queue: OperationQueue<Context>, bytesMax: number, now: Milliseconds): Run<Context>[] {
-    // Dropping a write whose caller still waits helps only if the writes behind it can fill the command instead.
     const isShedding = this.shedding.isActive(now)
-    const findDropReason: Inspector<Context, DropReason | undefined> = (context, arrival, bytesBehind) =>
-      this.reasonToDrop(context, now - arrival, isShedding && bytesBehind >= bytesMax)
+    const findDropReason: Inspector<Context, DropReason | undefined> = (context, arrival, bytesBehind) => {
+      // Dropping a write whose client still waits helps only if the writes behind it can fill the command instead.
+      const mayShed = isShedding && bytesBehind >= bytesMax
+      return this.reasonToDrop(context, now - arrival, mayShed)
+    }
 
     const runs: Run<Context>[] = []
     let bytesLeft = bytesMax
@@ -186,13 +197,16 @@ export class ProposalQueue<Context> {
       const isCommandFull = runs.length > 0 && queue.firstOperationBytes > bytesLeft
       if (isCommandFull) break
 
+      // A batch is "cut" while some of its operations have left the queue and others have not. The run ends early at
+      // an operation that has a drop reason, which the next iteration then drops.
       const startsAtBatchStart = !queue.isFirstBatchCut
       const run = queue.take(bytesLeft, findDropReason)
       const endsAtBatchEnd = !queue.isFirstBatchCut
       runs.push(run)
       bytesLeft -= run.bytes.length
 
-      if (startsAtBatchStart && endsAtBatchEnd) break
+      const tookWholeBatch = startsAtBatchStart && endsAtBatchEnd
+      if (tookWholeBatch) break
     }
     return runs
   }
@@ -221,20 +235,21 @@ export class ProposalQueue<Context> {
     this.clients.putBack(copySection(clientStart))
   }
 
-  /** Returns undefined if the operation should stay. Only with `mayShed` is it dropped for being `late`. */
+  /** Returns undefined if the operation should stay. The result can be `predictedLate` only if `mayShed` is true. */
   private reasonToDrop(context: Context, waited: Milliseconds, mayShed: boolean): DropReason | undefined {
     const { hooks, options, syncTimes } = this.core
-    // `patience` is the request timeout. While disks are slow, it is extended by `extraPatience`, which is costly to
-    // compute. That is therefore looked at only once the plain timeout has passed.
-    const overdue = waited - options.proposals.patience
-    if (overdue >= 0 && overdue >= syncTimes.extraPatience) return 'stale'
+    // While disks are slow, the request timeout is extended by `extraPatience`. That is costly to compute, so it is
+    // read only once the plain timeout has passed.
+    const requestTimeout = options.proposals.patience
+    const overdue = waited - requestTimeout
+    if (overdue >= 0 && overdue >= syncTimes.extraPatience) return 'pastRequestTimeout'
 
     // An internal operation has no caller, and so no other reason to be dropped.
     const caller = hooks.callerOf?.(context)
     if (caller === undefined) return undefined
-    if (waited >= deadlineCheckAfter && (caller.timeLeft ?? Infinity) <= 0) return 'expired'
+    if (waited >= deadlineCheckAfter && (caller.timeLeft ?? Infinity) <= 0) return 'pastClientDeadline'
     if (caller.cancelled) return 'cancelled'
-    return mayShed && this.shedding.isLate(caller, waited) ? 'late' : undefined
+    return mayShed && this.shedding.isLate(caller, waited) ? 'predictedLate' : undefined
   }
 
   /** Moves operations from the front of the queue to `dropped`, until it meets one that should stay. */
@@ -264,7 +279,7 @@ export class ProposalQueue<Context> {
     this.dropFromFront(this.clients, () => 'stopping')
   }
 
-  /** Tells the callers of the dropped operations that these were rejected. */
+  /** Tells the clients of the dropped operations that these were rejected. */
   rejectDropped(now: Milliseconds): void {
     if (this.dropped.length === 0) return
 
@@ -275,12 +290,13 @@ export class ProposalQueue<Context> {
     // An error is expensive to create, so all operations with the same cause share one.
     const errors = new Map<RejectionCause, Rejected>()
     for (const { context, reason, arrival } of dropped) {
-      const isTimeout = reason === 'stale' || reason === 'expired'
+      const isTimeout = reason === 'pastRequestTimeout' || reason === 'pastClientDeadline'
       const cause = isTimeout && !this.waitedBehindOthers(arrival, now) ? 'leaderless' : reason
+      if (cause === 'predictedLate') this.shedding.prolong(now)
 
-      if (cause === 'late') this.shedding.prolong(now)
-      if (cause === 'late' || cause === 'stale') counters.proposalsShed++
-      if (reason === 'cancelled' || reason === 'expired') counters.proposalsAbandoned++
+      // An operation counts as shed if the member gave up on it under overload, and as abandoned if the client did.
+      if (cause === 'predictedLate' || cause === 'pastRequestTimeout') counters.proposalsShed++
+      if (reason === 'cancelled' || reason === 'pastClientDeadline') counters.proposalsAbandoned++
       counters.proposalsFailed++
 
       const error = errors.get(cause) ?? rejections[cause]()
@@ -299,7 +315,7 @@ export class ProposalQueue<Context> {
   }
 
   /**
-   * Called when a command that was taken from this queue is decided, before its callers get their responses. Tells
+   * Called when a command that was taken from this queue is decided, before its clients get their responses. Tells
    * `shedding` how many of them have already given up.
    */
   decided({ contexts, arrivals, clientStart }: Draft<Context>, proposedAt: Milliseconds, now: Milliseconds): void {
@@ -309,7 +325,7 @@ export class ProposalQueue<Context> {
     const longestWait = now - (arrivals[clientStart.index] ?? now)
     if (longestWait < deadlineCheckAfter) return
 
-    // Ask a sample of the callers, evenly spread over the command.
+    // Ask a sample of the clients, evenly spread over the command.
     const step = Math.ceil((contexts.length - clientStart.index) / sampleSizeMax)
     const givenUp: AbandonedWrite[] = []
     let sampleSize = 0
@@ -324,9 +340,9 @@ export class ProposalQueue<Context> {
 
 const rejections: Readonly<Record<RejectionCause, () => Rejected>> = {
   cancelled: () => new Rejected('the caller gave up before the operation was proposed', { code: 'aborted' }),
-  expired: () => overloaded('the operation timed out behind earlier ones', 'deadline'),
-  late: () => overloaded('the operation would not have completed in time', 'deadline'),
-  stale: () => overloaded('the operation waited too long behind earlier ones', 'queue'),
+  pastClientDeadline: () => overloaded('the operation timed out behind earlier ones', 'deadline'),
+  predictedLate: () => overloaded('the operation would not have completed in time', 'deadline'),
+  pastRequestTimeout: () => overloaded('the operation waited too long behind earlier ones', 'queue'),
   leaderless: () => new Rejected('no leader accepted the operation in time: it was not applied', { code: 'no-leader' }),
   stopping: () => new Rejected('the member is stopping', { code: 'stopping' }),
 }

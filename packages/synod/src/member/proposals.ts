@@ -43,7 +43,9 @@ type Core<Context> = Pick<
 /** Every release and every engine can replicate an operation of this size. */
 export const defaultOperationBytes: number = 14 * 1024 * 1024
 
-/** A large command takes long to arrive and to be stored. It is resent after one retry interval per this many bytes. */
+/**
+ * A large command takes long to arrive and to be stored, so its resend waits one retry interval per this many bytes.
+ */
 const bytesPerRetry = 4 * 1024 * 1024
 
 /** A Byzantine engine decides a command in this many steps, each with a message delay and a sync. */
@@ -59,10 +61,11 @@ interface Pending<Context> {
   readonly command: Command
   /** The term whose leader is to propose the command. */
   readonly term: Term
-  readonly leader: NodeId
-  /** Measurements from the moment of the proposal, which `Pipeline` gets back when the command is decided. */
+  /** The member that the command was handed to: the leader, or in a Byzantine cluster this member itself. */
+  readonly receiver: NodeId
+  /** What `Pipeline` needs to know about the moment of the proposal, once the command is decided. */
   readonly departure: Departure
-  /** Measurements from the same moment, which `FlightWindow` gets back when the command is applied. */
+  /** What `FlightWindow` needs to know about the same moment, once the command is applied. */
   readonly flight: Flight
   /** When the command was last sent to the leader. */
   forwardedAt: Milliseconds
@@ -70,7 +73,7 @@ interface Pending<Context> {
   isTaken: boolean
 }
 
-/** A summary of this member's commands that are on their way to a decision. */
+/** A summary of the pending commands that are _in flight_, which means that they can be expected to be decided. */
 interface InFlight<Context> {
   commands: number
   bytes: number
@@ -93,6 +96,12 @@ interface InFlight<Context> {
  * A Byzantine cluster has no such guarantee, because a faulty member can keep a signed command, and any later leader
  * can propose it. There, the engine retries a command until it is decided. The command is lost only if a later command
  * of this member is decided first.
+ *
+ * Flow control decides when the next command may leave. It has two independent parts:
+ *
+ * - `FlightWindow` holds commands back, so that an overloaded cluster does not build up long queues.
+ * - `Pipeline` lets commands go early. A member normally has only a few in flight (`limits.undecided`), and then waits
+ *   for a decision. With distant members or slow disks, that wait would be too long.
  */
 export class Proposals<Context> implements RequestTracker {
   private readonly core: Core<Context>
@@ -109,12 +118,12 @@ export class Proposals<Context> implements RequestTracker {
   private readonly admission: Admission
   /** On the leader: handles the commands of other members. */
   private readonly forwardedCommands: ForwardedCommands
-  /** Limits how many bytes may be undecided at once. */
+  /** Limits how many bytes may be in flight. That limit is called the window. */
   private readonly window = new FlightWindow()
   private readonly syncTime: () => Milliseconds
   /** The number and total size of the operations in `pending` that still wait for a response. */
   private readonly pendingOperations = { count: 0, bytes: 0 }
-  /** The command that the state machine is applying, if it is this member's. */
+  /** The command that the state machine is applying, if it is this member's. Set by `decided`, for `applied`. */
   private applying: Pending<Context> | undefined
   /** Set by `proposeNothing`, until a command has been proposed. */
   private wantsEmptyCommand = false
@@ -176,26 +185,27 @@ export class Proposals<Context> implements RequestTracker {
   private proposeNext(): boolean {
     const { options, status, faultModel, ports, applyTime } = this.core
     const { leading, term } = status
-    // In a Byzantine cluster, every member gives its commands to its own engine, as if it were the leader. The engine
-    // passes them on.
-    const leader = faultModel.isByzantine ? options.self : status.leader
+    // In a Byzantine cluster, every member gives its commands to its own engine, which passes them on.
+    const receiver = faultModel.isByzantine ? options.self : status.leader
     const isProposedHere = leading || faultModel.isByzantine
-    if (leader === undefined) return false
+    if (receiver === undefined) return false
 
+    // Step 1: check that a command may leave now, and choose its size.
     const inFlight = this.summarizeInFlight(term)
     const now = ports.clock.now()
-    const windowBytes = this.window.size(now, this.unavoidableLatency(leader), this.queue.meanOperationBytes)
+    const windowBytes = this.window.size(now, this.unavoidableLatency(receiver), this.queue.meanOperationBytes)
     const commandBytes = Math.min(this.limits.commandBytes, windowBytes / this.commandsPerWindow(now))
 
-    // A few commands are always allowed. Beyond that number, the window limits the bytes in flight.
-    if (inFlight.commands >= this.limits.undecided && inFlight.bytes >= windowBytes) return false
+    // However small the window is, it has room for `limits.undecided` commands.
+    const isWindowFull = inFlight.commands >= this.limits.undecided && inFlight.bytes >= windowBytes
+    if (isWindowFull || !this.mayProposeAnother(inFlight, commandBytes, now)) return false
 
-    if (!this.mayProposeAnother(inFlight, commandBytes, now)) return false
     if (now < this.pausedUntil) {
-      this.core.timers.ensureWithin('repeat', this.pausedUntil - now)
+      this.wakeAfter(this.pausedUntil - now)
       return false
     }
 
+    // Step 2: build the command. If it is for this member's own engine, the engine may refuse it on the spot.
     const draft = this.queue.take(now, commandBytes)
     if (draft.contexts.length === 0 && !this.wantsEmptyCommand) return false
 
@@ -207,10 +217,11 @@ export class Proposals<Context> implements RequestTracker {
     }
     this.wantsEmptyCommand = false
 
+    // Step 3: remember the command until it is decided, and send it to the leader if that is another member.
     const bytes = inFlight.bytes + draft.bytes.length
-    const departure = { at: now, commands: inFlight.commands + 1, bytes, decided: status.decided }
+    const departure = { at: now, commands: inFlight.commands + 1, bytes, commitIndex: status.decided }
     const flight = this.window.depart(now, bytes, applyTime.total)
-    const pending = { draft, command, term, leader, departure, flight, forwardedAt: now, isTaken: false }
+    const pending = { draft, command, term, receiver, departure, flight, forwardedAt: now, isTaken: false }
     assert(!this.pending.has(command.sequence), 'no command is proposed twice')
     this.pending.set(command.sequence, pending)
     this.pendingOperations.count += draft.contexts.length
@@ -221,8 +232,11 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /**
-   * Returns into how many commands the window is split. A command occupies only one link or disk at a time, so a small
-   * window keeps all of them busy only if it holds more commands. A Byzantine engine takes large commands one by one.
+   * Returns into how many commands the window is split.
+   *
+   * A command occupies only one link or disk at a time. When congestion has made the window small, it is split into
+   * more commands, to keep all of them busy. For a Byzantine engine, which takes large commands one by one, it is not
+   * split at all.
    */
   private commandsPerWindow(now: Milliseconds): number {
     if (this.core.faultModel.isByzantine) return 1
@@ -230,9 +244,9 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /** The latency that the round trips and this member's own disk explain. */
-  private unavoidableLatency(leader: NodeId): Milliseconds {
+  private unavoidableLatency(receiver: NodeId): Milliseconds {
     const phases = this.core.faultModel.isByzantine ? byzantinePhases : 1
-    return phases * (this.syncTime() + roundTripsVia(this.core, leader))
+    return phases * (this.syncTime() + roundTripsVia(this.core, receiver))
   }
 
   /** Commands of earlier terms are left out, except in a Byzantine cluster, where a command is not bound to a term. */
@@ -249,14 +263,11 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /** Whether another command may be proposed now, given those that are still undecided. */
-  private mayProposeAnother(
-    { commands, bytes, oldest, newest }: InFlight<Context>,
-    commandBytes: number,
-    now: Milliseconds,
-  ): boolean {
+  private mayProposeAnother(inFlight: InFlight<Context>, commandBytes: number, now: Milliseconds): boolean {
+    const { commands, bytes, oldest, newest } = inFlight
     const { engine, faultModel, status, links } = this.core
     if (isByzantineEngine(engine)) {
-      // Pipelining means having several commands in flight. Without it, the engine takes one command at a time.
+      // A Byzantine engine takes one command at a time, unless it says that it can "pipeline" the next behind it.
       if (engine.canPipeline?.(this.queue.nextBytes) !== true) return commands === 0
       // A voter that runs a release from before pipelining cannot take part in it, so no further command is added.
       if (status.membership.voters.some((id) => links.releaseOf(id) === 'earlier')) return false
@@ -265,8 +276,8 @@ export class Proposals<Context> implements RequestTracker {
     // Nothing is in flight.
     if (oldest === undefined || newest === undefined) return true
 
-    // Each command costs every member a sync and two messages. So a batch that has room to grow waits until it has as
-    // many operations as the command before it.
+    // Each command costs every member a sync and two messages, so small ones are wasteful. If the queued operations do
+    // not fill a command, they wait until there are as many of them as in the previous command.
     const isBatchFull = this.queue.exceeds(commandBytes)
     const shouldGrow = !isBatchFull && this.queue.count < countSubmitted(newest)
     const commandsMax = isBatchFull ? this.commandsPerWindow(now) : this.limits.undecided
@@ -275,7 +286,7 @@ export class Proposals<Context> implements RequestTracker {
     // The command would now wait for a decision. If distance or slow disks make that wait long, the pipeline names an
     // earlier time to leave. Otherwise it returns Infinity.
     const { pipeline } = this
-    const timeForLinks = pipeline.nextDeparture(newest.leader, oldest.departure, newest.departure, bytes, isBatchFull)
+    const timeForLinks = pipeline.nextDeparture(newest.receiver, oldest.departure, newest.departure, bytes, isBatchFull)
     const timeForDisks = pipeline.nextDepartureForSlowDisks(oldest.departure, newest.departure, bytes)
     const departureTime = Math.min(timeForLinks, timeForDisks)
     if (departureTime === Infinity) return false
@@ -286,8 +297,8 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /**
-   * Makes the next `flush` propose an empty command, unless real ones are queued or in flight. The decision of any new
-   * command shows this member where the cluster's log ends.
+   * Makes the next `flush` propose an empty command, unless real ones are queued or in flight. This makes the log grow
+   * even in an idle cluster. A member needs that to find out where the log ends, or to finish repairing its own copy.
    */
   proposeNothing(): void {
     if (this.queue.count === 0 && this.pending.size === 0) this.wantsEmptyCommand = true
@@ -306,16 +317,16 @@ export class Proposals<Context> implements RequestTracker {
   // Forwarding
 
   private forward(pending: Pending<Context>): void {
-    // The oldest command that is still pending. The leader may forget its outcomes for all earlier ones.
+    // The oldest command that is still pending. The leader may forget what it has done with all earlier ones.
     const lowest = this.pending.keys().next().value ?? pending.command.sequence
-    this.core.transmit(pending.leader, { type: 'forward', term: pending.term, lowest, command: pending.command })
+    this.core.transmit(pending.receiver, { type: 'forward', term: pending.term, lowest, command: pending.command })
   }
 
   /** Resends a command if its decision is overdue, because the link may have lost the command or the response. */
   private resendIfOverdue(pending: Pending<Context>, now: Milliseconds): void {
     const { options, links, timers } = this.core
     const intervals = Math.max(1, Math.floor(pending.command.bytes.length / bytesPerRetry))
-    const dueAt = pending.forwardedAt + intervals * options.retry + roundTripsVia(this.core, pending.leader)
+    const dueAt = pending.forwardedAt + intervals * options.retry + roundTripsVia(this.core, pending.receiver)
     if (dueAt > now) {
       timers.ensureWithin('repeat', dueAt - now)
       return
@@ -324,7 +335,7 @@ export class Proposals<Context> implements RequestTracker {
     // `backlog` is how long the link's oldest message has been in transit. If that message is about as old as this
     // command, or older, the command is probably still queued on the link and not lost.
     const sinceForwarded = now - pending.forwardedAt
-    if (links.backlog(pending.leader) > sinceForwarded - options.retry / 2) return
+    if (links.backlog(pending.receiver) > sinceForwarded - options.retry / 2) return
 
     pending.forwardedAt = now
     this.forward(pending)
@@ -333,7 +344,7 @@ export class Proposals<Context> implements RequestTracker {
   /** The leader has proposed this command, so it is never resent, however long its decision takes. */
   handleTaken(from: NodeId, { term, sequence }: Extract<PeerMessage<never>, { type: 'taken' }>): void {
     const pending = this.pending.get(sequence)
-    if (pending?.term === term && pending.leader === from) pending.isTaken = true
+    if (pending?.term === term && pending.receiver === from) pending.isTaken = true
   }
 
   /** On the leader: handles a command that another member has forwarded. */
@@ -348,12 +359,12 @@ export class Proposals<Context> implements RequestTracker {
   /** Handles the leader's report that it did not propose this member's command, and never will. */
   handleRefusal(from: NodeId, { term, sequence, reason }: Extract<PeerMessage<never>, { type: 'refused' }>): void {
     const pending = this.pending.get(sequence)
-    if (pending === undefined || pending.term !== term || pending.leader !== from) return
+    if (pending === undefined || pending.term !== term || pending.receiver !== from) return
 
     this.pending.delete(sequence)
     if (reason === 'no-space') {
-      // An empty command comes from a member that is repairing its log. Without a pause, that member would propose the
-      // next one at once, and be refused again.
+      // A member that is repairing its log keeps calling `proposeNothing`. Without a pause, it would send the next
+      // empty command at once, and be refused again.
       if (countSubmitted(pending) === 0) this.pause()
       this.fail(pending, new Rejected('the leader has no space left on its disk', { code: 'no-space' }))
     } else {
@@ -369,7 +380,12 @@ export class Proposals<Context> implements RequestTracker {
 
   private pause(): void {
     this.pausedUntil = this.core.ports.clock.now() + this.limits.pause
-    this.core.timers.ensureWithin('repeat', this.limits.pause)
+    this.wakeAfter(this.limits.pause)
+  }
+
+  /** Makes `flush` run again within `delay`. It uses the retry timer: the member flushes after every timer. */
+  private wakeAfter(delay: Milliseconds): void {
+    this.core.timers.ensureWithin('repeat', delay)
   }
 
   // Outcomes
@@ -390,7 +406,7 @@ export class Proposals<Context> implements RequestTracker {
 
     const now = this.core.ports.clock.now()
     const draft = this.detachDraft(pending)
-    this.pipeline.decided(pending.leader, pending.departure, now)
+    this.pipeline.commandDecided(pending.receiver, pending.departure, now)
     if (draft === undefined || draft.contexts.length === 0) return undefined
 
     this.applying = pending
@@ -402,7 +418,8 @@ export class Proposals<Context> implements RequestTracker {
   private recordTimings(draft: Draft<Context>, departure: Departure, now: Milliseconds): void {
     const { timings } = this
     const { arrivals, internalStart, clientStart } = draft
-    // A command has a section of internal operations and one of client operations. Either may hold the oldest.
+    // `opened` is when the command's oldest operation arrived. That is its first internal or its first client
+    // operation.
     timings.opened = Math.min(arrivals[internalStart.index] ?? now, arrivals[clientStart.index] ?? now)
     timings.proposed = departure.at
     timings.decided = now
@@ -423,7 +440,7 @@ export class Proposals<Context> implements RequestTracker {
 
     const now = ports.clock.now()
     const { shedding } = this.queue
-    const unavoidable = this.unavoidableLatency(pending.leader)
+    const unavoidable = this.unavoidableLatency(pending.receiver)
     this.window.measureCost(this.timings.operations, duration)
     shedding.measured(now - pending.departure.at)
     this.window.landed(pending.flight, now, applyTime.total, unavoidable, shedding.isActive(now))
@@ -478,7 +495,7 @@ export class Proposals<Context> implements RequestTracker {
         )
       }
 
-      const isForwarded = !leading && pending.term === term && pending.leader !== this.core.options.self
+      const isForwarded = !leading && pending.term === term && pending.receiver !== this.core.options.self
       if (isForwarded && !pending.isTaken) this.resendIfOverdue(pending, now)
     }
 
@@ -524,7 +541,8 @@ function operationBytesOf({ bytes, contexts }: Draft<unknown>): number {
 }
 
 /**
- * The number of submitted operations in a command. The host may add one of its own at the start, which is not counted.
+ * The number of operations in a command that came through `submit`. It leaves out the _preface_, an operation that the
+ * host program may put at the start of every command.
  */
 function countSubmitted({ draft }: Pending<unknown>): number {
   return draft === undefined ? 0 : draft.contexts.length - draft.internalStart.index

@@ -8,8 +8,11 @@ export interface RequestTracker {
   /** Number of requests that wait for a response. */
   readonly outstanding: number
   /**
-   * Called by the retry timer. Resends what the network may have dropped, and fails each request whose deadline is at
-   * or before the time `expired`. Returns true if the tracker needs to be called again.
+   * Called by the retry timer. Resends what the network may have dropped, and fails the requests that have timed out.
+   * Returns true if the tracker needs to be called again.
+   *
+   * `expired` is a point in time: a request has timed out if its deadline is at or before it. It is normally equal to
+   * `now`. While the disks are slow it is earlier, which gives the requests more time.
    */
   repeat(now: Milliseconds, expired: Milliseconds): boolean
   leaderChanged?(): void
@@ -30,9 +33,10 @@ export class Requests {
 
   constructor(core: Core) {
     this.core = core
-    // A tracker sets the timer `departure` when it wants to send requests at a later time. The timer needs no action of
-    // its own: it wakes the member, and after any timer the member sends all requests that are due.
+    // After any timer has fired, the member sends all requests that are due. So a tracker that wants to send requests
+    // later only needs to wake the member at that time. It does so with the timer `departure`, which has no action.
     core.timers.on('departure', () => undefined)
+    // The retry timer has the name `repeat`.
     core.timers.on('repeat', (now) => this.retryAndExpire(now))
   }
 

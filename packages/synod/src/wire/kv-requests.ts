@@ -252,7 +252,10 @@ function writeCompare(out: ProtoWriter, compare: Compare): void {
  */
 const depthMax = 130
 
-/** Reads a transaction with any number of operations. A server uses `readTxnWithin` instead. */
+/**
+ * Reads a transaction with any number of operations. `depth` is its level of nesting, which is 1 for the outermost. A
+ * server uses `readTxnWithin` instead.
+ */
 export function readTxn(input: ProtoReader, depth = 1): TxnRequest {
   return readNestedTxn(input, depth, Infinity)
 }
@@ -307,15 +310,20 @@ function readNestedTxn(input: ProtoReader, depth: number, listMax: number, count
     if (newLength > listMax) throw new TooMany('the transaction exceeds --max-txn-ops: split it')
     countOperation?.()
 
+    // If the operation is a nested transaction, its lists get only what this list has left of the limit.
+    const nestedListMax = listMax - newLength
     const outer = input.enter()
     if (isCompare) compare.push(readCompare(input))
-    else branch.push(readRequestOp(input, depth, listMax - newLength, countOperation))
+    else branch.push(readRequestOp(input, depth, nestedListMax, countOperation))
     input.leave(outer)
   }
   return { type: 'txn', compare, success, failure }
 }
 
-/** Reads one operation. Fields 1 to 4 are its alternatives. If several are present, the last one counts. */
+/**
+ * Reads one operation. Fields 1 to 4 are its alternatives. If several are present, the last one counts. If none is, the
+ * result is undefined, which stands for an empty operation.
+ */
 function readRequestOp(input: ProtoReader, depth: number, listMax: number, countOperation?: () => void): RequestOp {
   let op: RequestOp
   for (let field = input.next(); field !== 0; field = input.next()) {

@@ -63,6 +63,7 @@ export class DiskManager<Durable> {
       durable: (count) => {
         this.syncWatch.done()
         parts.durable(count)
+        // Write a mark if no further sync completes within this time.
         timers.set('mark', options.markAfter)
         core.scheduleFlush()
       },
@@ -94,8 +95,10 @@ export class DiskManager<Durable> {
   }
 
   /**
-   * Called in each tick. Records the commit index (`decided`) without paying for a sync of its own: it goes along with
-   * other records if there are any, and is otherwise written once nothing has been committed for `idleMs`.
+   * Called in each tick, to keep the commit index in the journal up to date. The engine calls that index `decided`.
+   *
+   * The index is not worth a sync of its own. If other records are about to be written, it goes along with them.
+   * Otherwise it is written once nothing has been committed for `idleMs`.
    */
   followDecided(): void {
     const { engine, status, timers } = this.core
@@ -111,7 +114,10 @@ export class DiskManager<Durable> {
     if (this.space.hasSpaceHere) this.core.engine.persistDecided?.()
   }
 
-  /** Records that the member has begun to use a further block of sequence numbers, so that no later start reuses it. */
+  /**
+   * The member numbers its commands from blocks called epochs. This records that it has begun a further epoch, so that
+   * no later start reuses those numbers. The record goes into the file that counts the member's starts ("openings").
+   */
   reserveEpoch(epoch: number, done: () => void): void {
     this.directory.writeOpenings({ epoch }, (error) => {
       if (error === undefined) done()
@@ -119,7 +125,10 @@ export class DiskManager<Durable> {
     })
   }
 
-  /** Whether the journal can take more entries from this peer. It cannot if the disk is full, or too far behind. */
+  /**
+   * Whether the journal can take more entries from this peer. It cannot if the disk is full, or if too many bytes are
+   * already waiting to be written.
+   */
   admitsEntries(from: NodeId): boolean {
     const { core } = this
     if (this.space.hasSpaceHere) return this.journal.waiting <= core.options.waitingBytes
@@ -133,6 +142,7 @@ export class DiskManager<Durable> {
   private spaceChanged(state: 'ready' | 'low', cause: DiskError | undefined): void {
     const { core } = this
 
+    // This logs the change, and updates `space.hasSpaceHere`.
     const isFull = this.space.journalChanged(state, cause, core.ports.log)
     if (isFull) this.reportFullDisk()
     // A member with a full disk should not lead.

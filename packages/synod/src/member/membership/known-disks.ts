@@ -30,7 +30,7 @@ export interface KnownDisksDependencies {
    * Called once all other initial members have accepted this disk and that fact is durable. The member may now vote.
    */
   confirmed(): void
-  /** Called after this member has accepted a peer's handshake. */
+  /** Called after this member has accepted a peer's handshake (`Hello`). */
   peerWelcomed(hello: Hello): void
   failed(error: DiskError): void
 }
@@ -49,7 +49,8 @@ const slowWrite: Milliseconds = 500
  * and if it came back under its old ID, committed entries could be lost (openraft's FAQ, etcd#21271).
  *
  * Every data directory gets a random disk ID when it is formatted, and a member presents that ID in each handshake.
- * This class applies three of the rules under "Disk identity" in docs/contribute/membership.md:
+ * Handshakes go both ways: `greeted` checks a peer's disk, and `handshakeAccepted` reports that a peer has checked
+ * ours. This class applies three of the rules under "Disk identity" in docs/contribute/membership.md:
  *
  * - A member saves each peer's disk ID in the file `peers`, and from then on refuses that peer with any other disk.
  * - If the membership records a disk ID for a peer, that ID overrides the saved one.
@@ -63,7 +64,7 @@ export class KnownDisks {
   /** The contents of the file `peers`, including any changes that are not written yet. */
   private peers: Peers = noPeers
   /** The peers that have accepted this member's disk. */
-  private readonly welcomedBy = new Set<NodeId>()
+  private readonly acceptedBy = new Set<NodeId>()
   /** Whether the file has been read. */
   private isRestored = false
   /** The callbacks that wait for the write in progress, or undefined if there is none. */
@@ -72,6 +73,7 @@ export class KnownDisks {
   private waitingForNextWrite: (() => void)[] = []
   /** Whether `peers` has changed since the last write began. */
   private hasUnwrittenChanges = false
+  /** Whether any write of the file has taken `slowWrite` or longer. */
   private isDiskSlow = false
 
   constructor(directory: Directory, dependencies: KnownDisksDependencies) {
@@ -83,7 +85,7 @@ export class KnownDisks {
   restore(peers: Peers | undefined): void {
     if (peers !== undefined) this.peers = peers
     this.isRestored = true
-    this.confirmIfWelcomedByAll()
+    this.confirmIfAcceptedByAll()
   }
 
   get isConfirmed(): boolean {
@@ -155,16 +157,18 @@ export class KnownDisks {
     return undefined
   }
 
+  /** The disk ID that is saved for this peer. */
   diskOf(id: NodeId): string | undefined {
     return Object.hasOwn(this.peers.disks, id) ? this.peers.disks[id] : undefined
   }
 
   /**
-   * Checks the disk of a peer that connected before this member knew it to be a member. Returns false if the peer is
-   * known with another disk.
+   * Checks the disk of a peer that was accepted as a non-member, and has since turned out to be a member. Returns false
+   * if the peer is known with another disk.
    *
-   * If no disk is known, this one is accepted without waiting for the write. That is safe, because any membership in
-   * which the peer has a vote records its disk too.
+   * If no disk is known, this one is accepted at once, and saved in the background. A crash may then lose the saved ID.
+   * That is safe, because the peer cannot vote until a membership makes it a voter, and that membership records its
+   * disk.
    */
   checkDisk(id: NodeId, disk: string): boolean {
     const known = diskIn(this.dependencies.membership.contacts, id) ?? this.diskOf(id)
@@ -185,8 +189,10 @@ export class KnownDisks {
    */
   forgetMismatches(): NodeId[] {
     const { contacts } = this.dependencies.membership
-    // A disk differs only if the membership has the member, and records a disk for it.
-    const differs = (id: NodeId, disk: string): boolean => id in contacts && (diskIn(contacts, id) ?? disk) !== disk
+    const differs = (id: NodeId, disk: string): boolean => {
+      const recorded = id in contacts ? diskIn(contacts, id) : undefined
+      return recorded !== undefined && recorded !== disk
+    }
     const mismatched = Object.entries(this.peers.disks)
       .filter(([id, disk]) => differs(id, disk))
       .map(([id]) => id)
@@ -214,15 +220,15 @@ export class KnownDisks {
 
   /** Called when a peer has accepted this member's disk. */
   handshakeAccepted(by: NodeId): void {
-    this.welcomedBy.add(by)
-    this.confirmIfWelcomedByAll()
+    this.acceptedBy.add(by)
+    this.confirmIfAcceptedByAll()
   }
 
-  private confirmIfWelcomedByAll(): void {
+  private confirmIfAcceptedByAll(): void {
     if (!this.isRestored || this.peers.confirmed) return
 
     const others = membersOf(this.dependencies.membership).filter((member) => member !== this.dependencies.self)
-    if (!others.every((member) => this.welcomedBy.has(member))) return
+    if (!others.every((member) => this.acceptedBy.has(member))) return
 
     this.update({ confirmed: true })
     this.onceWritten(() => this.dependencies.confirmed())
@@ -239,10 +245,11 @@ export class KnownDisks {
       return
     }
 
-    // If nothing has changed since the write in progress began, it is enough to wait for that write. This matters on a
-    // slow disk, where handshakes time out and are repeated: none would succeed if each attempt needed a new write.
-    // A fast disk does not take this shortcut. Its extra write is harmless, and the simulator's saved replay files
-    // depend on the events of that write.
+    // If nothing has changed since the write in progress began, it is enough to wait for that write. On a slow disk
+    // this is essential: handshakes time out and are repeated there, and none would succeed if each needed a new write.
+    //
+    // On a fast disk, the callback gets a write of its own anyway. That write is unnecessary but harmless. It has to
+    // stay because the simulator's saved runs include it, and would no longer replay without it.
     if (!this.hasUnwrittenChanges && this.isDiskSlow) {
       this.waitingForCurrentWrite?.push(callback)
       return

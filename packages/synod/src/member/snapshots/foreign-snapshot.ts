@@ -4,11 +4,12 @@ import { isContact, readContact } from '../membership/contact.ts'
 /**
  * Detects a snapshot file that comes from another cluster, for example because an operator copied the wrong file.
  *
- * Both the file and this member's journal record the membership at the snapshot's index, and the two are compared.
+ * The file records a membership, which is compared with the one that this member's journal expects for its snapshot.
  * Member IDs are not enough for that, because two clusters that were created with the same settings have the same ones.
  * But each member also has a random disk ID, which differs even then.
  *
- * A snapshot may consist of a chain of files, each of which builds on the one before. `isLast` is true for the newest.
+ * A snapshot may consist of a chain of files, each of which builds on the one before. Each file is checked in turn, and
+ * `isLast` is true for the newest. Only that one is from the same moment as the journal's membership.
  */
 export function isForeignSnapshot(inFile: Membership, inJournal: Membership, isLast: boolean): boolean {
   const expected = membersOf(inJournal)
@@ -19,9 +20,9 @@ export function isForeignSnapshot(inFile: Membership, inJournal: Membership, isL
   if (shared.length === 0) return isLast && expected.length > 0
 
   return shared.some((id) => {
-    const found = diskOf(id, inFile)
-    const known = diskOf(id, inJournal)
-    return found !== undefined && known !== undefined && found !== known
+    const diskInFile = diskOf(id, inFile)
+    const diskInJournal = diskOf(id, inJournal)
+    return diskInFile !== undefined && diskInJournal !== undefined && diskInFile !== diskInJournal
   })
 }
 

@@ -28,7 +28,7 @@ interface Fetching {
   /** The peer that is sending the file. */
   from: NodeId
   /** The number of bytes that have arrived. */
-  offset: number
+  received: number
   /** The size of the file, or `unknownSize` until the first chunk has arrived. */
   total: number
   /** The requests in flight, oldest first. */
@@ -37,12 +37,12 @@ interface Fetching {
   progressAt: Milliseconds
   /** When a chunk last arrived for a second time. */
   duplicatedAt: Milliseconds
-  /** In a Byzantine cluster, another peer may replace the sender from this time on. Otherwise it is Infinity. */
+  /** In a Byzantine cluster, the sender's time is up from this moment on. In any other cluster, it is Infinity. */
   readonly turnEnds: Milliseconds
-  /** The last chunk has arrived, and the file is being verified and synced. */
-  complete: boolean
-  /** The file of an earlier fetch was removed, so chunks can be written. */
-  ready: boolean
+  /** Whether the last chunk has arrived. The file is then being verified and synced. */
+  isComplete: boolean
+  /** Whether chunks can be written. They cannot until the file of an earlier fetch has been removed. */
+  isWritable: boolean
 }
 
 const unknownSize = -1
@@ -100,42 +100,52 @@ export class SnapshotFetcher {
     const fetching = {
       snapshot,
       from,
-      offset: 0,
+      received: 0,
       total: unknownSize,
       requests: [],
       progressAt: now,
       duplicatedAt: -Infinity,
       turnEnds,
-      complete: false,
-      ready: false,
+      isComplete: false,
+      isWritable: false,
     }
     this.fetching = fetching
 
     ports.disk.remove(fetchingFile, (error) => {
       if (error !== undefined && error.code !== 'not-found') return this.core.diskFailed(error)
-      fetching.ready = true
+      fetching.isWritable = true
       if (this.fetching === fetching) this.restartRequests(fetching)
     })
     timers.ensure('fetch', this.limits.retry)
   }
 
-  /** Called when `other`, which is not the current sender, offers a snapshot. Drops the sender if it is too slow. */
+  /** Called when `other`, which is not the current sender, offers a snapshot. Replaces a sender that is too slow. */
   private reconsiderSender(fetching: Fetching, other: NodeId, now: Milliseconds): void {
-    const isStalled = now - fetching.progressAt >= 2 * this.limits.retry * (this.turns?.stallFactor ?? 1)
-    if (this.turns === undefined) {
-      // The offer comes from a new leader, which may have the same snapshot, so the fetch continues from there. If the
-      // new leader lacks the file, it responds with `gone`, and its next offer starts a new fetch.
-      if (isStalled) fetching.from = other
-      return
+    const stallTime = 2 * this.limits.retry
+    const timeWithoutProgress = now - fetching.progressAt
+    const { turns } = this
+
+    if (turns !== undefined) {
+      // `stallFactor` grows each time that a sender stalls, so that later senders get more time.
+      this.endTurnIfSlow(fetching, turns, timeWithoutProgress >= stallTime * turns.stallFactor, now)
+    } else if (timeWithoutProgress >= stallTime) {
+      // Outside a Byzantine cluster, `other` is normally a new leader. It may have the same file,
+      // so the fetch keeps what has arrived, and asks `other` for the rest. If `other` lacks the file, it responds with
+      // `gone`, and its next offer starts a new fetch.
+      fetching.from = other
     }
+  }
 
-    // In a Byzantine cluster, the next sender starts from the beginning. If it continued a file to which a faulty peer
-    // had sent wrong bytes, it would get the blame for them.
+  /**
+   * In a Byzantine cluster, gives up on a sender that has stalled or has used up its turn. The next sender starts from
+   * the beginning. If it continued a file to which a faulty peer had sent wrong bytes, it would get the blame for them.
+   */
+  private endTurnIfSlow(fetching: Fetching, turns: SenderTurns, isStalled: boolean, now: Milliseconds): void {
     const isTurnOver = now >= fetching.turnEnds
-    if (fetching.complete || !(isStalled || isTurnOver)) return
+    if (fetching.isComplete || !(isStalled || isTurnOver)) return
 
-    if (isTurnOver) this.turns.ranOutOfTime()
-    else this.turns.stalled()
+    if (isTurnOver) turns.ranOutOfTime()
+    else turns.stalled()
     this.giveUp(fetching)
   }
 
@@ -145,12 +155,12 @@ export class SnapshotFetcher {
     this.requestNext(fetching)
   }
 
-  private requestNext({ from, snapshot: { index, term }, offset: arrived, requests }: Fetching): void {
-    const offset = requests.at(-1)?.end ?? arrived
+  private requestNext({ from, snapshot: { index, term }, received, requests }: Fetching): void {
+    const offset = requests.at(-1)?.end ?? received
     const { chunkBytes } = this.limits
 
-    // Requests normally begin and end at multiples of the request size. One that is repeated after a loss may begin at
-    // any chunk, so its end is rounded to the next multiple.
+    // Requests end at multiples of the request size. With four chunks per request, they cover chunks 0-3, 4-7 and so
+    // on. If chunk 6 is lost, the repeated request begins there, and counts as complete after chunk 7.
     const requestNumber = Math.floor(offset / chunkBytes / chunksPerRequest)
     const end = (requestNumber + 1) * chunksPerRequest * chunkBytes
     requests.push({ end, at: this.core.ports.clock.now(), inFlight: requests.length + 1 })
@@ -171,7 +181,7 @@ export class SnapshotFetcher {
     while (requests.length < window && (requests.at(-1)?.end ?? 0) < total) this.requestNext(fetching)
   }
 
-  /** Repeats the last request if the fetch has made no progress. */
+  /** Called by the timer `fetch`. Requests the missing bytes again if no chunk has arrived for too long. */
   private repeat(): void {
     const { fetching } = this
     const { ports, timers } = this.core
@@ -181,7 +191,7 @@ export class SnapshotFetcher {
     // A repeated request can cause duplicate chunks, and new chunks then queue behind those. Repeating again would only
     // add more duplicates, forever. So the link counts as silent only if not even duplicates arrive.
     const silence = ports.clock.now() - Math.max(fetching.progressAt, fetching.duplicatedAt)
-    if (!fetching.complete && silence >= timeout) this.restartRequests(fetching)
+    if (!fetching.isComplete && silence >= timeout) this.restartRequests(fetching)
     timers.ensure('fetch', this.limits.retry)
   }
 
@@ -190,12 +200,13 @@ export class SnapshotFetcher {
     const { disk, clock, log } = this.core.ports
     const { offset, total, bytes } = chunk
     const fetching = this.fetchFor(from, chunk)
-    if (fetching?.ready !== true || fetching.complete || bytes.length === 0) return
+    if (fetching?.isWritable !== true || fetching.isComplete || bytes.length === 0) return
 
-    // The sender contradicts the file size that it gave earlier.
-    if (fetching.total >= 0 && fetching.total !== total) return this.giveUp(fetching)
-    if (offset < fetching.offset) fetching.duplicatedAt = clock.now()
-    if (offset !== fetching.offset) return
+    const contradictsEarlierSize = fetching.total !== unknownSize && fetching.total !== total
+    if (contradictsEarlierSize) return this.giveUp(fetching)
+
+    if (offset < fetching.received) fetching.duplicatedAt = clock.now()
+    if (offset !== fetching.received) return
 
     if (total > this.bytesMax) {
       log.warn('refused a snapshot that is larger than the size limit', {
@@ -214,15 +225,16 @@ export class SnapshotFetcher {
     }
 
     fetching.total = total
-    fetching.offset += bytes.length
+    fetching.received += bytes.length
     fetching.progressAt = clock.now()
 
-    if (fetching.offset >= total) this.verify(fetching)
-    else if (fetching.offset >= (fetching.requests[0]?.end ?? 0)) this.requestMore(fetching)
+    if (fetching.received >= total) this.verify(fetching)
+    else if (fetching.received >= (fetching.requests[0]?.end ?? 0)) this.requestMore(fetching)
   }
 
   private writeFailed(fetching: Fetching, error: DiskError): void {
     const { clock, log } = this.core.ports
+    // `lacks` names a resource that has run out, such as space. Any other error is fatal.
     if (error.lacks === undefined) {
       this.core.diskFailed(error)
       return
@@ -237,10 +249,10 @@ export class SnapshotFetcher {
   /** Checks every piece of the complete file before the engine relies on it. */
   private verify(fetching: Fetching): void {
     const { disk, checksum, log } = this.core.ports
-    fetching.complete = true
+    fetching.isComplete = true
 
     // In a Byzantine cluster, the offer includes a cryptographic digest of the state, which the file must match.
-    // Otherwise, there is no digest on either side of the comparison below.
+    // In any other cluster, both the computed and the offered digest are undefined, and so count as equal.
     const { digests } = this.core
     const digest = digests === undefined ? undefined : new StateDigest(digests)
     const addPiece = (piece: Uint8Array): void => digest?.add(piece)
@@ -271,7 +283,7 @@ export class SnapshotFetcher {
   /** The sender does not have the file any more. It will offer a newer one. */
   handleGone(from: NodeId, gone: Extract<PeerMessage<never>, { type: 'gone' }>): void {
     const fetching = this.fetchFor(from, gone)
-    if (fetching?.complete === false) this.giveUp(fetching)
+    if (fetching?.isComplete === false) this.giveUp(fetching)
   }
 
   /** Returns the fetch to which a response belongs. Only the peer that was asked can affect it. */

@@ -12,12 +12,16 @@ export const chunksPerRequest = 4
 /** The most requests that one peer may have in flight. The chunks for that many still fit in the transport's queue. */
 export const requestsMax = 64
 
-/** A read of a snapshot file for one peer. */
+/**
+ * The disk read that is in progress for one peer. It covers the chunks for one request. Requests that arrive meanwhile
+ * are not stored: they only move `end` ahead, and further reads follow until they reach it.
+ */
 interface Reading {
+  /** The name of the snapshot file. */
   readonly name: string
-  /** Where the part that is being read begins. */
+  /** The file offset at which this read begins. */
   readonly offset: number
-  /** Where the bytes that the peer has requested so far end. Further requests move it ahead. */
+  /** The file offset up to which the peer has requested bytes. */
   end: number
 }
 
@@ -29,7 +33,7 @@ export class SnapshotServer {
   private readonly core: SnapshotHost
   private readonly store: SnapshotStore
   private readonly taker: SnapshotTaker
-  /** For each peer, the name of the file that it was last sent to the end. */
+  /** For each peer, the name of the last file that it was sent completely. */
   private readonly lastFileSent = new Map<NodeId, string>()
   /** The read in progress for each peer. A peer gets only one at a time, because each read needs a buffer. */
   private readonly readingFor = new Map<NodeId, Reading>()
@@ -47,15 +51,15 @@ export class SnapshotServer {
     const name = snapshotName(snapshot)
     const now = this.core.ports.clock.now()
 
-    // The snapshot may exist only as a chain of incremental files, which peers cannot fetch. If it is the newest one, a
-    // whole file is written, and the peer will be offered that.
+    // A peer can fetch only a snapshot that is one whole file, and this one may be a chain of incremental files. In
+    // that case, ask for a whole file to be written. The peer gives up this fetch, and gets a new offer later.
     if (!this.store.files.isWhole(snapshot)) {
       this.taker.requestWhole(snapshot, now)
       this.sendGone(to, snapshot)
       return
     }
 
-    // Keep the file from being deleted while the peer fetches it.
+    // `served` lists the files that peers are fetching, so that those are not deleted meanwhile.
     this.store.served.asked(name, index, now)
 
     // A peer that starts over after the last byte has found its copy damaged. The damage may be on this member's disk.
@@ -71,10 +75,11 @@ export class SnapshotServer {
       return
     }
 
-    // A read for this peer is in progress. If the request asks for the next bytes, and the peer is within its limit,
-    // that read goes on to serve it. Any other request is ignored, and the peer will repeat it.
+    // A read for this peer is in progress. If the request asks for the next bytes, it is served after that read, unless
+    // too many requests are waiting already. Any other request is ignored, and the peer will repeat it.
     const isNext = reading.name === snapshotName(snapshot) && reading.end === offset
-    if (isNext && offset - reading.offset < requestsMax * requestBytes) reading.end += requestBytes
+    const outstandingBytes = offset - reading.offset
+    if (isNext && outstandingBytes < requestsMax * requestBytes) reading.end += requestBytes
   }
 
   /**
@@ -95,6 +100,7 @@ export class SnapshotServer {
         return
       }
 
+      // Tell the list of served files how large this one is.
       this.store.served.measured(name, total)
       disk.read(name, offset, chunkBytes * chunksPerRequest, (bytes) => {
         this.readingFor.delete(to)

@@ -43,8 +43,8 @@ export class GracefulStop {
   }
 
   /**
-   * Makes the stop also save the whole state, so that the next start replays no command. The member gets `grace` to
-   * finish its requests first. The caller must call `finish` on the result when the stop is complete.
+   * Makes the stop also save the whole state, so that the next start replays no command. Before the save, the member
+   * gets the time `grace` to finish its requests. When the stop is complete, the caller must call `FinalSave.finish`.
    */
   saveAtEnd(grace: Milliseconds): FinalSave {
     this.finalSave ??= new FinalSave(this.core, this.parts, grace)
@@ -67,8 +67,8 @@ export class GracefulStop {
     if (state.lifecycle.type === 'reverted') return
 
     if (state.runsEngine) {
-      // With a final save, being drained is only the first of several stages.
-      const isReady = this.finalSave?.advance(this.isDrained) ?? this.isDrained
+      // Without a final save, a drained member is ready. With one, it is ready once that save has been written too.
+      const isReady = this.finalSave === undefined ? this.isDrained : this.finalSave.advance(this.isDrained)
       if (!isReady) return
     }
 

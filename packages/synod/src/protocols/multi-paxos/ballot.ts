@@ -21,13 +21,14 @@ export const skippedRounds: number = 10 * roundStepMax
 
 /**
  * The lowest ballot of a round, which belongs to no member. A member promises only once per round, so one that has
- * promised this refuses every candidate in the round. It still accepts values from the round's leader.
+ * promised this refuses every candidate in the round. It still accepts values from whoever wins the round, because the
+ * winner's ballot is higher than this one.
  */
 export function startOfRound(round: Term): Ballot {
   return { round, id: '' }
 }
 
-/** Compares by round, then by server ID. Negative if `a` is lower. */
+/** Compares by round, then by member ID. Negative if `a` is lower. */
 export function compare(a: Ballot, b: Ballot): number {
   if (a.round !== b.round) return a.round - b.round
   if (a.id === b.id) return 0

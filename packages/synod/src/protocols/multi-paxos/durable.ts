@@ -10,13 +10,15 @@ import { initialState, type MultiPaxosState } from './state.ts'
 // `restore`, and calls `loseRecords` for each unreadable part of the journal. `connectLogToSnapshot` comes last.
 //
 // - Every record carries the promised ballot and the last decided slot. A `hard` record carries nothing else.
-// - `state.claimed` is the last decided slot according to the records. `state.decided` is the same in memory.
+// - `state.claimed` is the last decided slot according to the records. `state.decided` is how far the running member
+//   has decided. It may be ahead of `claimed`, and is still 0 while the journal is being read.
 // - The journal consists of segments, and old segments are deleted. So each segment begins with a `checkpoint` record,
 //   which has all persistent state except the log.
 // - A member that has lost records is _under repair_ until it has recovered them from its peers. `state.repair` is set
-//   meanwhile, and its field `through` is the last slot in which the member may have accepted a value.
+//   meanwhile. Its field `through` is the last slot in which the member may have accepted a value, and `members` lists
+//   the peers to ask. `repairing` records save the progress, and a `repaired` record ends the repair.
 
-/** A repair that has learned nothing yet. */
+/** A repair in which no peer has been asked yet. */
 const blankRepair: Repair = { through: 0, known: false, round: undefined, awaiting: [], told: [], members: [] }
 
 /** Applies a record to the state. Records older than the state occur only when replaying the journal. */
@@ -43,8 +45,9 @@ export function fold(state: MultiPaxosState, record: Durable): void {
       cutToSnapshot(state)
   }
 
-  // The record's decided slot counts only if the log is sure to have all values up to it. Under repair, values may be
-  // missing. And the records with the values that a checkpoint calls decided may still follow that checkpoint.
+  // Believe the record's decided slot only if the log is sure to have all values up to it. There are two cases in which
+  // it may not. Under repair, values may be lost. And a checkpoint is written ahead of any records that are waiting for
+  // the disk, so some of the values that it calls decided may come after it in the journal.
   if (state.repair === undefined && record.type !== 'checkpoint')
     state.claimed = Math.max(state.claimed, record.decided)
 }
@@ -62,36 +65,29 @@ function foldSnapshot(state: MultiPaxosState, { snapshot, through }: SnapshotRec
     state.memberships = [{ index: snapshot.index, membership: snapshot.membership }, ...later]
   }
 
-  // Drop the memberships that no remaining slot needs. A membership takes effect only some slots after it was chosen
-  // (the option `alpha`), and its predecessor applies until then. So two from the compacted slots must stay, and the
-  // oldest can go only if the third is compacted too.
+  // Drop the memberships that no remaining slot needs. The last two from the compacted slots must stay, because a
+  // membership takes effect only some slots after it was chosen. For example, take memberships from slots 10, 20 and
+  // 30, and a log that is compacted through 30. Slot 31 may still use the one from slot 20, so only the first can go.
   while ((state.memberships[2]?.index ?? Infinity) <= through) state.memberships.shift()
 
   if (state.repair === undefined) state.claimed = Math.max(state.claimed, snapshot.index)
 }
 
-/** Whether no checkpoint has been applied yet. Every checkpoint brings at least one membership. */
-function isFresh(state: MultiPaxosState): boolean {
-  return state.memberships.length === 0
-}
+/** Applies the record that begins a segment. */
+function foldCheckpoint(state: MultiPaxosState, checkpoint: CheckpointRecord): void {
+  // `last` was the last slot of the log when the checkpoint was written.
+  const { last, snapshot, memberships, repair } = checkpoint
 
-/** Applies the record that begins a segment. `last` was the last slot of the log when the record was written. */
-function foldCheckpoint(state: MultiPaxosState, { last, snapshot, memberships, repair }: CheckpointRecord): void {
-  // A log never ends before its compacted slots. If this one seems to, then the member had lost its snapshot and
-  // started a new log. The log that the earlier records have built is obsolete.
+  // A log never ends before its compacted slots. If it seems to, the checkpoint describes another log than the earlier
+  // records do: the member had lost its snapshot in between, and had started over.
   if (repair !== undefined && last < state.compacted) {
-    giveUpLog(state)
-    state.repair = {
-      ...blankRepair,
-      through: Math.max(state.repair?.through ?? 0, repair.through),
-      members: repair.members,
-    }
-    state.snapshot = snapshot
-    state.compacted = last
+    startOverAt(state, checkpoint, repair)
   }
 
-  // This is the oldest segment that is left. The slots up to `last` were in deleted segments, so they are compacted.
-  if (isFresh(state)) {
+  // Every checkpoint brings a membership. If the state has none yet, this is the oldest segment that is left. The slots
+  // up to `last` were in segments that have been deleted, so they are compacted.
+  const isOldestSegment = state.memberships.length === 0
+  if (isOldestSegment) {
     state.compacted = last
     state.log = []
     state.snapshot = snapshot
@@ -104,13 +100,26 @@ function foldCheckpoint(state: MultiPaxosState, { last, snapshot, memberships, r
   if (newest !== undefined && newest.index >= newestKnown) state.memberships = [...memberships]
 }
 
+/** Discards the log that earlier records have built, and continues with the checkpoint's log and its repair. */
+function startOverAt(state: MultiPaxosState, { last, snapshot }: CheckpointRecord, repair: Repair): void {
+  giveUpLog(state)
+  state.repair = {
+    ...blankRepair,
+    through: Math.max(state.repair?.through ?? 0, repair.through),
+    members: repair.members,
+  }
+  state.snapshot = snapshot
+  state.compacted = last
+}
+
 /** Applies a record that was read from the journal at startup. */
 export function restore(state: MultiPaxosState, record: Durable): void {
-  const { repair } = state
-  if (repair === undefined) return fold(state, record)
+  const repairBefore = state.repair
+  if (repairBefore === undefined) return fold(state, record)
 
   // The member is under repair. A `repaired` record says that an earlier run had completed a repair, but records may
-  // have been lost again since. So it ends the repair only if the log still matches its digest and has no holes.
+  // have been lost again since. To detect that, the record has a hash (`digest`) of the log as it was then. The repair
+  // ends only if the log still has that hash, and has no holes.
   if (record.type === 'repaired' && record.digest === digestOf(state) && hasSlotsThrough(state, record.decided))
     return fold(state, record)
 
@@ -118,13 +127,13 @@ export function restore(state: MultiPaxosState, record: Durable): void {
   // record that failed the test above is applied as a `hard` one, for the sake of its promise.
   fold(state, record.type === 'repaired' ? { ...record, type: 'hard' } : record)
 
-  // The peers must be asked anew, so the repair starts out blank. It keeps only the known members, and the highest slot
-  // that anything so far has mentioned. `fold` may have replaced `state.repair` with the one in the record.
-  const { through, members } = state.repair ?? repair
+  // `fold` may have replaced the repair with one that an earlier run had saved in the record. This run must ask the
+  // peers anew, so it keeps only two things: whom to ask, and the highest slot that anything so far has mentioned.
+  const repairAfter = state.repair ?? repairBefore
   state.repair = {
     ...blankRepair,
-    through: Math.max(repair.through, through, record.decided, lastIndex(state)),
-    members,
+    through: Math.max(repairBefore.through, repairAfter.through, record.decided, lastIndex(state)),
+    members: repairAfter.members,
   }
 }
 

@@ -94,8 +94,11 @@ export function isSameValue(a: Value, b: Value): boolean {
  * Whether a decided value is _void_, which means that it is applied as a no-op.
  *
  * A value's `term` is the round of the leader that first proposed it, and `decidedTerm` is the highest term among the
- * values decided before it. Once a member sees a value of a later term decided, it gives up its commands from earlier
- * terms, and may submit them again. If the old copy were applied too, the command would run twice.
+ * values decided before it.
+ *
+ * Suppose that a member submits a command in term 3, and then sees a value of term 4 decided. It concludes that the
+ * command is lost, and submits it again. But the copy from term 3 may still be chosen in a later slot. If that copy
+ * were applied too, the command would run twice.
  *
  * Term 0 marks a no-op that only fills a slot.
  */

@@ -5,7 +5,8 @@ import type { Accepted, Placed, Promise } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 
 // Building, sending and collecting promises (phase 1b). A promise reports the values that its sender has accepted in
-// slots that it has not decided. It comes in parts if those values do not fit into one message.
+// slots that it has not decided. It comes in parts if those values do not fit into one message. Each part covers the
+// slots from its `from` to its `through`, and the candidate asks for the next part with another `prepare`.
 
 /** The promise with the undecided values from slot `first` on, as many as fit into one message. */
 export function promiseOf(paxos: MultiPaxosContext, first: Index): Promise {
@@ -32,29 +33,32 @@ export function isLarge({ accepted }: Promise): boolean {
 /**
  * Sends the promise from slot `first` on.
  *
- * A large promise may take longer than an election timeout to arrive, and both members would give up meanwhile. So it
- * is followed by an empty part, which is small and therefore overtakes it on the link. The candidate responds to the
- * empty part with another `prepare`, which leads here again. This exchange restarts both timers until the values
- * arrive.
+ * A large part may take longer than an election timeout to arrive, and both members would give up meanwhile. To keep
+ * them waiting, they exchange small messages until the large part is there:
+ *
+ * 1. This member sends an empty part after the large one. Being small, the empty part overtakes it on the link.
+ * 2. The candidate restarts its timer, and repeats its `prepare`.
+ * 3. This member restarts its timer too, and gets here again. It sends another empty part.
  */
 export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index): void {
   const { state, env } = paxos
   const message = promiseOf(paxos, first)
   if (!isLarge(message)) return env.send(to, message)
 
-  // While the link is busy, it is probably still carrying the large part, so do not send that again.
+  // If the link is still busy, it is probably carrying the large part from an earlier call, so do not send that again.
   if (!isInTransit(env, to)) {
     env.send(to, message)
 
-    // If this very part was sent before, then it has arrived and the candidate has dropped it, for example because its
-    // disk is full. Send no empty part in that case, so that the candidate times out and another can be elected.
+    // The link is idle. So if this very part was sent before, it has arrived, and the candidate has dropped it, perhaps
+    // because its disk is full. Send no empty part then, so that the candidate times out and another can be elected.
     const { round } = state.promised
     if (state.largePromise?.round === round && state.largePromise.first === first) return
     state.largePromise = { round, first }
   }
 
-  // The empty part ends just before it begins. The flag makes this member ignore other candidates for now.
+  // The empty part covers no slot: its range is from `first` through `first - 1`.
   env.send(to, { ...message, through: first - 1, accepted: [] })
+  // Ignore other candidates for now, because a new ballot would make this transfer start over.
   state.isSendingPromise = true
 }
 
@@ -87,6 +91,7 @@ export function prepareRest(paxos: MultiPaxosContext): void {
     env.send(id, { type: 'prepare', ballot: state.promised, from, transfer: false })
   }
 
-  // The leader may have won before its own promise was complete. That promise is a message to itself.
+  // The leader is an acceptor too, and may have won before its own promise was complete. It needs no `prepare` for
+  // that, and sends the promise straight to itself.
   if (state.promises[env.self]?.complete !== true) env.send(env.self, promiseOf(paxos, state.decided + 1))
 }

@@ -30,11 +30,10 @@ export function change(
   changes: readonly MembershipChange[],
 ): { index: Index } | ChangeRefused {
   const { state, options } = paxos
-  const { decided, termStart } = state
+  const { termStart } = state
   if (state.role !== 'leader') return refused('not-leader', 'only a leader changes the membership')
   if (state.transfer !== undefined) return refused('not-leader', `leadership is being handed to ${state.transfer}`)
-  // `termStart` is the slot of this leader's first own value, or 0 until that is proposed.
-  if (termStart === 0 || decided < termStart) {
+  if (!hasDecidedFirstSlot(paxos)) {
     return refused(
       'too-early',
       `the leader of term ${state.promised.round} has not decided its first slot (${termStart}) yet`,
@@ -51,24 +50,33 @@ export function change(
   if (next.voters.length === 0) return refused('no-voters', 'it would leave no voter')
   const refusal = refuseIfQuorumLost(paxos, membership, next)
   if (refusal !== undefined) return refusal
-  // Only the value's size matters to `canPropose`, so its term is left at 0.
-  if (!canPropose(paxos, { term: 0, membership: next }))
+  if (!hasRoomToPropose(paxos, next))
     return refused('pending', `all ${options.alpha} proposal slots are in use: try again shortly`)
 
   return { index: proposeMembership(paxos, next) }
 }
 
+/** Whether the leader has decided its first own value. `termStart` is that value's slot, or 0 until it is proposed. */
+function hasDecidedFirstSlot({ state }: MultiPaxosContext): boolean {
+  return state.termStart !== 0 && state.decided >= state.termStart
+}
+
+function hasRoomToPropose(paxos: MultiPaxosContext, membership: Membership): boolean {
+  // Only the value's size matters to `canPropose`, so its term is left at 0.
+  return canPropose(paxos, { term: 0, membership })
+}
+
 /** Whether the last change has taken effect, and its old voters are no longer needed. */
 function isLastChangeDone({ state, options }: MultiPaxosContext): boolean {
-  const { decided, stable, changedAt, activeMembership } = state
+  const { decided, stable: decidedByNewVoters, changedAt: lastProposedChange, activeMembership } = state
   return (
-    // The active membership no longer combines old and new voters.
+    // While a change is on its way into effect, the active membership lists both the old and the new voters. It is then
+    // called joint.
     activeMembership.settled &&
     !isJoint(activeMembership.membership) &&
-    // The last membership that this leader proposed is decided.
-    changedAt <= decided &&
-    // A quorum of the new voters has decided the no-ops that follow it.
-    stable >= noOpsThrough(state, options.alpha)
+    lastProposedChange <= decided &&
+    // A quorum of the new voters must have decided all the no-ops that follow the change.
+    decidedByNewVoters >= noOpsThrough(state, options.alpha)
   )
 }
 
@@ -112,8 +120,7 @@ function refuseIfQuorumLost(paxos: MultiPaxosContext, before: Membership, next: 
  */
 export function proceedWithMembership(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
-  if (state.role !== 'leader' || state.termStart === 0 || state.decided < state.termStart || !isLastChangeDone(paxos))
-    return
+  if (state.role !== 'leader' || !hasDecidedFirstSlot(paxos) || !isLastChangeDone(paxos)) return
 
   const { membership } = state.activeMembership
   if (!membership.voters.includes(env.self)) return stepDown(paxos)
@@ -125,7 +132,7 @@ export function proceedWithMembership(paxos: MultiPaxosContext): void {
 
   const next = applyMembershipSteps(membership, [{ id, become: 'voter' }])
   const keepsQuorum = refuseIfQuorumLost(paxos, membership, next) === undefined
-  if (keepsQuorum && canPropose(paxos, { term: 0, membership: next })) proposeMembership(paxos, next)
+  if (keepsQuorum && hasRoomToPropose(paxos, next)) proposeMembership(paxos, next)
 }
 
 /**
@@ -134,6 +141,7 @@ export function proceedWithMembership(paxos: MultiPaxosContext): void {
  */
 function stepDown(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
+  // An `accept` without values is a heartbeat, which tells the followers how far the log is decided.
   for (const follower of followers(paxos)) sendAccept(paxos, follower, [])
   const nextLeader = mostCaughtUp(paxos)
   if (nextLeader !== undefined) env.sendAhead(nextLeader, { type: 'handOver', ballot: state.promised })

@@ -12,8 +12,8 @@ export function salvage(state: MultiPaxosState): SalvagedLog {
   const base = positionOf(state.snapshot)
   const slots = state.log.slice(base.index - state.compacted)
 
-  // A slot yields undefined if it holds a no-op, or a _void_ command. A command is void if it follows a value of a
-  // later term, and is then never applied.
+  // The list has a place for each slot. That place holds undefined if there is nothing to apply: the slot has a no-op,
+  // or a _void_ command. A command is void if it follows a value of a later term.
   const commands: (Command | undefined)[] = []
   let highestTerm = base.term
   for (const accepted of slots) {
@@ -22,8 +22,7 @@ export function salvage(state: MultiPaxosState): SalvagedLog {
     highestTerm = Math.max(highestTerm, accepted.value.term)
   }
 
-  // `omitted` counts the values after the first empty slot. `claimed` is the last decided slot according to the
-  // journal.
-  const omitted = slots.slice(commands.length).filter((accepted) => accepted !== undefined).length
-  return { commands, decided: state.claimed, omitted }
+  const valuesAfterGap = slots.slice(commands.length).filter((accepted) => accepted !== undefined)
+  const decidedInJournal = state.claimed
+  return { commands, decided: decidedInJournal, omitted: valuesAfterGap.length }
 }

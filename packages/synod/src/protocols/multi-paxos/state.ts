@@ -2,6 +2,16 @@ import type { Index, NodeId, ReadId, RecoveryStage, SnapshotId, Term } from '../
 import { noBallot } from './ballot.ts'
 import type { Accepted, Ballot, PlacedMembership, Repair, TellPromise } from './messages.ts'
 
+// The state of a Multi-Paxos member. Terms:
+//
+// - A _slot_ is a position in the log. Its value is _chosen_ once a quorum has accepted it. A member has _decided_ a
+//   slot once it knows the chosen values of that slot and of all earlier ones.
+// - A _ballot_ is one member's attempt to lead. Its _ballot round_ counts the elections, like a term in Raft, and has
+//   the type `Term`. A value's _term_ is the ballot round in which it was first proposed.
+// - A _heartbeat round_ is something else: a counter that the leader puts in its requests, and that the responses echo.
+//   It shows the leader whether a response is to a request that was sent after some event.
+// - The _host_ is the program that runs this protocol, and applies the decided values.
+
 /**
  * What a member does as a proposer. A _canvasser_ asks the others whether they would elect it, a _candidate_ runs phase
  * 1 of Paxos, and a _leader_ runs phase 2. In every role, the member is also an acceptor and a learner.
@@ -16,20 +26,17 @@ export interface PromiseProgress {
   readonly complete: boolean
 }
 
-/**
- * The leader's view of one member, which may be itself. A "round" here is a heartbeat round (`MultiPaxosState.round`),
- * not the round of a ballot.
- */
+/** The leader's view of one member, which may be itself. */
 export interface Progress {
-  /** Whether the member has responded since the last quorum check. */
+  /** Whether the member has responded since the leader's last periodic check that a quorum still follows it. */
   recentActive: boolean
-  /** Whether the member responded between the last two quorum checks. */
+  /** Whether the member responded between the last two of those checks. */
   wasActive: boolean
-  /** The latest round that the member has responded to. */
+  /** The latest heartbeat round that the member has responded to. */
   round: number
   /**
-   * The latest round for which the member has sent a sign of life, which it does while its response waits for a slow
-   * disk. Unlike `round`, this says nothing about what the member has stored.
+   * The latest heartbeat round for which the member has sent a sign of life. A member sends one while its real response
+   * waits for a slow disk. Unlike `round`, this says nothing about what the member has stored.
    */
   liveRound?: number
   /** The member has decided up to here. */
@@ -42,11 +49,11 @@ export interface Progress {
    */
   accepted: Index
   /**
-   * The leader's `nextSlot` when it last resent lost values. It resends no more until the member has accepted that
-   * slot.
+   * Limits resending. When the leader resends lost values, it sets this to the slot of its next proposal. It resends no
+   * more until the member has accepted that slot.
    */
   resentBefore?: Index
-  /** The latest round whose heartbeat may have overtaken values that were still queued for the member. */
+  /** The latest heartbeat round whose heartbeat may have overtaken values that were still queued for the member. */
   overtakingRound?: number
   /** Set for a removed member until it learns of its removal, or for a limited number of election timeouts. */
   removedPeer: RemovedPeer | undefined
@@ -54,7 +61,7 @@ export interface Progress {
 
 /** A removed member, to which the leader keeps sending until the member knows of its removal. */
 interface RemovedPeer {
-  /** The leader's round at the removal. A response to a later one shows that the member was told. */
+  /** The heartbeat round at the removal. A response to a later one shows that the member was told. */
   readonly round: number
   /** The number of election timeouts after which the leader gives up. */
   timeoutsLeft: number
@@ -117,41 +124,52 @@ export interface MultiPaxosState {
   ineligible?: boolean
   /** Set if the operator allows a special election after most members have lost records. See recovery.ts. */
   recovery?: RecoveryStage | undefined
-  /** The highest round in any message so far. */
+  /** The highest ballot round in any message so far. */
   highestRoundSeen: Term
   /** All slots up to this one are chosen, and their values have been passed to the host. */
   decided: Index
   /** The highest term among the decided values. A command from an older term that is decided later becomes a no-op. */
   decidedTerm: Term
-  /** A quorum of the newest membership has decided up to here. */
+  /**
+   * A quorum of the newest membership's voters has decided up to this slot. After a membership change, this shows when
+   * the old voters are no longer needed.
+   */
   stable: Index
   /**
    * The membership that this member uses. A chosen change takes effect some slots later. Until then, this combines the
    * old and new voters, and `settled` is false.
    */
   activeMembership: PlacedMembership & { readonly settled: boolean }
-  /** How far the leader had decided at its previous heartbeat. A value up to there that is still missing was lost. */
+  /**
+   * The last decided slot that the leader's previous heartbeat announced. If this member has not decided that far by
+   * the next heartbeat, it has missed a value, and requests the missing slots.
+   */
   missed: Index
-  /** Whether the missing slots have been requested. */
+  /** Whether such a request for missing slots is in progress. */
   learning: boolean
-  /** How often the timeout of that request has been doubled since this member was last up to date. */
+  /** How often the timeout for such requests has been doubled since this member was last up to date. */
   learnBackoff?: number | undefined
-  /** Set while a candidate is waiting for a large promise from this member. */
+  /** Set while this member is sending a large promise to a candidate. It supports no other candidate meanwhile. */
   isSendingPromise?: true | undefined
-  /** The round and first slot of the last large promise that this member has sent, to recognize a repeated request. */
+  /** The ballot round and first slot of the last large promise that was sent, to recognize a repeated request. */
   largePromise?: { readonly round: Term; readonly first: Index }
-  /** The last round in which this member has sent a promise to a candidate since it started. */
+  /**
+   * The last ballot round in which this process has promised. Unlike `promised`, a repair never copies it from a peer.
+   */
   promisedRound?: Term
   /** After a start with lost records: each peer's report of what it has promised and accepted. */
   reports?: Record<NodeId, TellPromise>
-  /** After a start with lost records: for how many election timeouts a quorum has reported, but not all peers. */
+  /**
+   * After a start with lost records: the number of timeouts that have passed since a quorum reported, while some peer
+   * stays silent. After a few, the member stops waiting for that peer.
+   */
   silentTimeouts?: number
 
   // Volatile, on canvassers and candidates.
 
   /** The responses to the current canvass: true for support, false for a refusal. */
   votes: Record<NodeId, boolean>
-  /** A member that promised has decided up to this slot. The candidate must learn those slots before it proposes. */
+  /** The highest slot that any promise has reported as decided. The candidate must learn that far before it leads. */
   mustLearnThrough: Index
 
   // Volatile, on candidates and leaders, reset in each ballot.
@@ -175,11 +193,20 @@ export interface MultiPaxosState {
   termStart: Index
   /** The newest slot for which a membership is proposed. */
   changedAt: Index
-  /** Counts heartbeats and batches of reads, and responses echo it. It is unrelated to the round of a ballot. */
+  /** The current heartbeat round. Each heartbeat begins a new one, and so does each batch of reads. */
   round: number
-  /** The values of `round` at the last two heartbeats, and the last decided slot at the latest one. */
-  heartbeatRounds: { previous: number; latest: number; decided: Index }
-  /** Earlier values of `heartbeatRounds.decided`, newest first. Kept only if some member has a long round trip. */
+  heartbeatRounds: {
+    /** The value of `round` at the heartbeat before the latest one. */
+    previous: number
+    /** The value of `round` at the latest heartbeat. */
+    latest: number
+    /** The last decided slot at the latest heartbeat. */
+    decided: Index
+  }
+  /**
+   * The last decided slot at each of the heartbeats before that, newest first. A distant member's responses are several
+   * heartbeats old, so its progress is compared with these. They are kept only if some member is distant.
+   */
   earlierCommits?: readonly Index[]
   /** The total size of the values in `open`. */
   uncommittedBytes: number

@@ -41,7 +41,8 @@ import type {
 import type { Phase, PhaseMessage } from './statements.ts'
 
 // Encodes the parts of which PBFT's messages and journal records consist. `codec.ts` adds the tag of each message or
-// record.
+// record. Besides the messages of the PBFT paper, there are two: a `Vouch` carries signatures that attest to a
+// snapshot, and a `Head` is the first record of a journal segment (one file), with the replica's persistent state.
 //
 // Every `writeX` has a `readX` that reads the same fields in the same order, so the order of properties in the object
 // literals below is part of the format. `u53` is a safe integer.
@@ -62,6 +63,8 @@ export const entryBytesMin: number = proposalBytes + lengthBytes + flagBytes
 const preparedBytesMin = proposalBytes + 2 * lengthBytes
 const lastExecutedBytesMin = lengthBytes + numberBytes
 const headSlotBytesMin = numberBytes + 2 * flagBytes + lengthBytes
+/** A stored request has a digest, and more. A bound that is too low is safe. */
+const storedRequestBytesMin = digestBytes
 const stableBytesMin = numberBytes + digestBytes + lengthBytes
 const viewChangeBytesMin = numberBytes + stableBytesMin + 3 * lengthBytes
 
@@ -378,7 +381,10 @@ function readHeadSlot(input: Reader): HeadSlot {
     sequence: input.u53(),
     accepted: readOptional(input, readPrePrepare),
     prepared: readOptional(input, readPrepared),
-    requests: readList(input, digestBytes, () => ({ digest: readDigest(input), request: readInlineRequest(input) })),
+    requests: readList(input, storedRequestBytesMin, () => ({
+      digest: readDigest(input),
+      request: readInlineRequest(input),
+    })),
   }
 }
 
@@ -395,7 +401,8 @@ function readSignatures(input: Reader): Signed[] {
 }
 
 /**
- * A replica forwards decided requests without verifying their own signatures, so a faulty one could make those huge.
+ * A decided request is proven by the commits of a quorum, so replicas pass it on without verifying the request's own
+ * signature. Without this limit, a faulty replica could attach a huge one.
  */
 const signatureBytesMax = 256
 

@@ -6,8 +6,10 @@ import type { PbftState } from './state.ts'
 
 // Detects a primary that is slow on purpose. In the PBFT paper, backups suspect the primary only after a full timeout,
 // so a primary that responds just before each timeout could slow every request forever. Here, backups also measure how
-// long requests wait, and compare that with the waits under other primaries. If the whole cluster has become slow, the
-// next primaries measure as slow too, so the comparison causes at most one needless view change for each replica.
+// long requests wait, and compare that with the waits under other primaries.
+//
+// If the whole cluster becomes slow, an honest primary is replaced needlessly. But its successors then measure as slow
+// too, which raises the standard of comparison. So this happens at most once for each replica.
 //
 // Time is counted in status intervals, the period of the replica's main timer.
 
@@ -47,6 +49,7 @@ function countWaitingForPrimary(pbft: PbftContext): number {
   const { state, env } = pbft
   let count = 0
 
+  // `ageAtPrimary` is the number of intervals for which the primary is known to have had the request.
   for (const [id, { ageAtPrimary, request }] of Object.entries(state.waiting)) {
     // Our own request may be delayed by our own uplink.
     if (id === env.self) continue

@@ -10,12 +10,17 @@ import { digestOf, requestStatement } from './statements.ts'
 // The client's side of PBFT (§4.1 of the paper), and the requests that a replica holds until they are executed.
 //
 // Each member acts as a client: it signs its own commands, and sends them to all replicas. The member is the request's
-// "origin", and numbers its requests in `command.sequence`. A signed request may be ordered at any later time, so the
-// member resends it unchanged until it or a newer one is executed.
+// "origin". A signed request may be ordered at any later time, so the member resends it unchanged until it or a newer
+// one is executed.
+//
+// A request has two unrelated numbers. Its "request number" counts the requests of its origin, and is stored in
+// `command.sequence`. Its "sequence number" (the type `Sequence`) is the slot in the log that the primary gives it.
 //
 // A member normally has one request in flight, which every replica keeps in `state.waiting`. A distant member may
-// "pipeline" more requests behind it. Each of those names the request that it comes `after`, and is kept in
+// "pipeline" more requests behind it. Each of those names the request number that it comes `after`, and is kept in
 // `state.queues`.
+//
+// A request's `content` is either `operations`, from clients, or `contact`, which is the member's own metadata.
 
 /** Maximum number of times that a command is deferred to collect more operations. */
 const deferralsMax = 5
@@ -50,8 +55,8 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   // The number of our newest request in flight, or undefined if there is none.
   const after = lastInFlight?.request.command.sequence
 
-  // A request holds either client operations, or the member's own metadata (`contact`). Metadata is never pipelined,
-  // because the member is not told when it is executed. Pause, so that the requests in flight can finish first.
+  // Metadata is never pipelined, because the member is not told when it is executed. It can leave only when nothing is
+  // in flight. A busy pipeline might never get to that point, so it pauses.
   if (content === 'contact') pausePipeline(pbft, contactPauseIntervals)
   if (after !== undefined && !mayFollow(pbft, command, content, after)) return false
 
@@ -67,15 +72,21 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   const signature = env.sign(requestStatement(options.instance, digest))
   const signed: Request = { type: 'request', command, content, signature }
 
-  if (after === undefined)
+  if (after === undefined) {
+    // The three ages count how long the request has waited. They decide when to resend it, and when to blame the
+    // primary.
     state.waiting[env.self] = { request: signed, digest, age: 0, ageOfOrigin: 0, ageAtPrimary: 0 }
-  else enqueue(state, { request: signed, digest, after, age: 0 })
+  } else {
+    enqueue(state, { request: signed, digest, after, age: 0 })
+  }
+  // Remember the first request number since the start, to tell this run's requests from those before a restart.
   state.firstSigned = Math.min(state.firstSigned, command.sequence)
 
   // The reads in progress began before this request, so they can be served once it is decided.
   for (const pending of state.reads) pending.request ??= command.sequence
 
-  // The primary of a running view sends its own request later, together with the pre-prepare (§4.2).
+  // The primary sends its own request later, together with the pre-prepare (§4.2). But while it is `changing` to a new
+  // view, it sends no pre-prepares, and so sends the request now, like any other member.
   if (state.changing !== undefined || !isPrimary(pbft)) {
     sendAheadToOthers(pbft, after === undefined ? signed : { ...signed, after })
   }
@@ -102,7 +113,8 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
   const { command } = message
   const { origin } = command
 
-  // A removed member's request has no effect. But if it was ordered before the removal, later requests wait for it.
+  // A removed member's request has no effect when it is executed. But if it was ordered before the removal, it fills a
+  // slot, and the later slots cannot be executed without it. So it is still accepted for that slot.
   const isFromFormerMember = isRemoved(state, origin)
   if (!isFromFormerMember && !isMember(state, origin)) return []
   if (command.bytes.length > requestBytesMax) return []
@@ -112,10 +124,10 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
   if (!isNew && state.missing.length === 0) return []
 
   const digest = digestOf(env, command, message.content)
-  const awaitingSequences = state.missing.filter(
-    (missing) => isNeededFor(state, missing, digest) && hasRoomFor(state, missing, message),
+  const blockedSequences = state.missing.filter(
+    (sequence) => isNeededFor(state, sequence, digest) && hasRoomFor(state, sequence, message),
   )
-  if (!isNew && awaitingSequences.length === 0) return []
+  if (!isNew && blockedSequences.length === 0) return []
 
   // A former member's key may be gone. Its request has no effect, so it needs no check.
   const isAuthentic =
@@ -123,11 +135,11 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
   if (!isAuthentic) return []
 
   if (isNew) keepUntilExecuted(pbft, message, digest, after)
-  for (const missing of awaitingSequences) {
-    const slot = state.slots[missing]
+  for (const sequence of blockedSequences) {
+    const slot = state.slots[sequence]
     if (slot !== undefined) slot.arrived = { digest, request: message }
   }
-  return awaitingSequences
+  return blockedSequences
 }
 
 /**
@@ -145,9 +157,9 @@ function hasPlaceFor({ state, env }: PbftContext, message: Request, after: numbe
 
 /** Whether the request is not executed yet, and is newer than its member's waiting request. */
 function isNewRequest(state: PbftState, message: Request): boolean {
-  const { origin, sequence } = message.command
+  const { origin, sequence: requestNumber } = message.command
   const waitingNumber = state.waiting[origin]?.request.command.sequence ?? -1
-  return !isExecuted(state, message) && sequence > waitingNumber
+  return !isExecuted(state, message) && requestNumber > waitingNumber
 }
 
 /** Adds a new request to its member's queue, or makes it the member's waiting request. */
@@ -159,8 +171,8 @@ function keepUntilExecuted(pbft: PbftContext, message: Request, digest: Digest, 
     return
   }
 
-  // In old versions, a request inherited the age of the one that it replaced. The simulator sets this option to replay
-  // the runs that those versions recorded.
+  // The age of a new request starts at 0. Only the simulator sets `blamesUnforwarded`, to replay runs that were
+  // recorded by old versions. In those, a request inherited the age of the one that it replaced.
   const ageOfOrigin = options.blamesUnforwarded === true ? (state.waiting[origin]?.ageOfOrigin ?? 0) : 0
   state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin }
 }
@@ -169,13 +181,15 @@ function keepUntilExecuted(pbft: PbftContext, message: Request, digest: Digest, 
 export function forgetExecuted(pbft: PbftContext): void {
   const { state, env } = pbft
   const inFlight = state.waiting[env.self]?.request.command
-  // A later request of ours was executed first, so the one in flight was skipped.
+  // If a later request of ours was executed first, the primary has skipped the one in flight. Pipelining would hide
+  // further skips from the backups, who see steady progress, so send one request at a time for a while.
   if (inFlight !== undefined && inFlight.sequence < (state.lastExecuted[env.self] ?? 0)) pausePipeline(pbft)
 
   for (const [origin, waiting] of Object.entries(state.waiting))
     if (isExecuted(state, waiting.request) || !isMember(state, origin)) delete state.waiting[origin]
   for (const origin in state.queues) advanceQueue(state, origin)
 
+  // The view-change timer must keep running during a view change, and while the awaited request is not executed.
   if (state.changing !== undefined || isAwaiting(state)) return
 
   // The primary is making progress, so stop the view-change timer, and let its timeout start from the minimum again.

@@ -5,8 +5,9 @@ import { executedOf, initialState } from './state.ts'
 import { nullRequest } from './statements.ts'
 
 /**
- * Returns the first record for a replica whose cluster starts from existing state, such as a backup, as if the initial
- * voters had agreed on that state. `snapshot` must include the state's digest.
+ * Returns the first journal record, called a head, for a replica whose cluster starts from existing state, such as a
+ * backup. The record looks as if the initial voters had agreed on that state. `snapshot` must include the state's
+ * digest.
  */
 export function restoredHead(snapshot: SnapshotId): Durable {
   const { index: sequence, membership } = snapshot
@@ -25,7 +26,8 @@ export function restoredHead(snapshot: SnapshotId): Durable {
     snapshotDue: sequence,
   }
 
-  // No replica has signed for this snapshot, so it has no attestations (`vouchers`).
+  // A stored snapshot includes the protocol's own state at that point (`executed`), and the signatures of the replicas
+  // that attest to it (`vouchers`). No replica has signed for this one.
   const storedSnapshot = { id: snapshot, executed: executedOf(state), vouchers: [] }
   return headOf({ ...state, stable: beginning, snapshot: storedSnapshot })
 }

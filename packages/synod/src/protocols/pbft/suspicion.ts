@@ -18,8 +18,9 @@ function wantsNextView({ state, env, options }: PbftContext): boolean {
   if (state.changing !== undefined) return false
   if (state.suspectsPrimary === true) return true
 
-  // After a restart, a replica cannot vote on the sequence numbers for which it may have `forgotten` its votes. That
-  // holds only for the view that it was in, so a new view lets it vote again sooner.
+  // A replica may send a vote before that vote is on disk. After a restart, it therefore abstains in the range of
+  // sequence numbers in which it may have voted (`forgotten`), or it might contradict itself. That range applies only
+  // to the view that the replica was in, so a new view lets it vote again sooner.
   const { forgotten } = state
   const abstains = forgotten?.view === state.view && decidedOf(state) < forgotten.through
   return options.fastFailover === true && abstains && mayVote(state, env.self)
@@ -44,9 +45,10 @@ export function sendStatus(pbft: PbftContext, receivers: readonly NodeId[]): voi
   const { state, env } = pbft
   const status = statusOf(pbft)
 
-  // After a change of voters, the `former` members stay until a quorum of the new ones has stored the change. A status
-  // message counts as that confirmation, also at this replica itself, so it must wait for the disk (`send`). At all
-  // other times it goes to the peers at once (`sendAhead`).
+  // A status message normally leaves at once (`sendAhead`). The exception is the handover after a change of voters, in
+  // which the old membership (`former`) is kept until a quorum of the new voters has the change on disk. A status
+  // message then also confirms that its sender has the change on disk. So it must wait for the disk (`send`), and it
+  // also goes to this replica itself, which counts toward that quorum.
   const isHandingOver = state.former !== undefined
   for (const id of receivers) {
     if (isHandingOver) env.send(id, status)
@@ -92,8 +94,8 @@ export function noteMessageFrom({ state }: PbftContext, from: NodeId): void {
 /** Notes the view that a peer wants. Its next status message replaces the note. */
 export function noteWantedView(pbft: PbftContext, { view }: Status, from: NodeId): void {
   const { state } = pbft
-  // View numbers also jump when the voters change. A view of such a later "configuration" is not a wish for a view
-  // change.
+  // Each set of voters, called a configuration, has its own range of view numbers. A peer that names a view of a later
+  // configuration is merely ahead of this replica, and is not asking for a view change.
   if (view > state.view && configurationOf(view) === state.configuration) {
     state.wantedViews ??= {}
     state.wantedViews[from] = view

@@ -32,8 +32,11 @@ import { record, type RaftContext } from './raft-context.ts'
 //   that is to start one.
 
 /**
- * Restarts the election timer. The timeout is random, so that split votes are rare and resolved quickly (§5.2). After
- * `suspectLeader`, the next `earlyRetriesLeft` timeouts are shorter, but still allow for the round trip to the voters.
+ * Restarts the election timer. The timeout is random, so that split votes are rare and resolved quickly (§5.2).
+ *
+ * If this member suspects that the leader has failed (`suspectLeader`), its next few timeouts are shorter, though still
+ * long enough for a round trip to the voters. `earlyRetriesLeft` counts them, and is undefined without such a
+ * suspicion.
  */
 export function awaitElection(raft: RaftContext): void {
   const { earlyRetriesLeft } = raft.state
@@ -58,7 +61,7 @@ export function suspectLeader(raft: RaftContext): void {
   if (state.role === 'leader' || state.role === 'candidate' || !options.preVote || !options.checkQuorum) return
 
   state.heardFromLeader = false
-  // Add one for the first attempt, which is not a retry, but also decrements the count.
+  // Every timeout decrements this count. The first timeout starts the election and is not a retry, so one is added.
   state.earlyRetriesLeft = earlyRetries + 1
 
   // The remaining voters take turns in the order of their IDs, so that they do not split the vote.
@@ -111,7 +114,7 @@ export function recognizeLeader(raft: RaftContext, term: Term, leader: NodeId): 
   state.earlyRetriesLeft = undefined
   state.heardFromLeader = true
   awaitElection(raft)
-  // When this timer fires, `heardFromLeader` is cleared, and this member considers other candidates again.
+  // For this long, the member ignores other candidates. The timer `lease` ends that, by clearing `heardFromLeader`.
   env.setTimer('lease', options.electionTimeoutMin, options.electionTimeoutMin)
 }
 
@@ -128,9 +131,10 @@ export function onElectionTimeout(raft: RaftContext): void {
   if (state.earlyRetriesLeft !== undefined && state.earlyRetriesLeft > 0) state.earlyRetriesLeft--
   awaitElection(raft)
 
-  // An ineligible member must not lead, for example because its disk is full.
+  // A member that may not campaign only forgets the silent leader. That is the case if it is ineligible to lead, for
+  // example because its disk is full.
   if (state.ineligible === true) return becomeFollower(raft, state.currentTerm, undefined)
-  // Nor may a member campaign while it is under repair or waits for a recovery election, or if it is not a voter.
+  // It is also the case if the member is under repair, waits for a recovery election, or is not a voter.
   if (mustNotCampaign(state) || !mayCampaign(state, env.self)) return becomeFollower(raft, state.currentTerm, undefined)
 
   // A recovery election always begins with a pre-vote, even if the option is off.
@@ -213,13 +217,14 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
   const isVoteFree = state.votedFor === undefined || state.votedFor === from
   const granted = message.term === state.currentTerm && isVoteFree && electable
   if (granted) {
-    // Voting for another candidate ends our own pre-vote.
+    // If this member is holding a pre-vote of its own, it gives that up. For a follower, this call changes nothing.
     becomeFollower(raft, state.currentTerm, state.leader)
     assert(state.votedFor !== env.self, 'a candidate and a leader have voted for themselves (§5.2)')
     if (state.votedFor === undefined) {
       record(raft, { type: 'hardState', currentTerm: state.currentTerm, votedFor: from })
     }
-    // A member under repair grants a vote only in a recovery election.
+    // A member under repair grants a vote only in a recovery election. Its repair needs to know of that vote: the term
+    // of such an election is later than any that the member has forgotten, so it may acknowledge entries again.
     if (isRepairing(raft)) state.votedInRecovery = true
     awaitVotes(raft)
   }
@@ -247,8 +252,10 @@ function isUpToDate(raft: RaftContext, { lastLogIndex, lastLogTerm }: RequestVot
 
 /**
  * Whether this member knows that the candidate's removal from the cluster is committed. Such a candidate gets no vote.
- * A member that has lost records may have voted for it and forgotten, because a repair does not ask removed members.
- * With that vote and ours, the candidate might win (README, "Repair").
+ *
+ * The rule protects repairs. Suppose that some other member has voted for this candidate, and has then lost its
+ * records. Its repair cannot find out about that vote, because it does not ask removed members. With the forgotten vote
+ * and ours, the candidate might win an election that the repair knows nothing about (README, "Repair").
  */
 function isRemoved({ state }: RaftContext, { lastLogIndex, lastLogTerm }: RequestVote, candidate: NodeId): boolean {
   const namesCandidate = ({ membership }: PlacedMembership): boolean => membersOf(membership).includes(candidate)
@@ -278,6 +285,8 @@ export function onVote(raft: RaftContext, message: Vote, from: NodeId): void {
 
 /** Whether the response is to the election or pre-vote that this member is holding right now. */
 function isForCurrentAttempt({ state }: RaftContext, { preVote, granted, term }: Vote): boolean {
+  // The term cannot be later than the current one here, because such a response has already made this member a
+  // follower.
   if (!preVote) return state.role === 'candidate' && term >= state.currentTerm
   if (state.role !== 'preCandidate') return false
 

@@ -10,7 +10,8 @@ export function isIrrelevant(message: Message, from: NodeId, state: RaftState): 
   const { currentTerm, role } = state
   switch (message.type) {
     case 'vote':
-      // A granted pre-vote is of use only for a term that this member has not entered yet.
+      // A granted pre-vote is of use only for a term that this member has not entered yet. A refused one may count in
+      // any later pre-vote, so it is never irrelevant.
       if (message.preVote) return message.granted && message.term <= currentTerm
       // A response from an earlier term is ignored, while a later term makes the member adopt it.
       if (message.term !== currentTerm) return message.term < currentTerm

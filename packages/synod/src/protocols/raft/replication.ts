@@ -40,7 +40,7 @@ import type { Progress } from './state.ts'
 //
 // The leader treats each follower in one of three modes (`Progress.mode`):
 //
-// - `startProbing`: it does not know where the logs diverge, and sends one append (a _probe_) at a time to find out.
+// - `probe`: it does not know where the logs diverge, and sends one append (a _probe_) at a time to find out.
 // - `replicate`: it sends entries without waiting for acknowledgements, as far as the window allows.
 // - `snapshot`: the follower needs entries that were compacted, and is offered a snapshot instead.
 //
@@ -152,16 +152,19 @@ export function sendEntries(raft: RaftContext, to: NodeId): void {
     if (progress.mode === 'replicate') progress.nextIndex = last + 1
   }
 
-  // New entries would have carried the commit index. If none are in flight, announce it with an extra heartbeat, or the
-  // follower's clients would wait for the next regular one. `toldCommit` is the last commit index that it was sent.
+  // The follower must also learn the commit index, which normally travels with new entries. If none are in flight, send
+  // an extra heartbeat, or the follower's clients would wait for the next regular one. `toldCommit` is the highest
+  // commit index that the follower has been told.
   const idle = progress.mode === 'replicate' && progress.inflight.length === 0
   if (idle && progress.toldCommit < state.commitIndex)
     sendHeartbeat(raft, to, mayDeferCommitNotice(raft, to, progress.toldCommit))
 }
 
 /**
- * Tells a follower that the commit index has advanced from `before`. `sendEntries` does so only with new entries or
- * when nothing is in flight. Entries are nearly always in flight to a distant follower, so it gets an extra heartbeat.
+ * Tells a follower that the commit index has advanced from `before`.
+ *
+ * For a nearby follower, `sendEntries` is enough: it announces the index with the next entries, or as soon as nothing
+ * is in flight. To a distant follower, something is nearly always in flight, so it gets an extra heartbeat right away.
  */
 function announceCommit(raft: RaftContext, to: NodeId, before: Index): void {
   sendEntries(raft, to)
@@ -319,6 +322,7 @@ export function onAppendEntries(raft: RaftContext, message: AppendEntries, from:
     advanceCommitIndex(raft, Math.min(message.leaderCommit, state.verified))
   }
 
+  // Even a rejection reports how far the logs are known to match.
   env.send(from, { type: 'appended', term, matchIndex: state.verified, rejection, round })
   // The response to this heartbeat waits for a slow disk, so tell the leader now that this member is alive.
   if (message.entries.length === 0 && env.isSyncSlow?.() === true) env.sendSignOfLife?.(from, term, round)
@@ -391,6 +395,7 @@ export function onAppended(raft: RaftContext, message: Appended, from: NodeId): 
   progress.round = Math.max(progress.round, message.round)
   if (message.rejection === undefined) acknowledge(raft, from, message.matchIndex)
   else handleRejection(raft, progress, message.rejection, message.round)
+  // Appends have no timer. If one is still unacknowledged when a much later heartbeat is answered, it is sent again.
   if (progress.mode !== 'snapshot' && isAppendLost(raft, from, progress, message.round)) {
     startProbing(progress, progress.matchIndex + 1)
   }
@@ -428,11 +433,7 @@ function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): vo
     oldest = progress.inflight[0]
   }
 
-  // An accepted probe ends the probing. But on a slow link, this may be the response to a heartbeat that has overtaken
-  // the probe. Probing must then continue: rejections of earlier appends may still arrive, and in the mode `replicate`
-  // each of them would resend the whole window.
-  const isOvertaken = progress.mode === 'probe' && progress.inflight.length > 0 && isInTransit(raft.env, follower)
-  const isProbeAccepted = progress.mode === 'probe' && matchIndex >= progress.nextIndex - 1 && !isOvertaken
+  const isProbeAccepted = progress.mode === 'probe' && acceptsProbe(raft, follower, progress, matchIndex)
   const isSnapshotInstalled = progress.mode === 'snapshot' && progress.matchIndex >= state.compacted.index
   if (isProbeAccepted || isSnapshotInstalled) {
     progress.mode = 'replicate'
@@ -442,6 +443,15 @@ function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): vo
   }
 
   progress.nextIndex = Math.max(progress.nextIndex, progress.matchIndex + 1)
+}
+
+/** Whether a successful response with this `matchIndex` shows that the follower has accepted the current probe. */
+function acceptsProbe(raft: RaftContext, follower: NodeId, progress: Progress, matchIndex: Index): boolean {
+  // On a slow link, a heartbeat can overtake the probe, and the response may be to that heartbeat. Probing must then
+  // continue. Appends from before the probe may still be on the link too, and will be rejected. In the mode
+  // `replicate`, each of those rejections would make the leader resend the whole window.
+  const isOvertaken = progress.inflight.length > 0 && isInTransit(raft.env, follower)
+  return matchIndex >= progress.nextIndex - 1 && !isOvertaken
 }
 
 /** Handles a follower's report that its log does not match at `prevLogIndex`. `round` is that of the request. */
@@ -462,10 +472,11 @@ function handleRejection(raft: RaftContext, progress: Progress, rejection: Rejec
 
 /** Handles the rejection of an index that the follower has already acknowledged. */
 function handleRejectedMatch(progress: Progress, rejection: Rejection, round: number): void {
-  // The request may be older than the acknowledgement. The rejection is then out of date.
+  // `matchRound` is the round in which that acknowledgement arrived. A request from that round or an earlier one may
+  // have reached the follower before the entries did, so its rejection is out of date.
   if (round <= progress.matchRound) return
 
-  // The request is newer, so the follower has lost entries that it had acknowledged.
+  // This request was sent after the acknowledgement, so the follower has lost entries that it had acknowledged.
   progress.matchIndex = Math.min(progress.matchIndex, rejection.conflictIndex - 1)
   if (progress.mode !== 'snapshot') startProbing(progress, progress.matchIndex + 1)
 }

@@ -5,7 +5,8 @@ import type { LessorMember, LessorPorts } from './lessor-ports.ts'
 
 /**
  * Once a renewal of a lease is recorded in the log, the leader may go on renewing that lease for this long without
- * recording it. The next leader must assume that it did, so this is also the most that a leader change adds to a lease.
+ * recording it. That period is the lease's _window_. The next leader must assume that the lease was renewed throughout,
+ * so this is also the most that a leader change adds to a lease.
  */
 export const renewalWindowMs = 60_000
 /** The longest interval between checkpoints while a lease is running out. */
@@ -29,19 +30,22 @@ type Reading = Pick<LeaseCheckpointOperation, 'time' | 'grantedThrough'>
  *
  * There is one clock for all leases, the lease clock, and a checkpoint advances it. Each lease has a `renewedBy`: the
  * latest time on that clock at which it may have been renewed. If the clock is at 100 s and `renewedBy` is 70 s, the
- * next leader takes 30 s off the lease. A checkpoint also lists renewed leases, which moves their `renewedBy` a whole
- * window into the future. So even a lease that is renewed constantly appears in the log only twice per window.
+ * lease has been idle for at least 30 s, and the next leader takes those off its TTL.
  *
- * A lease must never lose time from before a renewal that the client saw acknowledged. That must hold whichever of the
- * checkpoints in flight survive a leader change. Two rules ensure it:
+ * A checkpoint also lists the leases that were renewed. To save writes, it sets their `renewedBy` to the end of a new
+ * window, which is in the future. Further renewals within that window need no record.
  *
- * 1. A renewal is acknowledged only if no checkpoint proposed so far has a time beyond the lease's `renewedBy`.
- *    Otherwise it waits until a checkpoint that lists the lease is applied.
- * 2. A renewal near or past the end of its window stays queued until a checkpoint that lists it is applied, and a
- *    checkpoint advances the clock only if it lists the whole queue.
+ * A client that saw its renewal acknowledged must get the full TTL from then on, whichever of the checkpoints in flight
+ * survive a leader change. Suppose that a lease whose `renewedBy` is 70 s is renewed at 80 s. A checkpoint with the
+ * time 75 s, or with 90 s, would make the lease seem idle for longer than it was. Each case needs a rule:
  *
- * The leader's `Lessor` creates this object after its takeover, the log entry with which a new leader claims the
- * leases.
+ * 1. An earlier checkpoint (75 s): if one has been proposed with a time beyond the lease's `renewedBy`, the renewal is
+ *    not acknowledged until another checkpoint, which lists the lease, is applied.
+ * 2. A later checkpoint (90 s): a renewal near or past the end of its window is queued until a checkpoint that lists it
+ *    is applied. A checkpoint advances the clock only if it lists the whole queue.
+ *
+ * A new leader first claims the leases with a log entry, called its _takeover_. It creates this object once that entry
+ * is applied.
  */
 export class Checkpointer {
   private readonly member: LessorMember
@@ -63,12 +67,13 @@ export class Checkpointer {
   private isNextUrgent = false
 
   /**
-   * Proposes an empty checkpoint right after the takeover. Leaders of earlier releases renew leases without recording
-   * it, so after a term without any checkpoint, the older ones are discarded. This one prevents that, even if the
-   * leader is replaced before it writes another.
+   * Proposes an empty checkpoint together with the takeover, to show that this leader records its renewals.
+   *
+   * Leaders of earlier releases do not record theirs. So if a term ends without any checkpoint, the store assumes such
+   * a leader, and discards all older checkpoints. The empty one prevents that, even if this term is very short.
    */
   static announce(member: LessorMember, term: number): void {
-    // Checkpoints are written only once the cluster level guarantees that every member understands them.
+    // Checkpoints are written only once every member runs a release that understands them.
     if (!member.store.hasRule('lease-checkpoints')) return
     member.submit(
       { type: 'leaseCheckpoint', term, time: 0, grantedThrough: 0, renewed: [], renewableUntil: 0 },
@@ -105,17 +110,22 @@ export class Checkpointer {
     const windowLeft = (renewedBy ?? 0) - this.time
     if (windowLeft < renewalWindowMs / 2) this.enqueue(id)
 
-    // This is rule 1. A new lease has no `renewedBy` yet, and will get the time of the first reading after its grant.
-    // Only a second reading can go beyond that, so the lease is safe if it was granted after the previous reading.
-    if (renewedBy === undefined) return grantedAt > this.previousGrantedThrough
-    return renewedBy >= this.reading.time
+    // The rest is rule 1: no reading that was proposed so far may be beyond the lease's `renewedBy`.
+    if (renewedBy !== undefined) return renewedBy >= this.reading.time
+
+    // A new lease has no `renewedBy` yet. It will get the time of the first reading after its grant, so only a second
+    // reading can be beyond it. There is no second one yet if the lease was granted after the last reading but one.
+    return grantedAt > this.previousGrantedThrough
   }
 
   private enqueue(id: bigint): void {
     if (!this.renewals.has(id)) this.renewals.set(id, [])
   }
 
-  /** Calls `recorded` once a checkpoint with this renewal is applied. If the checkpoint fails, it is never called. */
+  /**
+   * For a renewal that `allowsRenewal` has refused: gets it into a checkpoint as soon as possible. Calls `recorded`
+   * once that checkpoint is applied, and never if the checkpoint fails.
+   */
   recordRenewal(id: bigint, recorded: () => void): void {
     const waiting = this.renewals.get(id) ?? []
     this.renewals.set(id, [...waiting, recorded])
@@ -125,6 +135,7 @@ export class Checkpointer {
     this.ports.later(() => this.propose())
   }
 
+  /** Called periodically. Proposes a checkpoint if renewals are queued, or if it is time to advance the lease clock. */
   tick(): void {
     if (!this.member.store.hasRule('lease-checkpoints')) return
     if (this.renewals.size > 0 || this.isDue()) this.propose()
@@ -160,6 +171,7 @@ export class Checkpointer {
     const listsWholeQueue = this.renewals.size === 0
     if (listsWholeQueue && this.needsReading(renewed)) this.readClock()
 
+    // Ends this checkpoint, runs the callbacks of the renewals that it has recorded, and starts the next one if needed.
     const settle = (recorded: readonly (() => void)[]): void =>
       this.ports.later(() => {
         this.isInFlight = false
@@ -175,14 +187,17 @@ export class Checkpointer {
     const renewableUntil = this.time + renewalWindowMs
     this.member.submit(
       { type: 'leaseCheckpoint', term: this.term, ...this.reading, renewed, renewableUntil },
+      // `readable` is called only for reads.
       { applied: () => settle(waiting), readable: ignore, failed },
     )
   }
 
   /**
-   * Whether this checkpoint needs a new reading of the clock. By rule 1, a new reading makes the next renewal of every
-   * idle lease wait for the log, so a checkpoint repeats the last reading if it can. It cannot if a reading is due, or
-   * if it lists a lease that was granted after the last reading: listing such a lease would have no effect.
+   * Whether this checkpoint needs a new reading of the clock. A new reading has a cost: by rule 1, it makes the next
+   * renewal of every idle lease wait for the log. So a checkpoint repeats the last reading, except in two cases:
+   *
+   * - It lists a lease that was granted after the last reading. The store ignores a lease that no reading has covered.
+   * - It is time to advance the clock.
    */
   private needsReading(renewed: readonly bigint[]): boolean {
     const { leases } = this.member.store

@@ -11,7 +11,7 @@ import type { KeyId } from '../key.ts'
  * Restoring a snapshot is a special case. A snapshot does not list its keys in key order, and inserting them into the
  * tree one by one would take half the time of the restore. So a restore calls `deferOrder`, adds all keys, and then
  * runs `order`, which sorts the keys and builds the tree in one pass. While ordering is deferred, the tree has only the
- * keys that the cache has evicted, and its counts of keys are meaningless.
+ * keys that the cache has evicted. The tree normally also counts the keys in a range, which it cannot do meanwhile.
  */
 export class KeyIndex {
   readonly tree: KeyTree
@@ -39,7 +39,7 @@ export class KeyIndex {
     return found
   }
 
-  /** Indexes the key that was just added to the table. */
+  /** Indexes the key that was just added to the table. If ordering is deferred, the key is only appended to a list. */
   add(key: KeyId, bytes: Uint8Array): void {
     if (this.unordered === undefined) this.tree.insert(key, keyText(bytes))
     else this.unordered = withKeyAt(this.unordered, this.table.size - 1, key)

@@ -21,8 +21,11 @@ const noBytes = new Uint8Array(0)
 const ResizableBuffer = ArrayBuffer as new (length: number, options: { maxByteLength: number }) => ArrayBuffer
 
 /**
- * The values of one page of the revision log, packed into large arrays (slabs), because half a million small arrays
- * would slow down every garbage collection. A value's offset is `slab number * slabBytesMax + position in the slab`.
+ * Stores the values of one page of the revision log, which is one stretch of the store's history. They are packed into
+ * large arrays (slabs), because half a million small arrays would slow down every garbage collection.
+ *
+ * A value is addressed by its _offset_, which is `slab number * slabBytesMax + position in the slab`. A value with a
+ * slab of its own may be longer than `slabBytesMax`. That does no harm, because its position is always 0.
  */
 export class ValueSlabs {
   /** An entry is undefined once its slab has been freed. */
@@ -86,7 +89,8 @@ export class ValueSlabs {
     const stillExpected = this.expected - this.used + valueLength
     if (stillExpected > 0) return stillExpected
 
-    // The estimate is used up, or there is none. Double the space, but exceed an estimate by only an eighth at a time.
+    // Without an estimate, the new slab is as large as all values so far, which doubles the space. If there was an
+    // estimate and it is used up, the new slab is limited to an eighth of it.
     const growthMax = this.expected === 0 ? Infinity : this.expected / 8
     return Math.min(this.used, growthMax)
   }

@@ -11,7 +11,7 @@ import type { DeleteRangeRequest } from '../../wire/requests.ts'
 // range, and `keysInOrder` for the keys of a lease.
 //
 // The store refers to a key by a number, its `KeyId`. The store's `tree` lists the IDs in key order, and its `table`
-// maps an ID to the key's text and current value.
+// maps an ID to the key's text and current value. The type `Ranged` is a view of the store with those two parts.
 
 /** The keys that one operation deletes, delivered in batches in key order. */
 export interface KeysToDelete {

@@ -10,10 +10,8 @@ import type { PutRequest, RequestOp, TxnRequest } from '../../wire/requests.ts'
 // keeps count of which of its operations touch the current key. At a put, those counts show whether another change
 // conflicts with it.
 
-/**
- * The kinds of changes that are counted. `unbounded` is a deletion with no upper bound, and `deletion` any other one.
- */
-const kinds = { put: 0, deletion: 1, unbounded: 2 } as const
+/** The kinds of changes that are counted. A deletion is unbounded if its range has no end key. */
+const kinds = { put: 0, boundedDeletion: 1, unboundedDeletion: 2 } as const
 const kindCount = 3
 
 /** The success or failure branch of a transaction, with its counts of the changes that touch the current key. */
@@ -23,7 +21,7 @@ class Branch {
   readonly parent: Branch | undefined
   /** If the transaction is nested, its index among the operations of `parent`. */
   readonly positionInParent: number
-  /** The changes of the kind `deletion` that are operations of this very branch, and not of a nested transaction. */
+  /** How many bounded deletions touch the current key, not counting those inside nested transactions. */
   directDeletions = 0
   /**
    * For each operation and kind, how many changes touch the current key. A nested transaction counts all changes in it.
@@ -41,19 +39,19 @@ class Branch {
   }
 
   /** The changes of this kind in the operations before `position`. */
-  before(position: number, kind: number): number {
+  countBefore(position: number, kind: number): number {
     let sum = 0
     for (let node = position; node > 0; node -= node & -node) sum += this.touching?.[counterIndex(node, kind)] ?? 0
     return sum
   }
 
   /** The changes of this kind in the operations after `position`. */
-  after(position: number, kind: number): number {
-    return this.before(this.operations.length, kind) - this.before(position + 1, kind)
+  countAfter(position: number, kind: number): number {
+    return this.countBefore(this.operations.length, kind) - this.countBefore(position + 1, kind)
   }
 
   /** Adds `by` to the count of this kind for the operation at `position`, here and in the enclosing branches. */
-  count(position: number, kind: number, by: 1 | -1): void {
+  addToCount(position: number, kind: number, by: 1 | -1): void {
     const { length } = this.operations
     this.touching ??= Array.from({ length: kindCount * length }, () => 0)
     const { touching } = this
@@ -62,8 +60,8 @@ class Branch {
       touching[at] = (touching[at] ?? 0) + by
     }
 
-    if (kind === kinds.deletion && this.operations[position]?.type !== 'txn') this.directDeletions += by
-    this.parent?.count(this.positionInParent, kind, by)
+    if (kind === kinds.boundedDeletion && this.operations[position]?.type !== 'txn') this.directDeletions += by
+    this.parent?.addToCount(this.positionInParent, kind, by)
   }
 }
 
@@ -106,16 +104,16 @@ export function overlaps(txn: TxnRequest): boolean {
   collectTxn(txn, undefined, 0, points)
   points.sort(byKey)
 
-  /** The number of deletions that cover the current key. */
+  /** The number of deletions, bounded or not, that cover the current key. */
   let deletions = 0
-  for (let from = 0; from < points.length;) {
-    const first = present(points[from], 'the sweep stays within its steps')
-
-    // Take all points at this key.
-    let to = from + 1
-    while (points[to]?.key === first.key) to++
-    const here = points.slice(from, to)
-    from = to
+  let next = 0
+  while (next < points.length) {
+    // Take all points at the next key.
+    const first = present(points[next], 'the sweep stays within its steps')
+    let end = next + 1
+    while (points[end]?.key === first.key) end++
+    const here = points.slice(next, end)
+    next = end
 
     // Most puts are the only change to their key, and need no counting.
     const isLonePut = deletions === 0 && here.length === 1 && first.put !== undefined
@@ -123,13 +121,13 @@ export function overlaps(txn: TxnRequest): boolean {
 
     // Count everything that starts or ends at this key, and only then check the puts.
     for (const point of here) {
-      point.branch.count(point.position, point.kind, point.by)
+      point.branch.addToCount(point.position, point.kind, point.by)
       if (point.put === undefined) deletions += point.by
     }
     if (here.some((point) => point.put !== undefined && hasConflict(point, point.put))) return true
 
     // A put touches only this key, so take it out of the counts before the sweep moves on.
-    for (const point of here) if (point.put !== undefined) point.branch.count(point.position, point.kind, -1)
+    for (const point of here) if (point.put !== undefined) point.branch.addToCount(point.position, point.kind, -1)
   }
   return false
 }
@@ -147,17 +145,20 @@ function hasConflict(point: SweepPoint, { ignoreValue, ignoreLease }: PutRequest
   // Walk outward. In each branch, `position` is that of the put, or of the nested transaction that contains it.
   let { position } = point
   for (let branch: Branch | undefined = point.branch; branch !== undefined; branch = branch.parent) {
-    const otherPuts = branch.before(position, kinds.put) + branch.after(position, kinds.put)
+    const otherPuts = branch.countBefore(position, kinds.put) + branch.countAfter(position, kinds.put)
     if (otherPuts > 0) return true
 
-    // In the put's own branch, every later deletion conflicts. In an enclosing branch, those in later nested
-    // transactions are allowed, so only the direct ones count. That number includes earlier ones, but those conflict
-    // anyway.
-    const laterDeletions = branch === point.branch ? branch.after(position, kinds.deletion) : branch.directDeletions
-    if (branch.before(position, kinds.deletion) + laterDeletions > 0) return true
+    // A bounded deletion before the put always conflicts.
+    if (branch.countBefore(position, kinds.boundedDeletion) > 0) return true
+
+    // So does one after the put, unless both are in nested transactions. If the put is nested in this branch, only the
+    // branch's direct deletions count. Those all come after the put, or the check above would have found them.
+    const isPutNested = branch !== point.branch
+    const laterDeletions = isPutNested ? branch.directDeletions : branch.countAfter(position, kinds.boundedDeletion)
+    if (laterDeletions > 0) return true
 
     const needsExistingKey = ignoreValue || ignoreLease
-    if (needsExistingKey && branch.before(position, kinds.unbounded) > 0) return true
+    if (needsExistingKey && branch.countBefore(position, kinds.unboundedDeletion) > 0) return true
 
     position = branch.positionInParent
   }
@@ -181,7 +182,7 @@ function collectOp(op: RequestOp, branch: Branch, position: number, points: Swee
     if (end !== undefined && end <= start) return
 
     const deletion = {
-      kind: end === undefined ? kinds.unbounded : kinds.deletion,
+      kind: end === undefined ? kinds.unboundedDeletion : kinds.boundedDeletion,
       branch,
       position,
       put: undefined,

@@ -50,8 +50,8 @@ export class HistoryScan {
    * if it stopped in the middle of a revision, and must be called again. `index` finds the watches for a key.
    */
   step(index: IntervalIndex<Watch>): number | undefined {
-    // A step is limited too, because one revision can be of any size. It may read twice as much as a scan should, so it
-    // usually gets to the end of the revision in which the scan reaches its limit.
+    // The scan's limits apply only between revisions, but one revision can be of any size. So a step has limits of its
+    // own. They are twice those of a scan, so that one step usually gets to the end of the scan's last revision.
     const eventsMax = this.totals.events + 2 * eventsPerScan
     for (let left = 2 * changesPerScan; left > 0 && this.totals.events < eventsMax; left--) {
       if (!this.reader.next()) return this.through
@@ -82,6 +82,7 @@ export class HistoryScan {
     // The change is at the position `place` in the log, and `page` is the part of the log that has it.
     const { page, place } = this.reader
     const { totals } = this
+    // A key's version counts the puts since its creation, and is 0 for a deletion.
     const isDeletion = page.version(place) === 0
 
     // All watches share one event, which is created when the first of them wants it.
@@ -92,7 +93,8 @@ export class HistoryScan {
       const isWanted = isDeletion ? watch.deletions : watch.puts
       if (!isWanted) return
 
-      event ??= new WatchEvent(page.keyValue(place, true), this.store)
+      const withValue = true
+      event ??= new WatchEvent(page.keyValue(place, withValue), this.store)
       watch.pending.push(event)
       totals.events++
     })
@@ -101,6 +103,7 @@ export class HistoryScan {
     // A change that no watch wanted counts toward no other limit.
     if (event === undefined) return
     totals.bytes += event.kv.key.length + event.kv.value.length
+    // `this.revision` is still that of the previous change, so this counts a revision at its first change.
     if (revision !== this.revision) totals.revisions++
   }
 }
