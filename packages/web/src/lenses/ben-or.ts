@@ -1,5 +1,6 @@
-// Shows Ben-Or's randomized consensus in the playground. Its lens (recording/lens.ts) turns a member's state into what
-// the picture draws, labels the messages, and describes each new round and each decision.
+// Shows Ben-Or's randomized consensus in the playground. The lens below translates the protocol for the page: `look`
+// turns a member's state into what the picture draws, `read` labels a message, and `narrate` describes the change from
+// one look to the next. In a `phrase` template, an array such as `${[id]}` is shown as highlighted member names.
 
 import { crc32, openFrame, type NodeId } from 'synod/internal/core'
 import { benOrCodec, type BenOrState, type Message } from 'synod/internal/protocols/ben-or'
@@ -15,12 +16,13 @@ import { decision } from './parts/single-decision.ts'
 /** A member's visible state. In each round it votes twice: a report of its value, and then a proposal. */
 export interface BenOrLook extends Look {
   readonly round: number
-  /** The member's own votes, by round. */
+  /** The member's own report and proposal for each round. Round 1 is at index 0. */
   readonly said: BenOrState['said']
   /** `0` or `1`, or empty until the member has decided. */
   readonly decided: string
 }
 
+/** A message's label, with the vote that the message carries, if any. */
 export interface BenOrMeaning extends Meaning {
   /** `?` is the proposal of a member that has seen no majority for either value. */
   readonly vote?: { readonly type: string; readonly round: number; readonly value: number | '?' }
@@ -43,43 +45,56 @@ const benOrLens: Lens<ParticipantNode<BenOrState>, BenOrLook> = {
     why: phrase`Each member begins with 0 or 1. There is no leader, and no clock decides anything.`,
     tone: 'calm',
   },
-  look: ({ state: { round, said, decided } }) => {
-    const last = said[round - 1]
-    const isVoting = round > 0 && decided === undefined
-    const activeRole = isVoting ? 'asks' : 'follows'
-    const activity = isVoting ? 'votes' : 'waits'
-
-    return {
-      // The roles only choose a style. There is no leader, so `leads` marks a member that has decided.
-      role: decided === undefined ? activeRole : 'leads',
-      words: decided === undefined ? activity : `decided ${decided.value}`,
-      number: isVoting ? `round ${round}` : '',
-      cells: said.map(({ report, proposal }) => ({
-        text: proposal === undefined ? String(report) : `${report} → ${proposal}`,
-        note: '',
-        isFirm: proposal !== undefined,
-      })),
-      firstCell: 0,
-      round,
-      fields: { round, report: last?.report ?? 'none', proposal: last?.proposal ?? 'none' },
-      said: structuredClone(said),
-      decided: decided === undefined ? '' : String(decided.value),
-    }
-  },
+  look: lookOf,
   read: (frame) => meaningOf(benOrCodec.readMessage(openFrame(frame, crc32))),
   narrate: (id, now, before, past) => [
     ...roundEvents(id, now, before, past),
     ...decision(id, now, before, past, whyDecided),
   ],
   describe: (operation) => `propose ${(operation as { readonly propose: number }).propose}`,
+  // The student's inputs alternate between 1 and 0.
   write: (count) => ({ propose: count % 2 }),
+  // A member waits for the votes of all members but f, the number that may be faulty.
   quorum: (members, settings) => members - ((settings as BenOrSettings).benOr.f ?? 0),
   liars: ({ settings }) => (settings as BenOrSettings).liars ?? [],
 }
 
+/** Simulates and records a run. */
 export const record: Record = recorder(benOrSubject, benOrLens)
+/** Shows a path that the model checker has found. */
 export const explored: ExploredLens = exploredBy(benOrLens, meaningOf)
 
+function lookOf({ state }: ParticipantNode<BenOrState>): BenOrLook {
+  const { round, said, decided } = state
+  const currentVotes = said[round - 1]
+
+  return {
+    ...statusOf(state),
+    // The member's row in the table has one cell for each round. It is drawn as final once both votes are cast.
+    cells: said.map(({ report, proposal }) => ({
+      text: proposal === undefined ? String(report) : `${report} → ${proposal}`,
+      note: '',
+      isFirm: proposal !== undefined,
+    })),
+    firstCell: 0,
+    round,
+    fields: { round, report: currentVotes?.report ?? 'none', proposal: currentVotes?.proposal ?? 'none' },
+    // The protocol keeps changing `said`, and a look must remain a picture of its own moment.
+    said: structuredClone(said),
+    decided: decided === undefined ? '' : String(decided.value),
+  }
+}
+
+/**
+ * The text and style of a member. The protocol has no leader, so the leader's style marks a member that has decided.
+ */
+function statusOf({ round, decided }: BenOrState): Pick<Look, 'role' | 'words' | 'number'> {
+  if (decided !== undefined) return { role: 'leads', words: `decided ${decided.value}`, number: '' }
+  if (round > 0) return { role: 'asks', words: 'votes', number: `round ${round}` }
+  return { role: 'follows', words: 'waits', number: '' }
+}
+
+/** Labels a message. Its `kind` chooses the style in which it is drawn. */
 function meaningOf(message: Message): BenOrMeaning {
   switch (message.type) {
     case 'report':
@@ -100,6 +115,7 @@ function meaningOf(message: Message): BenOrMeaning {
   }
 }
 
+/** Reports that a member has started a round. Only the first member to reach a later round gets a headline. */
 function roundEvents(id: NodeId, now: BenOrLook, before: BenOrLook | undefined, past: Past): readonly Event[] {
   if (now.round === 0 || now.round === before?.round) return []
 

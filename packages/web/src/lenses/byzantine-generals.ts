@@ -1,6 +1,4 @@
-// Shows the Byzantine generals with oral messages, OM(m), in the playground. parts/lock-step.ts does the general work,
-// and asks for what is specific: `heard` lists the orders that a general has received, `relayed` reads an order and its
-// path from a message, and `rule` explains a decision to the student.
+// Shows the Byzantine generals with oral messages, OM(m), in the playground.
 
 import { oralMessagesCodec, orders } from 'synod/internal/protocols/byzantine-generals'
 import { oralMessagesSubject } from 'synod/internal/lab/byzantine-generals'
@@ -9,12 +7,17 @@ import { lockStepRecorder } from './parts/lock-step.ts'
 
 export const title = 'Byzantine generals'
 
+/** Simulates and records a run. `lockStepRecorder` serves all protocols that relay a value in synchronous rounds. */
 export const record: Record = lockStepRecorder(oralMessagesSubject, {
   title,
   codec: oralMessagesCodec,
+  // The orders that the student can make the commander give.
   values: orders,
-  // Only the commander has an `order` of its own.
+  // The orders that a general knows. The commander has its own `order`, and a lieutenant has those that it has
+  // received.
   heard: ({ heard, order }) => (order === undefined ? Object.values(heard) : [order]),
+  // Reads the order from a message, and the generals through which it claims to have passed.
   relayed: ({ path, order }) => ({ value: order, chain: path, isSigned: false }),
+  // Explains a decision to the student.
   rule: 'A lieutenant takes the majority of the commander’s order and the other lieutenants’ reports. Without a majority it retreats (OM(m), step 3).',
 })

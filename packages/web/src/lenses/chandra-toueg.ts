@@ -1,5 +1,9 @@
-// Shows Chandra and Toueg's rotating coordinator protocol in the playground. Its lens (recording/lens.ts) turns a
-// member's state into what the picture draws, labels the messages, and describes suspicions, rounds and decisions.
+// Shows Chandra and Toueg's rotating coordinator protocol in the playground. In each round, the members send their
+// estimates of the decision to that round's coordinator, which proposes one of them and collects acknowledgments.
+//
+// The lens below translates the protocol for the page: `look` turns a member's state into what the picture draws,
+// `read` labels a message, and `narrate` describes the change from one look to the next. In a `phrase` template, an
+// array such as `${[id]}` is shown as highlighted member names.
 
 import { crc32, majority, openFrame, type Command, type NodeId } from 'synod/internal/core'
 import { chandraTouegCodec, type ChandraTouegState, type Message } from 'synod/internal/protocols/chandra-toueg'
@@ -14,10 +18,12 @@ import { inputText, valueText } from './parts/json-text.ts'
 import { askColor, cell, decision } from './parts/single-decision.ts'
 import { meaningOfDetector, suspicions, type SuspectingLook } from './parts/suspicions.ts'
 
-/** A member's visible state. `proposal` and `decided` are empty while it has none. */
+/** A member's visible state. */
 interface ChandraTouegLook extends SuspectingLook {
   readonly round: number
+  /** The value that the member proposes as the coordinator of this round. Otherwise empty. */
   readonly proposal: string
+  /** Empty until the member has decided. */
   readonly decided: string
 }
 
@@ -38,40 +44,7 @@ const chandraTouegLens: Lens<ParticipantNode<ChandraTouegState>, ChandraTouegLoo
     why: phrase`Each round has a coordinator. A failure detector says when to give up on it, and may be wrong.`,
     tone: 'calm',
   },
-  look: ({ state, durable }, members) => {
-    const { round, estimate, timestamp, decided, detection } = state
-    // `timestamp` is the round in which the member adopted its estimate, or 0 if the estimate is its own input.
-    const proposal = valueText(state.proposal)
-    const { suspected } = detection.output
-    const isActive = round > 0 && decided === undefined
-    const isEstimateStored = durable.estimate?.checksum === estimate?.checksum
-
-    return {
-      ...statusOf(state, proposal),
-      number: isActive && proposal === '' ? `round ${round}` : '',
-      // `cell(text, isFirm, note)` is an entry in a table. A firm one is drawn as final.
-      cells: [
-        cell(valueText(estimate), isEstimateStored, timestamp === 0 ? '' : String(timestamp)),
-        cell(suspected.join(', '), false),
-        cell(valueText(decided), durable.decided !== undefined),
-      ],
-      firstCell: 0,
-      fields: { round, estimate: valueText(estimate), ts: timestamp, suspected: suspected.join(', ') },
-      consensus: {
-        round: cell(round === 0 ? '' : String(round), false, `led by ${members[round % members.length]}`),
-        estimate: cell(valueText(estimate), false, timestamp === 0 ? '' : `round ${timestamp}`),
-        decided: cell(valueText(decided), true),
-      },
-      facts: [`adopted ${timestamp}`, `round ${round}`],
-      tally: isActive ? tallyOf(state, members) : undefined,
-      value: valueText(decided ?? state.proposal),
-      tells: valueText(decided),
-      round,
-      suspected,
-      proposal: isActive ? proposal : '',
-      decided: valueText(decided),
-    }
-  },
+  look: lookOf,
   read: (frame) => meaningOf(chandraTouegCodec.readMessage(openFrame(frame, crc32))),
   narrate: (id, now, before, past) => [
     ...suspicions(id, now.suspected, before?.suspected ?? []),
@@ -83,10 +56,59 @@ const chandraTouegLens: Lens<ParticipantNode<ChandraTouegState>, ChandraTouegLoo
   write: askColor,
 }
 
+/** Simulates and records a run. */
 export const record: Record = recorder(chandraTouegSubject, chandraTouegLens)
+/** Shows a path that the model checker has found. */
 export const explored: ExploredLens = exploredBy(chandraTouegLens, meaningOf)
 
-/** `proposal` is empty unless the member coordinates this round and has proposed a value. */
+/** `state` is what the member has in memory, and `durable` is what it has on disk. */
+function lookOf({ state, durable }: ParticipantNode<ChandraTouegState>, members: readonly NodeId[]): ChandraTouegLook {
+  // `timestamp` is the round in which the member adopted its estimate, or 0 if the estimate is its own input.
+  const { round, timestamp } = state
+  const { suspected } = state.detection.output
+
+  // `valueText` returns '' for a value that the member does not have.
+  const estimate = valueText(state.estimate)
+  const proposal = valueText(state.proposal)
+  const decided = valueText(state.decided)
+
+  const isActive = round > 0 && state.decided === undefined
+  const isEstimateOnDisk = durable.estimate?.checksum === state.estimate?.checksum
+  const isDecisionOnDisk = durable.decided !== undefined
+  const coordinator = members[round % members.length]
+
+  return {
+    ...statusOf(state, proposal),
+    number: isActive && proposal === '' ? `round ${round}` : '',
+    // The member's row in the table above. `cell` takes a text, whether to draw it as final, and a small note.
+    cells: [
+      cell(estimate, isEstimateOnDisk, timestamp === 0 ? '' : String(timestamp)),
+      cell(suspected.join(', '), /* isFirm */ false),
+      cell(decided, isDecisionOnDisk),
+    ],
+    firstCell: 0,
+    // What the student sees when inspecting the member, under the paper's names.
+    fields: { round, estimate, ts: timestamp, suspected: suspected.join(', ') },
+    // The rows that the picture draws below the suspicions.
+    consensus: {
+      round: cell(round === 0 ? '' : String(round), /* isFirm */ false, `led by ${coordinator}`),
+      estimate: cell(estimate, /* isFirm */ false, timestamp === 0 ? '' : `round ${timestamp}`),
+      decided: cell(decided, /* isFirm */ true),
+    },
+    // A lesson can outline the members that share one of these facts.
+    facts: [`adopted ${timestamp}`, `round ${round}`],
+    tally: isActive ? tallyOf(state, members) : undefined,
+    // The member is drawn in the color of `value`, and `tells` is its response to its client.
+    value: valueText(state.decided ?? state.proposal),
+    tells: decided,
+    round,
+    suspected,
+    proposal: isActive ? proposal : '',
+    decided,
+  }
+}
+
+/** The style and text of a member. `proposal` is empty unless it coordinates this round and has proposed a value. */
 function statusOf({ round, decided }: ChandraTouegState, proposal: string): Pick<Look, 'role' | 'words'> {
   if (decided !== undefined) return { role: 'follows', words: `decided ${valueText(decided)}` }
   if (round === 0) return { role: 'follows', words: 'undecided' }
@@ -103,11 +125,13 @@ function tallyOf({ estimates, proposal, answers }: ChandraTouegState, members: r
   return from.length === 0 ? undefined : { of: 'estimates', from, needed }
 }
 
+/** The label of a message that carries a value: `estimate red`, or `no estimate` if the value is missing. */
 function valueLabel(name: string, command: Command | undefined): Pick<Meaning, 'text' | 'value'> {
   const value = valueText(command)
   return { text: value === '' ? `no ${name}` : `${name} ${value}`, value }
 }
 
+/** Labels a message. `kind` chooses its style, and `isOnce` has its retransmissions drawn like heartbeats. */
 function meaningOf(message: Message): Meaning {
   switch (message.type) {
     case 'estimate':
@@ -128,6 +152,7 @@ function meaningOf(message: Message): Meaning {
   }
 }
 
+/** Reports a round when the first member enters it, and each proposal of a coordinator. */
 function roundEvents(
   id: NodeId,
   now: ChandraTouegLook,
@@ -135,7 +160,9 @@ function roundEvents(
   past: Past,
 ): readonly Event[] {
   const events: Event[] = []
-  if (now.round > 1 && now.round > (before?.round ?? 0) && past.isNew(`round ${now.round}`))
+  const hasEnteredLaterRound = now.round > 1 && now.round > (before?.round ?? 0)
+  // `past.isNew` returns true only once in a run for each name.
+  if (hasEnteredLaterRound && past.isNew(`round ${now.round}`))
     events.push({
       phrase: phrase`${[id]} enters round ${now.round}`,
       why: phrase`It has given up on the previous round. The role of coordinator passes to the next member.`,
@@ -143,7 +170,8 @@ function roundEvents(
       isKeyEvent: true,
     })
 
-  if (now.proposal !== '' && (now.proposal !== before?.proposal || now.round !== before.round))
+  const hasNewProposal = now.proposal !== '' && (now.proposal !== before?.proposal || now.round !== before.round)
+  if (hasNewProposal)
     events.push({
       phrase: phrase`${[id]} proposes ${now.proposal} for round ${now.round}`,
       why: phrase`It has estimates from a majority and picks the most recently adopted one, which may already be decided.`,

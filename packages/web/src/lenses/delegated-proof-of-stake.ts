@@ -1,5 +1,9 @@
-// Shows delegated proof of stake in the playground. Its lens (recording/lens.ts) turns a member's chain into what the
-// picture draws, labels the messages, and describes new blocks, irreversible blocks and changes of the producers.
+// Shows delegated proof of stake in the playground. Elected producers take turns to make blocks. A block is "proposed"
+// once more than two thirds of them have confirmed it, and "irreversible" once as many have shown that they know this.
+//
+// The lens below translates the protocol for the page: `look` turns a member's state into what the picture draws,
+// `read` labels a message, and `narrate` describes the change from one look to the next. In a `phrase` template, an
+// array such as `${[id]}` is shown as highlighted member names.
 
 import { crc32, openFrame, present, type NodeId } from 'synod/internal/core'
 import {
@@ -29,6 +33,9 @@ import {
   type ShownBlock,
 } from './parts/blockchain.ts'
 
+/**
+ * A member's visible state. It inherits the newest `blocks`, and `decided`: the height of the last irreversible one.
+ */
 interface ProducerLook extends ChainLook {
   /** The elected producers, in the order of their turns. */
   readonly schedule: readonly NodeId[]
@@ -50,24 +57,10 @@ const producerLens: Lens<ParticipantNode<DelegatedProofOfStakeState>, ProducerLo
     why: phrase`The elected producers take turns. If a producer is down, its slot stays empty.`,
     tone: 'calm',
   },
-  look: ({ id, state }, members) => {
-    const branch = present(state.tree.entries[state.applied.at(-1)?.id ?? state.ledger.chain], 'the tip is in the tree')
-    const { schedule, barred, proposed } = branch
-    const look = lookAtChain(state, schedule.includes(id) ? 'producer' : 'standby')
-    const reversible = look.blocks.filter(({ height }) => height > look.decided)
-
-    return {
-      ...look,
-      schedule,
-      barred,
-      rivals: rivalsOf(state, state.open),
-      marks: Object.fromEntries(reversible.map((block) => [block.key, markOf(block, branch)])),
-      perMember: { title: 'Is a producer', values: members.map((member) => seatOf(member, branch)) },
-      fields: { height: look.height, proposed, irreversible: look.decided, schedule: schedule.join(', ') },
-    }
-  },
+  look: lookOf,
   read: meaningOf,
   narrate: (id, now, before, past) => (before === undefined ? [] : producerEvents(id, now, before, past)),
+  // A client's operation is either a vote, which has the field `favor`, or a payment.
   describe: (operation) => ('favor' in (operation as object) ? 'vote for producers' : describePayment(operation)),
   write: writePayment,
   liars: ({ settings }) => (settings as DelegatedProofOfStakeSettings).liars ?? [],
@@ -75,24 +68,48 @@ const producerLens: Lens<ParticipantNode<DelegatedProofOfStakeState>, ProducerLo
 
 export const record: Record = recorder(delegatedProofOfStakeSubject, producerLens)
 
-/**
- * How far a block is on its way to becoming irreversible: `3 of 5` producers have confirmed it, or it is `proposed`,
- * which means that more than two thirds have. The branch's `proposed` is the height of the latest such block.
- */
-function markOf({ height }: ShownBlock, { proposed, confirmations, confirmedHeights = [], schedule }: Branch): string {
-  if (height <= proposed) return 'proposed'
+function lookOf({ id, state }: ParticipantNode<DelegatedProofOfStakeState>, members: readonly NodeId[]): ProducerLook {
+  // The tip is the last block of the member's chain. At first it is the genesis block, whose ID is `ledger.chain`.
+  const tipId = state.applied.at(-1)?.id ?? state.ledger.chain
+  const branch = present(state.tree.entries[tipId], 'the tip is in the tree')
+  const { schedule, barred, proposed } = branch
 
-  // A block has no tally of its own if a later one has all of its confirmations.
-  const confirmed = confirmations[confirmedHeights.findIndex((confirmedHeight) => confirmedHeight >= height)] ?? []
-  return `${confirmed.length} of ${schedule.length}`
+  const look = lookAtChain(state, schedule.includes(id) ? 'producer' : 'standby')
+  const reversibleBlocks = look.blocks.filter(({ height }) => height > look.decided)
+
+  return {
+    ...look,
+    schedule,
+    barred,
+    // The blocks of other branches. `state.open` lists all known blocks after the last irreversible one.
+    rivals: rivalsOf(state, state.open),
+    marks: Object.fromEntries(reversibleBlocks.map((block) => [block.key, progressText(block, branch)])),
+    perMember: { title: 'Is a producer', values: members.map((member) => isProducerText(member, branch)) },
+    fields: { height: look.height, proposed, irreversible: look.decided, schedule: schedule.join(', ') },
+  }
+}
+
+/**
+ * How far a block is on its way to becoming irreversible: `3 of 5` producers have confirmed it, or it is `proposed`.
+ */
+function progressText({ height }: ShownBlock, branch: Branch): string {
+  const { proposed: proposedHeight, confirmations, confirmedHeights = [], schedule } = branch
+  if (height <= proposedHeight) return 'proposed'
+
+  // `confirmations[i]` lists the producers that have confirmed the block at `confirmedHeights[i]`. A block is left out
+  // of these lists if a later one has all of its confirmations, so use the first entry at or above its height.
+  const entry = confirmedHeights.findIndex((confirmedHeight) => confirmedHeight >= height)
+  const confirmers = confirmations[entry] ?? []
+  return `${confirmers.length} of ${schedule.length}`
 }
 
 /** Whether a member is a producer. `soon` means that it is only in the schedule that has not started yet. */
-function seatOf(id: NodeId, { schedule, next }: Branch): string {
+function isProducerText(id: NodeId, { schedule, next }: Branch): string {
   if (schedule.includes(id)) return 'yes'
   return next?.schedule.includes(id) === true ? 'soon' : 'no'
 }
 
+/** Labels a message. Those that are not about the election exchange blocks and payments, as in every blockchain. */
 function meaningOf(frame: Uint8Array): Meaning {
   const message = delegatedProofOfStakeCodec.readMessage(openFrame(frame, crc32))
   if (message.type === 'rules') return { kind: 'asks', text: 'the election rules' }
@@ -104,11 +121,15 @@ function meaningOf(frame: Uint8Array): Meaning {
 
 const whyLost = phrase`None of them was irreversible. Payments that are still valid wait for another block.`
 
+/**
+ * Describes a member's change. `past.isNew` is true once for each name, so news is reported only at the first member.
+ */
 function producerEvents(id: NodeId, now: ProducerLook, before: ProducerLook, past: Past): readonly Event[] {
+  // If the member has discarded blocks, it has switched to another branch.
   const events = [...switched(id, lostBlocks(now, before), 'a better branch', whyLost)]
 
-  const tip = newTip(id, now, before, past)
-  if (tip !== undefined) events.push({ phrase: phrase`${[id]} produces ${tip}`, tone: 'leads' })
+  const producedBlock = newTip(id, now, before, past)
+  if (producedBlock !== undefined) events.push({ phrase: phrase`${[id]} produces ${producedBlock}`, tone: 'leads' })
 
   if (now.decided > before.decided && past.isNew(`irreversible ${now.decided}`))
     events.push({

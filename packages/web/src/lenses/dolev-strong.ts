@@ -1,8 +1,9 @@
-// Shows Dolev-Strong broadcast in the playground: `record` for a simulated run, and `explored` for a model checker
-// path. Both are drawn by the picture `rounds`.
+// Shows Dolev-Strong broadcast in the playground. A run either comes from the simulator (`record`), or is a path that
+// the model checker has found (`explored`). Both are drawn by the picture `rounds`, from each member's visible state,
+// which is called its look.
 
 import type { NodeId } from 'synod/internal/core'
-import type { SceneNode } from 'synod/internal/explorer'
+import type { Exploration, SceneNode } from 'synod/internal/explorer'
 import { dolevStrongCodec, type DolevStrongState, type Message } from 'synod/internal/protocols/dolev-strong'
 import { dolevStrongSubject, explorableDolevStrong } from 'synod/internal/lab/dolev-strong'
 import type { ExploredLens, Interpreted } from '../recording/explored-lens.ts'
@@ -15,9 +16,13 @@ export const title = 'Dolev-Strong'
 const roundsLens: RoundsLens<DolevStrongState, Message> = {
   title,
   codec: dolevStrongCodec,
+  // The values that the student can broadcast.
   values: ['red', 'green', 'blue'],
+  // The values that a member has accepted. The paper calls them extracted.
   heard: ({ extracted }) => extracted,
+  // Reads the value and its signers from a message.
   relayed: signedChain,
+  // Explains a decision to the student.
   rule: 'A member decides the only value that it has accepted. With none or two, the sender is faulty, and it decides the default.',
 }
 
@@ -25,38 +30,54 @@ export const record: Record = lockStepRecorder(dolevStrongSubject, roundsLens)
 
 export { explorableDolevStrong as model }
 
-/** A member of the model, with the last round whose messages it has received. A traitor has no state. */
-type ModelNode = SceneNode & { readonly round?: number; readonly isDone?: boolean }
+/** A member of the model. Its `state` is null if it is a traitor. `stepInterpreter` adds the two fields below. */
+interface ModelNode extends SceneNode {
+  /** The last round whose messages the member has received. */
+  readonly round?: number
+  /** Whether that was the final round. */
+  readonly isDone?: boolean
+}
 
 const generic = genericModelLens(title)
 
 export const explored: ExploredLens = {
   ...generic,
   lens: { ...generic.lens, picture: 'rounds', look: modelLook },
-  // The model's states have neither rounds nor messages. Both are read from the text of each step, such as
-  // `round 2: c hears 1 (signed a b)`.
-  interpreter: ({ bounds }) => {
-    // Unless the model's bounds set the number of rounds, it is f + 1.
-    const rounds = Number(bounds['rounds']) || Number(bounds['faults']) + 1
-    const reached = new Map<NodeId, number>()
-
-    return (text, nodes) => {
-      const [, round, to, heard = ''] = /^round (\d+): (\S+) hears ([^;]*)/.exec(text) ?? []
-      if (to !== undefined) reached.set(to, Number(round))
-
-      return {
-        nodes: nodes.map((node) => ({ ...node, round: reached.get(node.id), isDone: reached.get(node.id) === rounds })),
-        arrived: to === undefined ? [] : messagesIn(heard, to, Number(round)),
-      }
-    }
-  },
+  interpreter: stepInterpreter,
 }
 
-/** Reads `0 (signed a), 1 (signed a b)`. The model does not name the senders, so each is the last signer. */
+/**
+ * The picture needs rounds and messages, but the model's states have neither. This returns a function that reads them
+ * from the description of each step, such as `round 2: c hears 1 (signed a b)`. It must be called for the steps in
+ * order.
+ */
+function stepInterpreter({ bounds }: Exploration): (text: string, nodes: readonly SceneNode[]) => Interpreted {
+  // `bounds` holds the model's parameters. Unless they set the number of rounds, it is f + 1.
+  const finalRound = Number(bounds['rounds']) || Number(bounds['faults']) + 1
+  const lastRounds = new Map<NodeId, number>()
+
+  const withRound = (node: SceneNode): SceneNode => {
+    const round = lastRounds.get(node.id)
+    const progress = { round, isDone: round === finalRound }
+    return { ...node, ...progress }
+  }
+
+  return (text, nodes) => {
+    const [, round, receiver, heard = ''] = /^round (\d+): (\S+) hears ([^;]*)/.exec(text) ?? []
+    if (receiver === undefined) return { nodes: nodes.map(withRound), arrived: [] }
+
+    lastRounds.set(receiver, Number(round))
+    return { nodes: nodes.map(withRound), arrived: messagesIn(heard, receiver, Number(round)) }
+  }
+}
+
+/** Makes a message of each item in a text such as `0 (signed a), 1 (signed a b)`. */
 function messagesIn(heard: string, to: NodeId, round: number): Interpreted['arrived'] {
   return [...heard.matchAll(/(\w+) \(signed ([^)]+)\)/g)].map(([, value = '', signers = '']) => {
     const chain = signers.split(/[, ]+/)
-    return Object.assign({ from: chain.at(-1) ?? to, to }, meaningOf({ value, chain, isSigned: true, round }))
+    // The model does not name the sender, so the message is drawn from its last signer.
+    const from = chain.at(-1) ?? to
+    return Object.assign({ from, to }, meaningOf({ value, chain, isSigned: true, round }))
   })
 }
 
@@ -70,11 +91,12 @@ function modelLook({ state, round = 0, isDone = false }: ModelNode): LockStepLoo
   return {
     role: 'follows',
     words: state === null ? 'traitor' : activity,
+    // The short text beside the status, in which "the default" becomes "default".
     number: decision?.replace('the ', '') ?? '',
     cells: [],
     firstCell: 0,
     fields: { 'values accepted': knows.join(', ') },
-    // As in a simulated run, a member that has decided is past the last round.
+    // The picture expects what a simulated member does: its counter goes past the last round when it decides.
     round: isDone ? round + 1 : round,
     knows,
     decision,

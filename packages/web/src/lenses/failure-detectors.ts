@@ -1,4 +1,4 @@
-import { crc32, openFrame } from 'synod/internal/core'
+import { crc32, openFrame, type NodeId } from 'synod/internal/core'
 import {
   detectorCodec,
   type DetectorProcessState,
@@ -7,12 +7,15 @@ import {
 } from 'synod/internal/protocols/failure-detectors'
 import type { ParticipantNode } from 'synod/internal/simulator'
 import { detectorSubject } from 'synod/internal/lab/failure-detectors'
-import type { Lens } from '../recording/lens.ts'
+import type { Cell, Lens } from '../recording/lens.ts'
 import { phrase } from '../recording/phrase.ts'
 import { recorder, type Record } from '../recording/recorder.ts'
 import { meaningOfDetector, suspicions, type SuspectingLook } from './parts/suspicions.ts'
 
-/** Tells the playground how to show a failure detector that runs alone: whom each member suspects, and its messages. */
+/**
+ * Tells the playground how to show a failure detector that runs alone. `look` turns a member's state into what the
+ * picture draws, `read` labels a message, and `narrate` describes the change from one look to the next.
+ */
 export const detectorLens: Lens<ParticipantNode<DetectorProcessState>, SuspectingLook> = {
   title: 'Failure detectors',
   picture: 'detectors',
@@ -28,30 +31,41 @@ export const detectorLens: Lens<ParticipantNode<DetectorProcessState>, Suspectin
     why: phrase`The members exchange signs of life. Crash one, or cut it off, and see how long the others trust it.`,
     tone: 'calm',
   },
-  // A look is a member's visible state. `asks` is the style that draws attention, and a firm cell is drawn filled.
-  look: ({ id, state: { detection } }, members) => {
-    const { suspected, heard, timeouts = {} } = detection.output as DetectorState & Partial<HeartbeatState>
-    return {
-      role: suspected.length > 0 ? 'asks' : 'follows',
-      words: suspected.length > 0 ? `suspects ${suspected.join(', ')}` : 'trusts all',
-      number: '',
-      cells: members.map((other) => {
-        if (other === id) return undefined
-        if (suspected.includes(other)) return { text: 'suspected', note: '', isFirm: false }
-        return other in heard ? { text: 'alive', note: '', isFirm: true } : undefined
-      }),
-      firstCell: 0,
-      fields: { suspected: suspected.join(', ') },
-      suspected,
-      timeouts,
-      // No consensus protocol runs on top of this detector.
-      consensus: {},
-    }
-  },
+  look: lookOf,
   read: (frame) => meaningOfDetector(detectorCodec.readMessage(openFrame(frame, crc32))),
   narrate: (id, now, before) => suspicions(id, now.suspected, before?.suspected ?? []),
+  // A detector has no clients, so there are no requests to describe or to send.
   describe: () => 'nothing',
   write: undefined,
 }
 
+/** Simulates and records a run. */
 export const record: Record = recorder(detectorSubject, detectorLens)
+
+function lookOf({ id, state }: ParticipantNode<DetectorProcessState>, members: readonly NodeId[]): SuspectingLook {
+  // Every detector has suspects. Only one that uses heartbeats also has a timeout for each member.
+  const { suspected, heard, timeouts = {} } = state.detection.output as DetectorState & Partial<HeartbeatState>
+
+  // The member's row in the table has a cell for each other member that it suspects or has heard from. `isFirm`
+  // selects the filled style.
+  const cellFor = (other: NodeId): Cell | undefined => {
+    if (other === id) return undefined
+    if (suspected.includes(other)) return { text: 'suspected', note: '', isFirm: false }
+    return other in heard ? { text: 'alive', note: '', isFirm: true } : undefined
+  }
+
+  return {
+    // The role only chooses a style, and `asks` is the one that draws attention.
+    role: suspected.length > 0 ? 'asks' : 'follows',
+    words: suspected.length > 0 ? `suspects ${suspected.join(', ')}` : 'trusts all',
+    // A detector has no term or round to show.
+    number: '',
+    cells: members.map(cellFor),
+    firstCell: 0,
+    fields: { suspected: suspected.join(', ') },
+    suspected,
+    timeouts,
+    // No consensus protocol runs on top of this detector.
+    consensus: {},
+  }
+}

@@ -1,6 +1,11 @@
-// Shows the FLP impossibility result in the playground, as a path of Paxos under an adversarial scheduler. The
-// scheduler delivers the oldest message, unless that would leave only one value that can be decided. A configuration (a
-// state of the whole system) is bivalent while both 0 and 1 can still be decided.
+// Shows the FLP impossibility result in the playground: a run of Paxos in which an adversary, the scheduler, keeps the
+// members from deciding.
+//
+// A configuration is a state of the whole system. Its valence says which values can still be decided: it is bivalent
+// if both 0 and 1 can, and otherwise 0-valent or 1-valent. At each step, the scheduler takes the event that has waited
+// longest, unless that would end the bivalence. In that case it holds the event back, and takes another one first.
+//
+// The run is a path through a model of Paxos. A `Space` is such a model, and it identifies each event by a number.
 
 import type { Exploration, Shows, Space } from 'synod/internal/explorer'
 import {
@@ -22,38 +27,43 @@ interface Junction {
   readonly futures: readonly Future[]
   /** The event that happens next. Undefined at the end of the path. */
   readonly taken: Phrase | undefined
-  /** The oldest message, if delivering it now would leave only `value`. */
+  /** Set if the scheduler holds back the oldest event, because only `value` could be decided after it. */
   readonly held: { readonly event: Phrase; readonly value: string } | undefined
 }
 
-/** What the `valence` picture reads. Each result takes a search, and is cached. */
+/** What the picture of this lesson reads. Each result takes a search through the model, and is cached. */
 export interface ValenceScheduler extends Scheduler {
+  /** The configuration at a step of the path. */
   junction(step: number): Junction | undefined
-  /** The only value that can be decided from these input bits. Undefined if both can. */
+  /** The only value that can be decided from these inputs, such as `011`. Undefined if both values can. */
   outcome(inputs: string): string | undefined
 }
 
-/** Paxos, and the scheduler that keeps it from deciding. */
+/** The page shows the members and messages as for Paxos, but with another picture, and with the scheduler's reasons. */
 export const explored: ExploredLens = {
   ...paxos,
   lens: { ...paxos.lens, picture: 'valence' },
-  scheduler: (space: Space & Shows, { path }: Exploration): ValenceScheduler => {
-    const scheduler = new FlpScheduler(space as FlpSpace, path)
-    return {
-      junction: cached((step) => {
-        const choice = runToCompletion(scheduler.consider(step))
-        return choice && junctionOf(space as FlpSpace, choice)
-      }),
-      outcome: cached((inputs) => onlyValue(initialValence(inputs))),
-      *explain(step) {
-        const choice = yield* scheduler.consider(step)
-        return choice === undefined ? [] : explainChoice(space as FlpSpace, choice)
-      },
-    }
-  },
+  scheduler: (space: Space & Shows, exploration: Exploration) => valenceScheduler(space as FlpSpace, exploration),
 }
 
 export { explorableFlp as model }
+
+function valenceScheduler(space: FlpSpace, { path }: Exploration): ValenceScheduler {
+  // `scheduler.consider(step)` searches for the choice at a step. It is a generator, so that its caller can pause it.
+  const scheduler = new FlpScheduler(space, path)
+
+  return {
+    junction: cached((step) => {
+      const choice = runToCompletion(scheduler.consider(step))
+      return choice && junctionOf(space, choice)
+    }),
+    outcome: cached((inputs) => onlyValue(initialValence(inputs))),
+    *explain(step) {
+      const choice = yield* scheduler.consider(step)
+      return choice === undefined ? [] : explainChoice(space, choice)
+    },
+  }
+}
 
 function cached<Key, Result>(compute: (key: Key) => Result): (key: Key) => Result {
   const results = new Map<Key, Result>()
@@ -78,43 +88,55 @@ function onlyValue(valence: string): string | undefined {
   return valence === 'bivalent' ? undefined : valence.charAt(0)
 }
 
-function junctionOf(space: FlpSpace, { next, oldest, valence, futures }: SchedulerChoice): Junction {
-  const label = (event: number): Phrase => {
-    const { delivery } = space.happening(event)
-    const actor = [space.actor(event) ?? '']
-    return delivery ? phrase`${actor} gets “${paxos.say(delivery.envelope.message).text}”` : phrase`${actor} times out`
-  }
-
-  const value = onlyValue(valence)
+/**
+ * Converts the scheduler's choice for the picture. `oldest` is the event that has waited longest, and `next` is the one
+ * that the scheduler takes.
+ */
+function junctionOf(
+  space: FlpSpace,
+  { next, oldest, valence: valenceAfterOldest, futures }: SchedulerChoice,
+): Junction {
+  const value = onlyValue(valenceAfterOldest)
   return {
     futures,
-    taken: next === undefined ? undefined : label(next),
-    held: value === undefined ? undefined : { event: label(oldest), value },
+    taken: next === undefined ? undefined : arrowLabel(space, next),
+    held: value === undefined ? undefined : { event: arrowLabel(space, oldest), value },
   }
 }
 
-/** `oldest` is the event that has `waited` longest, and `next` is the one that the scheduler takes. */
+/** Names an event briefly, for an arrow in the picture. An event is either a delivery or a timeout. */
+function arrowLabel(space: FlpSpace, event: number): Phrase {
+  const { delivery } = space.happening(event)
+  // In a `phrase` template, an array is shown as highlighted member names.
+  const actor = [space.actor(event) ?? '']
+  if (delivery === undefined) return phrase`${actor} times out`
+
+  return phrase`${actor} gets “${paxos.say(delivery.envelope.message).text}”`
+}
+
+/** Explains the scheduler's choice to the student. `waited` is the age of the oldest event, in steps. */
 function explainChoice(space: FlpSpace, { next, oldest, waited, valence }: SchedulerChoice): readonly Phrase[] {
-  const wait = phrase`for ${waited} ${waited === 1 ? 'step' : 'steps'}`
+  const waitingTime = phrase`for ${waited} ${waited === 1 ? 'step' : 'steps'}`
   if (next === undefined) return [phrase`The path ends here. The scheduler could go on like this forever.`]
 
   if (next === oldest)
     return [
       ['Next: ', ...eventPhrase(space, next)],
-      [...phrase`It has waited longest, `, ...wait, '. Both 0 and 1 can still be decided after it.'],
+      [...phrase`It has waited longest, `, ...waitingTime, '. Both 0 and 1 can still be decided after it.'],
     ]
 
   return [
     ['Held back: ', ...eventPhrase(space, oldest)],
     [
       ...phrase`It has waited longest, `,
-      ...wait,
+      ...waitingTime,
       `. But if it came now, only ${valence.charAt(0)} could be decided. So something else comes first:`,
     ],
     eventPhrase(space, next),
   ]
 }
 
+/** Names an event in full, for the explanation. Unlike `arrowLabel`, it includes the sender of a message. */
 function eventPhrase(space: FlpSpace, event: number): Phrase {
   const { text, delivery } = space.happening(event)
   if (delivery === undefined) return marked(text, space.nodes)

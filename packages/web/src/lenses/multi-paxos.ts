@@ -1,12 +1,13 @@
-// Shows Multi-Paxos in the playground. Its lens (recording/lens.ts) turns a member's state into what the picture of
-// logs draws, labels the messages, and describes elections and chosen values.
+// Shows Multi-Paxos in the playground. The lens below translates the protocol for the page: `look` turns a member's
+// state into what the picture of logs draws, `read` labels a message, and `narrate` describes the change from one look
+// to the next. In a `phrase` template, an array such as `${[id]}` is shown as highlighted member names.
 
 import { isJoint, majority, type NodeId } from 'synod/internal/core'
 import { multiPaxosCodec, type Ballot, type Message, type MultiPaxosNode } from 'synod/internal/protocols/multi-paxos'
 import { multiPaxosJudgedBy } from 'synod/internal/lab/multi-paxos'
 import { disagreementOf } from '../recording/disagreement.ts'
 import { exploredBy, type ExploredLens } from '../recording/explored-lens.ts'
-import type { Event, Lens, Past, Tally } from '../recording/lens.ts'
+import type { Cell, Event, Lens, Past, Tally } from '../recording/lens.ts'
 import type { Meaning } from '../recording/message.ts'
 import { phrase } from '../recording/phrase.ts'
 import { storeRecorder, type Record } from '../recording/recorder.ts'
@@ -20,9 +21,11 @@ interface MultiPaxosLook extends LogLook {
 
 type Proposal = Extract<Message, { readonly type: 'accept' }>['proposals'][number]
 
-// For each role of the protocol: its name on the page, and the style in which it is drawn.
-const words = { leader: 'leader', candidate: 'phase 1', canvasser: 'pre-vote', follower: 'follower' } as const
-const roles = { leader: 'leads', candidate: 'asks', canvasser: 'asks', follower: 'follows' } as const
+/** The name of each of the protocol's roles on the page. */
+const roleNames = { leader: 'leader', candidate: 'phase 1', canvasser: 'pre-vote', follower: 'follower' } as const
+/** The style in which each role is drawn. */
+const roleStyles = { leader: 'leads', candidate: 'asks', canvasser: 'asks', follower: 'follows' } as const
+/** The label of a slot that holds no command. */
 const noOp = 'no-op'
 /** Only the end of a long log is shown. */
 const cellsMax = 12
@@ -43,42 +46,7 @@ const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
     why: phrase`The first member whose timer expires prepares a ballot for all slots at once.`,
     tone: 'calm',
   },
-  look: ({ state }) => {
-    const { role, promised, log, compacted, decided } = state
-
-    // A cell is one slot of the log. `firstCell` counts the slots before the first cell, and a firm cell is chosen.
-    const firstCell = compacted + Math.max(0, log.length - cellsMax)
-    const cells = log.slice(-cellsMax).map((accepted, i) => {
-      if (accepted === undefined) return undefined
-      const { ballot, value } = accepted
-      return {
-        text: valueText({ slot: firstCell + i + 1, value }),
-        note: String(ballot.round),
-        isFirm: firstCell + i < decided,
-      }
-    })
-
-    const ballot = promised.round === 0 ? '' : ballotText(promised)
-    const number = ballot === '' ? '' : `ballot ${ballot}`
-    const marks = { commitIndex: decided, compacted, nextIndex: {}, detail: ballot && `promised ${ballot}` }
-    const fields = { 'promised ballot': ballot, 'chosen up to slot': decided }
-    // A lesson outlines a quorum by a fact that its members share, such as `stores SLOT ROUND`.
-    const stored = cells.flatMap((cell, i) => (cell === undefined ? [] : `stores ${firstCell + i + 1} ${cell.note}`))
-    const quorums = { facts: [`promised ${ballot}`, ...stored], tally: tallyOf(state) }
-
-    return {
-      role: roles[role],
-      words: words[role],
-      number,
-      cells,
-      firstCell,
-      state: role,
-      voters: state.memberships.at(-1)?.membership.voters ?? [],
-      fields,
-      ...marks,
-      ...quorums,
-    }
-  },
+  look: lookOf,
   read: (frame) => frameMeaning(frame, multiPaxosCodec, meaningOf),
   narrate: (id, now, before, past) =>
     before === undefined ? [] : [...roleEvents(id, now, before, past), ...slotEvents(now, before, past)],
@@ -91,10 +59,57 @@ const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
   isReconfigurable: true,
 }
 
+/** Simulates and records a run. */
 export const record: Record = storeRecorder(multiPaxosJudgedBy, multiPaxosLens)
+/** Shows a path that the model checker has found. */
 export const explored: ExploredLens = exploredBy(multiPaxosLens, meaningOf)
 
-/** A candidate's promises. A joint membership needs two majorities, which one number cannot express. */
+function lookOf({ state }: MultiPaxosNode): MultiPaxosLook {
+  // The slots up to `compacted` were replaced by a snapshot, and `log` holds those after it. All slots up to `decided`
+  // are known to be chosen.
+  const { role, promised, log, compacted, decided } = state
+
+  // The picture draws the end of the log, with one cell for each slot. `firstCell` counts the slots before that.
+  const firstCell = compacted + Math.max(0, log.length - cellsMax)
+  const slotOf = (cellIndex: number): number => firstCell + cellIndex + 1
+  const cells = log.slice(-cellsMax).map((accepted, i): Cell | undefined => {
+    if (accepted === undefined) return undefined
+
+    const { ballot, value } = accepted
+    const slot = slotOf(i)
+    return { text: valueText({ slot, value }), note: String(ballot.round), isFirm: slot <= decided }
+  })
+
+  // Round 0 means that the member has promised nothing yet.
+  const hasPromised = promised.round !== 0
+  const promisedBallot = hasPromised ? ballotText(promised) : ''
+
+  // A lesson outlines a quorum by a fact that its members share, such as `stores SLOT ROUND`.
+  const storeFacts = cells.flatMap((cell, i) => (cell === undefined ? [] : `stores ${slotOf(i)} ${cell.note}`))
+
+  return {
+    role: roleStyles[role],
+    words: roleNames[role],
+    number: hasPromised ? `ballot ${promisedBallot}` : '',
+    cells,
+    firstCell,
+    state: role,
+    voters: state.memberships.at(-1)?.membership.voters ?? [],
+    fields: { 'promised ballot': promisedBallot, 'chosen up to slot': decided },
+    // The picture of logs uses Raft's terms. Multi-Paxos has nothing to show as nextIndex.
+    commitIndex: decided,
+    compacted,
+    nextIndex: {},
+    detail: hasPromised ? `promised ${promisedBallot}` : '',
+    facts: [`promised ${promisedBallot}`, ...storeFacts],
+    tally: tallyOf(state),
+  }
+}
+
+/**
+ * The promises that a candidate has collected. Undefined for any other role, and while the membership is joint: that
+ * needs two majorities, which one number cannot express.
+ */
 function tallyOf({ role, promises, activeMembership: { membership } }: MultiPaxosNode['state']): Tally | undefined {
   if (role !== 'candidate' || isJoint(membership)) return undefined
   const { voters } = membership
@@ -109,11 +124,12 @@ function ballotText({ round, id }: Ballot): string {
   return `${round}.${id}`
 }
 
-/** The no-op in slot 1 also carries the initial membership, which changes nothing. */
+/** Labels a slot's value. The no-op in slot 1 carries the initial membership, but is not shown as a change. */
 function valueText({ slot, value }: Proposal): string {
   return slot === 1 && value.command === undefined ? noOp : contentText(value, noOp)
 }
 
+/** Labels a message. `kind` chooses its style, and `fields` is what the student sees when inspecting it. */
 function meaningOf(message: Message): Meaning {
   switch (message.type) {
     case 'canvass':
@@ -143,6 +159,7 @@ function meaningOf(message: Message): Meaning {
       const values = message.proposals.map(valueText).join(', ')
       const slots = message.proposals.map(({ slot }) => slot).join(', ')
       const fields = { ballot: ballotText(message.ballot), slots, values }
+      // An accept without proposals is the leader's heartbeat.
       return values === '' ? { kind: 'beat', text: '', fields } : { kind: 'gives', text: `accept ${values}`, fields }
     }
     case 'accepted': {
@@ -165,9 +182,11 @@ function meaningOf(message: Message): Meaning {
   }
 }
 
+/** Reports that a member has taken a new role, or that a candidate tries again with a higher ballot. */
 function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { wasDown }: Past): readonly Event[] {
-  const { state, number } = now
-  const isNewBallot = state === 'candidate' && number !== before.number
+  // `ballotName` is text such as `ballot 2.a`.
+  const { state, number: ballotName } = now
+  const isNewBallot = state === 'candidate' && ballotName !== before.number
   if (state === before.state && !isNewBallot) return []
 
   switch (state) {
@@ -182,7 +201,7 @@ function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { w
     case 'candidate':
       return [
         {
-          phrase: phrase`${[id]} prepares ${number}, for all slots`,
+          phrase: phrase`${[id]} prepares ${ballotName}, for all slots`,
           why: phrase`Phase 1 runs once for all future slots (Paxos Made Simple, §3).`,
           tone: 'asks',
           isKeyEvent: true,
@@ -191,14 +210,14 @@ function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { w
     case 'leader':
       return [
         {
-          phrase: phrase`${[id]} leads with ${number}`,
+          phrase: phrase`${[id]} leads with ${ballotName}`,
           why: phrase`A majority has promised. Each value now needs only phase 2, which is one round trip.`,
           tone: 'leads',
           isKeyEvent: true,
         },
       ]
     case 'follower':
-      // A leader that has crashed and restarted did not step down.
+      // Only a former leader steps down, and not if it has lost its role by crashing.
       if (before.state !== 'leader' || wasDown) return []
       return [
         {
@@ -215,7 +234,9 @@ function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { w
 function slotEvents(now: MultiPaxosLook, before: MultiPaxosLook, past: Past): readonly Event[] {
   return now.cells.flatMap((cell, i): Event[] => {
     const slot = now.firstCell + i + 1
-    if (cell?.isFirm !== true || slot <= before.commitIndex || !past.isNew(`slot ${slot}`)) return []
+    const isChosen = cell?.isFirm === true
+    // `past.isNew` returns true only once in a run for each name.
+    if (!isChosen || slot <= before.commitIndex || !past.isNew(`slot ${slot}`)) return []
     if (cell.text === noOp || isMembershipText(cell.text)) return []
 
     return [

@@ -1,5 +1,6 @@
-// Shows single-decree Paxos in the playground. A lens (recording/lens.ts) turns a member's state into what the picture
-// draws, labels the messages, and describes each ballot and decision.
+// Shows single-decree Paxos in the playground. A lens translates the protocol for the page: `look` turns a member's
+// state into what the picture draws, `read` labels a message, and `narrate` describes the change from one look to the
+// next. In a `phrase` template, an array such as `${[id]}` is shown as highlighted member names.
 
 import { crc32, majority, openFrame, type NodeId } from 'synod/internal/core'
 import { paxosCodec, type Ballot, type Message, type PaxosState } from 'synod/internal/protocols/paxos'
@@ -14,7 +15,7 @@ import { splitDecision } from './parts/damage.ts'
 import { inputText, valueText } from './parts/json-text.ts'
 import { askColor, cell, decision } from './parts/single-decision.ts'
 
-/** Ballots are named `ROUND.PROPOSER`. An empty string stands for no ballot or no value. */
+/** A member's visible state. Ballots are named `ROUND.PROPOSER`. An empty string stands for no ballot or no value. */
 export interface PaxosLook extends Look {
   /** The value that the member was asked to propose. */
   readonly input: string
@@ -26,10 +27,13 @@ export interface PaxosLook extends Look {
   readonly proposes: string
   /** Increases whenever one of its ballots is refused. */
   readonly refusals: number
-  /** The acceptor's state on disk. */
+  /** The highest ballot that the member has promised, as it is on disk. */
   readonly promised: string
+  /** The ballot in which it last accepted a value, as it is on disk. */
   readonly acceptedIn: string
+  /** That value. */
   readonly accepted: string
+  /** The value that it knows to be chosen. */
   readonly decided: string
 }
 
@@ -59,7 +63,9 @@ const paxosLens: Lens<ParticipantNode<PaxosState>, PaxosLook> = {
   ],
   describe: inputText,
   quorum: majority,
+  // If the student switches a rule off, two members may decide differently. This reports it.
   damage: (seen) => splitDecision(seen, ({ decided }) => decided),
+  // The student's inputs are colors.
   write: askColor,
 }
 
@@ -83,49 +89,61 @@ const outcomeLens: typeof paxosLens = {
     decision(id, now, before, past, phrase`A majority has voted for this value. The decision is final.`),
 }
 
-/** A lesson selects the simpler view with `hideBallots` in its settings, which the protocol ignores. */
+/** Simulates and records a run. A lesson selects the simpler lens with the setting `hideBallots`. */
 export const record: Record = (plan) => {
   const settings = plan.settings as { readonly hideBallots?: boolean } | null | undefined
-  return recorder(paxosSubject, settings?.hideBallots === true ? outcomeLens : paxosLens)(plan)
+  const lens = settings?.hideBallots === true ? outcomeLens : paxosLens
+  return recorder(paxosSubject, lens)(plan)
 }
+
+/** Shows a path that the model checker has found. */
 export const explored: ExploredLens = exploredBy(paxosLens, meaningOf)
 
-/** A member's visible state. `attempt` is its ballot in progress, and `wish` is the value that a client asked for. */
+/** `state` is what the member has in memory, and `durable` is what it has on disk. */
 function lookOf({ state, durable }: ParticipantNode<PaxosState>, members: readonly NodeId[]): PaxosLook {
+  // The member as a proposer. `wish` is the value that a client asked for, and `attempt` is its ballot in progress,
+  // which no longer matters once a value is chosen.
   const attempt = state.chosen === undefined ? state.attempt : undefined
   const input = valueText(state.wish)
-  const proposes = valueText(attempt?.value)
-  const decided = valueText(state.chosen?.value)
   const ballot = ballotText(attempt?.ballot)
-  const promised = ballotText(durable.promised)
-  const acceptedIn = ballotText(durable.accepted?.ballot)
-  const accepted = valueText(durable.accepted?.value)
+  const proposes = valueText(attempt?.value)
   const reports = Object.fromEntries(
     Object.entries(attempt?.promises ?? {}).map(([id, report]) => [id, valueText(report?.value)]),
   )
 
-  const isProposer = ballot !== ''
-  const proposerRole = proposes === '' ? 'asks' : 'leads'
-  const proposerWords = proposes === '' ? `prepares ${ballot}` : `proposes ${proposes}`
-  const idleWords = decided === '' ? 'undecided' : `decided ${decided}`
+  // The member as an acceptor, and as a learner.
+  const promised = ballotText(durable.promised)
+  const acceptedIn = ballotText(durable.accepted?.ballot)
+  const accepted = valueText(durable.accepted?.value)
+  const decided = valueText(state.chosen?.value)
 
+  // The picture reads these from the look itself. The student sees them as `fields` when inspecting the member.
   const fields = { input, ballot, proposes, promised, acceptedIn, accepted, decided }
   return {
     ...fields,
-    role: isProposer ? proposerRole : 'follows',
-    words: isProposer ? proposerWords : idleWords,
+    ...statusOf(fields),
     number: '',
-    // `cell(text, isFirm, note)` is a column of the table. Here, firm means on disk.
+    // The member's row in the table. `cell` takes a text, whether it is on disk, and a small note.
     cells: [cell(promised, true), cell(accepted, true, acceptedIn), cell(decided, durable.chosen !== undefined)],
     firstCell: 0,
     fields,
+    // A lesson can outline the members that share one of these facts.
     facts: [`promised ${promised}`, `accepted ${acceptedIn}`, `accepted ${accepted}`],
+    // The member is drawn in the color of `value`, and `tells` is its response to its client.
     value: proposes || decided,
     tells: decided,
     tally: attempt && tallyOf(state, attempt, members),
     reports,
     refusals: state.refusals,
   }
+}
+
+/** The style and text of a member: without a ballot of its own, in phase 1, or in phase 2. */
+function statusOf(look: Pick<PaxosLook, 'ballot' | 'proposes' | 'decided'>): Pick<Look, 'role' | 'words'> {
+  const { ballot, proposes, decided } = look
+  if (ballot === '') return { role: 'follows', words: decided === '' ? 'undecided' : `decided ${decided}` }
+  if (proposes === '') return { role: 'asks', words: `prepares ${ballot}` }
+  return { role: 'leads', words: `proposes ${proposes}` }
 }
 
 /** The promises that a proposer has counted, or its acceptances once the first has arrived. */
@@ -135,15 +153,20 @@ function tallyOf(
   members: readonly NodeId[],
 ): Tally {
   const needed = majority(members.length)
-  const from = votes.find((each) => ballotText(each.ballot) === ballotText(ballot))?.from ?? []
-  return from.length === 0 ? { of: 'promises', from: Object.keys(promises), needed } : { of: 'accepts', from, needed }
+  const acceptors = votes.find((vote) => ballotText(vote.ballot) === ballotText(ballot))?.from ?? []
+  if (acceptors.length > 0) return { of: 'accepts', from: acceptors, needed }
+
+  return { of: 'promises', from: Object.keys(promises), needed }
 }
 
+/** Round 0 stands for no ballot. */
 function ballotText(ballot: Ballot | undefined): string {
   return ballot === undefined || ballot.round === 0 ? '' : `${ballot.round}.${ballot.id}`
 }
 
+/** Labels a message. `kind` chooses its style, and `value` its color. */
 function meaningOf(message: Message): Meaning {
+  // A wish passes a client's input on. It is the only message without a ballot.
   if (message.type === 'wish')
     return { kind: 'client', text: valueText(message.value), value: valueText(message.value) }
 
@@ -198,6 +221,7 @@ function plainMeaningOf(message: Message): Meaning {
   return { ...meaning, text: texts[message.type] }
 }
 
+/** Reports that a proposer's ballot was refused, that it has begun phase 1, and that it has begun phase 2. */
 function proposerEvents(id: NodeId, now: PaxosLook, before: PaxosLook | undefined): readonly Event[] {
   const events: Event[] = []
   if (now.refusals > (before?.refusals ?? 0))
@@ -216,17 +240,13 @@ function proposerEvents(id: NodeId, now: PaxosLook, before: PaxosLook | undefine
       isKeyEvent: true,
     })
 
-  if (now.proposes !== '' && (now.proposes !== before?.proposes || now.ballot !== before.ballot)) {
-    events.push(proposalEvent(id, now))
-  }
+  const hasNewProposal = now.proposes !== '' && (now.proposes !== before?.proposes || now.ballot !== before.ballot)
+  if (hasNewProposal) events.push(proposalEvent(id, now))
 
   return events
 }
 
-/**
- * Says where a proposer's value comes from: an acceptor's promise, or its own input. A proposer uses its own despite a
- * reported value only if the student has switched that rule off.
- */
+/** Says where a proposer's value comes from: an acceptor's promise, or its own input. */
 function proposalEvent(id: NodeId, { reports, proposes }: PaxosLook): Event {
   const reporters = Object.keys(reports).filter((acceptor) => reports[acceptor] !== '')
   const sources = reporters.filter((acceptor) => reports[acceptor] === proposes).toSorted()
@@ -238,6 +258,8 @@ function proposalEvent(id: NodeId, { reports, proposes }: PaxosLook): Event {
       isKeyEvent: true,
     }
 
+  // The value is the proposer's own. If an acceptor did report a value, then the student has switched off the rule
+  // that would have made the proposer adopt it.
   const why =
     reporters.length === 0
       ? phrase`Phase 2: no promise reported an accepted value, so the proposer is free to use its own.`

@@ -1,6 +1,9 @@
-// Shows PBFT in the playground. Its lens (recording/lens.ts) turns a replica's state into what the picture draws,
-// labels the messages, and describes view changes, equivocation and the progress of each request. Section numbers refer
-// to Castro and Liskov's paper.
+// Shows PBFT in the playground. The lens below translates the protocol for the page: `look` turns a replica's state
+// into what the picture draws, `read` labels a message, and `narrate` describes the change from one look to the next.
+//
+// Two helpers occur throughout. In a `phrase` template, an array such as `${[id]}` is shown as highlighted member
+// names. `past.isNew(name)` returns true only once in a run for each name, so that an event is reported, or gets a
+// headline (`isKeyEvent`), only the first time. Section numbers refer to Castro and Liskov's paper.
 
 import { crc32, openFrame, type NodeId } from 'synod/internal/core'
 import { readPeerMessage } from 'synod/internal/member'
@@ -29,11 +32,13 @@ export interface SlotLook {
   readonly accepted: { readonly digest: string; readonly text: string } | undefined
   /** The signers of the pre-prepare and of the matching prepares. */
   readonly prepares: readonly NodeId[]
+  /** The signers of the matching commits. */
   readonly commits: readonly NodeId[]
   /** The text of the request, once the replica has executed it. */
   readonly executed: string | undefined
 }
 
+/** A replica's visible state. */
 export interface PbftLook extends Look {
   readonly view: number
   /** Whether it has asked for a view change that has not finished. */
@@ -52,14 +57,16 @@ export interface Statement {
   readonly proposals: readonly { readonly sequence: number; readonly digest: string }[]
 }
 
-/** A frame can hold several statements. */
+/** A message's label. Replicas bundle their messages, so one message on the network can hold several statements. */
 export interface PbftMeaning extends Meaning {
   readonly statements?: readonly Statement[]
 }
 
-// The labels of requests that hold no client operation: a replica's address, a null request, and unreadable bytes.
-const membersText = 'address'
+/** The label of a request with which a replica announces its address. */
+const addressText = 'address'
+/** The label of the paper's null request. */
 const nullText = 'no-op'
+/** The label of a command that the store cannot read. Only a faulty replica signs one. */
 const junkText = 'junk'
 /** Only the latest sequence numbers are shown. */
 const cellsMax = 12
@@ -76,36 +83,11 @@ const pbftLens: Lens<PbftNode, PbftLook> = {
     why: phrase`The primary gives each request a sequence number. The backups check that they all received the same one.`,
     tone: 'calm',
   },
-  look: ({ id, state }) => {
-    const { view, changing } = state
-    const executed = decidedOf(state)
-    const primary = primaryOf(state, view)
-    const isChanging = changing !== undefined
-
-    const last = Math.max(executed, ...Object.keys(state.slots).map(Number))
-    const firstCell = Math.max(0, last - cellsMax)
-    const slots = Array.from({ length: last - firstCell }, (_, i) => slotLook(state, firstCell + i + 1))
-    const steadyRole = primary === id ? 'leads' : 'follows'
-    const steadyWords = primary === id ? 'primary' : 'backup'
-
-    return {
-      role: isChanging ? 'asks' : steadyRole,
-      words: isChanging ? 'view change' : steadyWords,
-      number: `view ${view}`,
-      cells: slots.map(cellOf),
-      firstCell,
-      fields: { 'view (v)': view, primary, 'last executed': executed, 'low watermark (h)': state.stable.sequence },
-      facts: [`view ${view}`, ...slots.flatMap((slot) => factsOf(state, slot))],
-      view,
-      isChanging,
-      executed,
-      slots,
-    }
-  },
-  // Replicas keep retransmitting messages that may have been lost. `isOnce` draws the repetitions as heartbeats.
+  look: lookOf,
   read: (frame) => {
     const wire = readPeerMessage(openFrame(frame, crc32), pbftCodec)
     const meaning: Meaning = wire.type === 'protocol' ? meaningOf(wire.message) : { kind: 'other', text: wire.type }
+    // Replicas keep retransmitting messages that may have been lost. `isOnce` draws the repetitions as heartbeats.
     return { ...meaning, isOnce: true }
   },
   narrate: (id, now, before, past) =>
@@ -122,36 +104,75 @@ const pbftLens: Lens<PbftNode, PbftLook> = {
 
 export const record: Record = storeRecorder(pbftJudgedBy, pbftLens)
 
-/** Only a faulty replica signs a command that the store cannot read. */
+function lookOf({ id, state }: PbftNode): PbftLook {
+  const { view } = state
+  const executed = decidedOf(state)
+  const primary = primaryOf(state, view)
+  const isChanging = state.changing !== undefined
+
+  // Show the latest sequence numbers that the replica knows of. `firstCell` counts those before them.
+  const lastSequence = Math.max(executed, ...Object.keys(state.slots).map(Number))
+  const firstCell = Math.max(0, lastSequence - cellsMax)
+  const slots = Array.from({ length: lastSequence - firstCell }, (_, i) => slotLook(state, firstCell + i + 1))
+
+  return {
+    ...statusOf(isChanging, primary === id),
+    number: `view ${view}`,
+    cells: slots.map(cellOf),
+    firstCell,
+    fields: { 'view (v)': view, primary, 'last executed': executed, 'low watermark (h)': state.stable.sequence },
+    facts: [`view ${view}`, ...slots.flatMap((slot) => factsOf(state, slot))],
+    view,
+    isChanging,
+    executed,
+    slots,
+  }
+}
+
+/** The style and text of a replica. */
+function statusOf(isChangingView: boolean, isPrimary: boolean): Pick<Look, 'role' | 'words'> {
+  if (isChangingView) return { role: 'asks', words: 'view change' }
+  return isPrimary ? { role: 'leads', words: 'primary' } : { role: 'follows', words: 'backup' }
+}
+
 function requestText(request: Request | undefined): string {
   if (request === undefined) return nullText
-  return request.content === 'contact' ? membersText : commandText(request.command) || junkText
+  if (request.content === 'contact') return addressText
+  return commandText(request.command) || junkText
 }
 
 function slotLook(state: PbftState, sequence: number): SlotLook {
-  const entry = state.log[sequence - state.compacted - 1]
+  // An executed request is in the log, which starts after the sequence number `compacted`.
+  const executedEntry = state.log[sequence - state.compacted - 1]
+
+  // The slot holds the work in progress: the `accepted` pre-prepare, the votes so far (`prepares` and `commits`), and
+  // the certificates that are made of them once there are enough (`prepared` and `committed`).
   const { accepted, prepared, committed, requests = {}, prepares = {}, commits = {} } = state.slots[sequence] ?? {}
 
-  // A certificate names its signers. Until there is one, the matching votes are counted.
-  const prepareSigners =
-    prepared !== undefined && prepared.view === accepted?.view
-      ? prepared.prepares.map(({ signer }) => signer)
-      : votersFor(accepted, prepares)
-  const commitCertificate = entry?.certificate ?? committed
+  // A prepare certificate from an earlier view does not count for the current pre-prepare.
+  const hasCurrentCertificate = prepared !== undefined && prepared.view === accepted?.view
+  const prepareSigners = hasCurrentCertificate
+    ? prepared.prepares.map(({ signer }) => signer)
+    : votersFor(accepted, prepares)
+
+  // Commits can arrive without a pre-prepare. Then count those that agree with the first commit.
+  const commitCertificate = executedEntry?.certificate ?? committed
   const commitSigners =
     commitCertificate?.commits.map(({ signer }) => signer) ?? votersFor(accepted ?? Object.values(commits)[0], commits)
 
   return {
     sequence,
     accepted: accepted && { digest: accepted.digest, text: requestText(requests[accepted.digest]) },
+    // The primary sends no prepare. Its pre-prepare counts as one.
     prepares: accepted === undefined ? [] : [primaryOf(state, accepted.view), ...prepareSigners],
     commits: commitSigners,
-    executed: entry && requestText(entry.request),
+    executed: executedEntry && requestText(executedEntry.request),
   }
 }
 
 type Vote = Extract<Message, { readonly type: 'prePrepare' | 'prepare' | 'commit' }>
 
+/** The replicas whose votes name the same view and request as the proposal. */
 function votersFor(proposal: Vote | undefined, votes: { readonly [id: NodeId]: Vote }): readonly NodeId[] {
   return Object.entries(votes)
     .filter(([, { view, digest }]) => view === proposal?.view && digest === proposal.digest)
@@ -180,9 +201,11 @@ function voteMeaning(phase: Statement['phase'], { view, sequence, digest }: Vote
   }
 }
 
+/** Labels a message. `kind` chooses its style, and `fields` is what the student sees when inspecting it. */
 function meaningOf(message: Message): PbftMeaning {
   switch (message.type) {
     case 'bundle': {
+      // A bundle lists the labels of all its messages, and is drawn in the style of the last one.
       const all = message.messages.map(meaningOf)
       const last = all.at(-1) ?? { kind: 'other' }
       const statements = all.flatMap((each) => each.statements ?? [])
@@ -191,6 +214,7 @@ function meaningOf(message: Message): PbftMeaning {
     case 'request':
       return { kind: 'client', text: requestText(message) }
     case 'prePrepare':
+      // `about` is a tag for `equivocationEvents`, which compares the pre-prepares.
       return { ...voteMeaning('pre-prepare', message), about: `${message.view} ${message.sequence} ${message.digest}` }
     case 'prepare':
     case 'commit':
@@ -228,18 +252,22 @@ function meaningOf(message: Message): PbftMeaning {
   }
 }
 
+/** Only this many of the latest messages are searched for equivocation. */
+const searchedMessages = 200
+
 /** Detects equivocation: a primary that assigns one sequence number to two requests. */
 function equivocationEvents(past: Past): readonly Event[] {
-  const digests = new Map<string, string>()
-  for (const { from, about, arrives = Infinity } of past.messages.slice(-200)) {
-    // Only a pre-prepare has `about`: its view, sequence number and digest.
-    const [view, sequence = '', digest = ''] = about?.split(' ') ?? []
-    if (view === undefined || arrives > past.now) continue
+  const digestByAssignment = new Map<string, string>()
 
-    const place = `${from} ${view} ${sequence}`
-    const other = digests.get(place) ?? digest
-    digests.set(place, digest)
-    if (other === digest || !past.isNew(`lie ${place}`)) continue
+  for (const { from, about, arrives = Infinity } of past.messages.slice(-searchedMessages)) {
+    // Consider only the pre-prepares that have arrived. No other message has the tag `about`.
+    if (about === undefined || arrives > past.now) continue
+
+    const [view, sequence = '', digest = ''] = about.split(' ')
+    const assignment = `${from} ${view} ${sequence}`
+    const earlierDigest = digestByAssignment.get(assignment) ?? digest
+    digestByAssignment.set(assignment, digest)
+    if (earlierDigest === digest || !past.isNew(`lie ${assignment}`)) continue
 
     return [
       {
@@ -253,8 +281,11 @@ function equivocationEvents(past: Past): readonly Event[] {
   return []
 }
 
+/** Reports that a replica asks for a view change, or that it is the first to enter a new view. */
 function viewEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): readonly Event[] {
-  if (now.isChanging && (!before.isChanging || now.view !== before.view))
+  // `now.number` is text such as `view 2`.
+  const asksForNewView = now.isChanging && (!before.isChanging || now.view !== before.view)
+  if (asksForNewView)
     return [
       {
         phrase: phrase`${[id]} gives up on the primary and asks for ${now.number}`,
@@ -267,6 +298,7 @@ function viewEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): re
   const hasEnteredView = !now.isChanging && now.view !== 0 && (before.isChanging || now.view > before.view)
   if (!hasEnteredView || !past.isNew(`view ${now.view}`)) return []
 
+  // The replicas take turns as the primary, in the order of their names.
   const primary = past.nodes.toSorted()[now.view % past.nodes.length] ?? ''
   return [
     {
@@ -283,11 +315,13 @@ function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past):
   const quorum = quorumOf({ replicas: past.nodes })
   return now.slots.flatMap(({ sequence, accepted, prepares, executed }) => {
     const events: Event[] = []
-    // `past.isNew` is true once for each name. The first signer is the primary, so a new primary's proposal is
-    // reported.
-    const isNew = (name: string): boolean => past.isNew(`${name} ${sequence} ${prepares[0]} ${accepted?.digest}`)
 
-    if (accepted !== undefined && isNew('number'))
+    // Whether this stage is reached for the first time by this proposal. A proposal is identified by its sequence
+    // number, its primary and its request, so the same request is reported again if a new primary proposes it.
+    const [primary] = prepares
+    const isFirstTime = (stage: string): boolean => past.isNew(`${stage} ${sequence} ${primary} ${accepted?.digest}`)
+
+    if (accepted !== undefined && isFirstTime('number'))
       events.push({
         phrase: phrase`“${accepted.text}” gets number ${sequence}`,
         why: phrase`The primary has proposed it. Each backup now tells the others which request it has for this number (§4.2).`,
@@ -295,7 +329,7 @@ function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past):
         isKeyEvent: past.isNew('number'),
       })
 
-    if (accepted !== undefined && prepares.length >= quorum && isNew(`prepared ${id}`))
+    if (accepted !== undefined && prepares.length >= quorum && isFirstTime(`prepared ${id}`))
       events.push({ phrase: phrase`${[id]} has prepared “${accepted.text}” as number ${sequence}`, tone: 'calm' })
 
     if (executed !== undefined && sequence > before.executed && past.isNew(`executed ${id} ${sequence}`))

@@ -1,5 +1,9 @@
-// Shows proof of stake in the playground. Its lens (recording/lens.ts) turns a validator's chain into what the picture
-// draws, labels the messages, and describes new blocks, slashing and finality.
+// Shows proof of stake in the playground. Time is divided into epochs, and each epoch has one block as its checkpoint.
+// The validators' votes first make a checkpoint justified, and then final. A validator that cheats is slashed.
+//
+// The lens below translates the protocol for the page: `look` turns a validator's state into what the picture draws,
+// `read` labels a message, and `narrate` describes the change from one look to the next. In a `phrase` template, an
+// array such as `${[id]}` is shown as highlighted member names.
 
 import { crc32, openFrame, present, type NodeId } from 'synod/internal/core'
 import { proofOfStakeCodec, type ProofOfStakeState } from 'synod/internal/protocols/proof-of-stake'
@@ -24,6 +28,7 @@ import {
   type ChainLook,
 } from './parts/blockchain.ts'
 
+/** A validator's visible state. It inherits the newest `blocks`, and `decided`: the height of the last final one. */
 interface StakeLook extends ChainLook {
   /** The validators against which the newest blocks contain evidence. */
   readonly slashed: readonly NodeId[]
@@ -32,10 +37,10 @@ interface StakeLook extends ChainLook {
 /** A block in the tree, with the state of the chain that ends in it, such as its stakes and checkpoints. */
 type Branch = ProofOfStakeState['tree']['entries'][string]
 
-/** The number of blocks that are searched for evidence. Several blocks may arrive at once. */
+/** This many of the newest blocks are searched for evidence, and not just one, because several may arrive at once. */
 const searchedBlocks = 20
-/** A stake of billions must fit in a table cell on a phone. */
-const coins = new Intl.NumberFormat('en', { notation: 'compact' })
+/** Writes a stake as `2.5B`, because even billions must fit in a table cell on a phone. */
+const compactFormat = new Intl.NumberFormat('en', { notation: 'compact' })
 
 const stakeLens: Lens<ParticipantNode<ProofOfStakeState>, StakeLook> = {
   title: 'Proof of stake',
@@ -46,35 +51,7 @@ const stakeLens: Lens<ParticipantNode<ProofOfStakeState>, StakeLook> = {
     why: phrase`In each slot, a lottery weighted by stake picks one validator to propose a block.`,
     tone: 'calm',
   },
-  look: ({ state }, members) => {
-    const blocks = state.applied
-      .slice(-searchedBlocks)
-      .flatMap((appliedBlock) => state.tree.entries[appliedBlock.id]?.block ?? [])
-    // The evidence is a proof, which is a pair of conflicting votes, or an equivocation: two blocks for one slot.
-    const slashed = blocks.flatMap(({ proofs, equivocations }) =>
-      proofs.map(([{ validator }]) => validator).concat(equivocations.map(({ producer }) => producer)),
-    )
-
-    const branch = present(state.tree.entries[blocks.at(-1)?.id ?? state.ledger.chain], 'the tip is in the tree')
-    const look = lookAtChain(state, 'validator')
-
-    return {
-      ...look,
-      slashed,
-      rivals: rivalsOf(state, state.open),
-      marks: checkpointMarks(branch, state.finalized.epoch),
-      perMember: {
-        title: 'Coins staked by',
-        values: members.map((member) => coins.format(branch.stakes[member] ?? 0)),
-      },
-      fields: {
-        height: look.height,
-        'justified epoch': Math.max(branch.justified.at(-1)?.epoch ?? 0, state.finalized.epoch),
-        'finalized epoch': state.finalized.epoch,
-        'final height': look.decided,
-      },
-    }
-  },
+  look: lookOf,
   read: meaningOf,
   narrate: (id, now, before, past) => (before === undefined ? [] : stakeEvents(id, now, before, past)),
   describe: describePayment,
@@ -84,13 +61,53 @@ const stakeLens: Lens<ParticipantNode<ProofOfStakeState>, StakeLook> = {
 
 export const record: Record = recorder(proofOfStakeSubject, stakeLens)
 
+function lookOf({ state }: ParticipantNode<ProofOfStakeState>, members: readonly NodeId[]): StakeLook {
+  // `applied` lists the IDs of the blocks in the validator's chain, and `tree` holds all blocks that it knows.
+  const newestBlocks = state.applied.slice(-searchedBlocks).flatMap(({ id }) => state.tree.entries[id]?.block ?? [])
+
+  // The tip is the last block of the chain. At first it is the genesis block, whose ID is `ledger.chain`.
+  const tipId = newestBlocks.at(-1)?.id ?? state.ledger.chain
+  const branch = present(state.tree.entries[tipId], 'the tip is in the tree')
+  const look = lookAtChain(state, 'validator')
+
+  return {
+    ...look,
+    slashed: newestBlocks.flatMap(accusedIn),
+    // The blocks of other branches. `state.open` lists all known blocks after the last final one.
+    rivals: rivalsOf(state, state.open),
+    marks: checkpointMarks(branch, state.finalized.epoch),
+    perMember: {
+      title: 'Coins staked by',
+      values: members.map((member) => compactFormat.format(branch.stakes[member] ?? 0)),
+    },
+    fields: {
+      height: look.height,
+      // A final checkpoint is also justified.
+      'justified epoch': Math.max(branch.justified.at(-1)?.epoch ?? 0, state.finalized.epoch),
+      'finalized epoch': state.finalized.epoch,
+      'final height': look.decided,
+    },
+  }
+}
+
+/** The validators against which a block contains evidence. */
+function accusedIn({ proofs, equivocations }: Branch['block']): NodeId[] {
+  // A proof is a pair of conflicting votes by one validator. An equivocation is two blocks for one slot.
+  const doubleVoters = proofs.map(([firstVote]) => firstVote.validator)
+  const doubleProposers = equivocations.map(({ producer }) => producer)
+  return [...doubleVoters, ...doubleProposers]
+}
+
 /** The validators' share of all stake, as a percentage. */
 function shareOf(validators: readonly NodeId[], { stakes }: Branch): string {
   const sum = (ids: readonly NodeId[]): number => ids.reduce((total, id) => total + (stakes[id] ?? 0), 0)
   return `${Math.round((100 * sum(validators)) / Math.max(1, sum(Object.keys(stakes))))}%`
 }
 
-/** Labels each recent checkpoint with its status, or with the stake whose votes for it the branch contains. */
+/**
+ * Labels the block (`root`) of each checkpoint that is not final yet: with `justified` if it is, and otherwise with the
+ * share of the stake that has voted for it in this branch.
+ */
 function checkpointMarks(branch: Branch, finalEpoch: number): { [key: string]: string } {
   const marks: { [key: string]: string } = {}
   for (const { epoch, root } of branch.checkpoints) {
@@ -102,6 +119,7 @@ function checkpointMarks(branch: Branch, finalEpoch: number): { [key: string]: s
   return marks
 }
 
+/** Labels a message. Those that are not votes exchange blocks and payments, as in every blockchain. */
 function meaningOf(frame: Uint8Array): Meaning {
   const message = proofOfStakeCodec.readMessage(openFrame(frame, crc32))
   if (message.type !== 'vote') return meaningOfExchange(message)
@@ -117,11 +135,13 @@ function meaningOf(frame: Uint8Array): Meaning {
 
 const whyLost = phrase`Only blocks that are not final can be discarded. Payments that are still valid wait for another block.`
 
+/** Describes a validator's change. `past.isNew` is true once in a run for each name, so news is reported only once. */
 function stakeEvents(id: NodeId, now: StakeLook, before: StakeLook, past: Past): readonly Event[] {
+  // If the validator has discarded blocks, it has switched to another branch.
   const events = [...switched(id, lostBlocks(now, before), 'a branch with more votes', whyLost)]
 
-  const tip = newTip(id, now, before, past)
-  if (tip !== undefined) events.push({ phrase: phrase`${[id]} proposes ${tip}`, tone: 'leads' })
+  const proposedBlock = newTip(id, now, before, past)
+  if (proposedBlock !== undefined) events.push({ phrase: phrase`${[id]} proposes ${proposedBlock}`, tone: 'leads' })
 
   for (const guilty of now.slashed)
     if (past.isNew(`slashed ${guilty}`))
@@ -136,16 +156,21 @@ function stakeEvents(id: NodeId, now: StakeLook, before: StakeLook, past: Past):
 }
 
 /**
- * Reports the blocks above the height `from` that a member has just finalized, if it is the first to do so. Also
- * reports, once in a run, that a member has finalized a different block at a height that was already final.
+ * Reports that a validator has finalized blocks, if it is the first to do so. If it has finalized a block that
+ * conflicts with an already final one, reports that instead, once in a run.
  */
-function finalityEvents(id: NodeId, { decided, blocks }: StakeLook, from: number, past: Past): readonly Event[] {
-  // `isFirst`: no member has finalized this height before. `isNew`: no member has finalized this block before.
+function finalityEvents(id: NodeId, now: StakeLook, finalHeightBefore: number, past: Past): readonly Event[] {
+  const { decided, blocks } = now
   const newlyFinal = blocks
-    .filter(({ height }) => height > from && height <= decided)
-    .map(({ key, height }) => ({ height, isFirst: past.isNew(`final ${height}`), isNew: past.isNew(`final ${key}`) }))
+    .filter(({ height }) => height > finalHeightBefore && height <= decided)
+    .map(({ key, height }) => ({
+      height,
+      isFirstForHeight: past.isNew(`final ${height}`),
+      isFirstForBlock: past.isNew(`final ${key}`),
+    }))
 
-  const conflict = newlyFinal.find(({ isFirst, isNew }) => isNew && !isFirst)
+  // If a height was final already, but not with this block, then another block is final there.
+  const conflict = newlyFinal.find(({ isFirstForHeight, isFirstForBlock }) => isFirstForBlock && !isFirstForHeight)
   if (conflict !== undefined && past.isNew('conflict'))
     return [
       {
@@ -156,7 +181,8 @@ function finalityEvents(id: NodeId, { decided, blocks }: StakeLook, from: number
       },
     ]
 
-  if (!newlyFinal.some(({ isFirst }) => isFirst)) return []
+  if (!newlyFinal.some(({ isFirstForHeight }) => isFirstForHeight)) return []
+
   return [
     {
       phrase: phrase`${[id]} finalizes block ${decided}`,

@@ -1,5 +1,8 @@
-// Shows proof of work in the playground. Its lens (recording/lens.ts) turns a miner's chain into what the picture
-// draws, and describes new blocks, switches of branch and confirmed payments. A selfish miner withholds blocks.
+// Shows proof of work in the playground, including selfish miners, which keep the blocks that they find secret.
+//
+// The lens below translates the protocol for the page: `look` turns a miner's state into what the picture draws, `read`
+// labels a message, and `narrate` describes the change from one look to the next. In a `phrase` template, an array such
+// as `${[id]}` is shown as highlighted member names.
 
 import { crc32, openFrame, type NodeId } from 'synod/internal/core'
 import { proofOfWorkCodec } from 'synod/internal/protocols/proof-of-work'
@@ -21,6 +24,7 @@ import {
   type ChainLook,
 } from './parts/blockchain.ts'
 
+/** A miner's visible state. It inherits the newest `blocks`, and `decided`: the height of the last confirmed one. */
 interface MinerLook extends ChainLook {
   /** The number of blocks at the end of its chain that the miner keeps secret. */
   readonly withheld: number
@@ -39,10 +43,13 @@ const chainLens: Lens<ParticipantNode<SelfishState>, MinerLook> = {
     const withheld = withheldBlocks(state, id).length
     const look = lookAtChain(state, withheld > 0 ? `hides ${withheld}` : 'mining')
     const { accounts } = state.ledger
-    const work = Number(state.tree.entries[state.applied.at(-1)?.id ?? '']?.work ?? 0)
+    // Each block in the tree knows the total work of the chain that ends in it.
+    const tipId = state.applied.at(-1)?.id ?? ''
+    const work = Number(state.tree.entries[tipId]?.work ?? 0)
 
     return {
       ...look,
+      // The role only chooses a style, and `asks` is the one that draws attention.
       role: withheld > 0 ? 'asks' : 'follows',
       withheld,
       perMember: { title: 'Coins owned by', values: members.map((member) => String(accounts[member]?.balance ?? 0)) },
@@ -59,25 +66,28 @@ const chainLens: Lens<ParticipantNode<SelfishState>, MinerLook> = {
 
 export const record: Record = recorder(proofOfWorkSubject, chainLens)
 
+/** Reports that a miner has switched branches, found a block, published secret blocks, or confirmed a payment. */
 function chainEvents(id: NodeId, now: MinerLook, before: MinerLook, past: Past): readonly Event[] {
-  const lost = lostBlocks(now, before)
-  const why = lost.some(({ height }) => height <= before.decided)
+  const discarded = lostBlocks(now, before)
+  const wasAnyConfirmed = discarded.some(({ height }) => height <= before.decided)
+  const whyDiscarded = wasAnyConfirmed
     ? phrase`It had already confirmed some of them. Each confirmation makes this less likely, but never impossible.`
     : phrase`Every miner follows the chain with the most work. Discarded payments that are still valid wait for another block.`
+  const events = [...switched(id, discarded, 'a chain with more work', whyDiscarded)]
 
-  const tip = newTip(id, now, before, past)
-  // Secret blocks also disappear when they are discarded, which is not a publication.
-  const published = lost.length === 0 ? before.withheld - now.withheld : 0
+  const foundBlock = newTip(id, now, before, past)
+  if (foundBlock !== undefined) events.push(foundEvent(id, foundBlock, now.withheld > 0))
 
-  const events = [...switched(id, lost, 'a chain with more work', why)]
-  if (tip !== undefined) events.push(foundEvent(id, tip, now.withheld > 0))
-  if (published > 0) events.push(publication(id, published))
-  return [...events, ...confirmations(id, now, past)]
+  // If the miner has fewer secret blocks than before, it has published them, unless it has discarded them.
+  const publishedCount = discarded.length === 0 ? before.withheld - now.withheld : 0
+  if (publishedCount > 0) events.push(publicationEvent(id, publishedCount))
+
+  return [...events, ...confirmationEvents(id, now, past)]
 }
 
-function foundEvent(id: NodeId, tip: string, isSecret: boolean): Event {
+function foundEvent(id: NodeId, blockText: string, isSecret: boolean): Event {
   return {
-    phrase: phrase`${[id]} finds ${tip}${isSecret ? ', and keeps it secret' : ''}`,
+    phrase: phrase`${[id]} finds ${blockText}${isSecret ? ', and keeps it secret' : ''}`,
     why: isSecret
       ? phrase`It mines on top of its secret block, while the others still work on an older one.`
       : phrase`The others check the proof of work with a single hash.`,
@@ -86,7 +96,7 @@ function foundEvent(id: NodeId, tip: string, isSecret: boolean): Event {
   }
 }
 
-function publication(id: NodeId, count: number): Event {
+function publicationEvent(id: NodeId, count: number): Event {
   return {
     phrase: phrase`${[id]} publishes ${count === 1 ? 'a secret block' : `${count} secret blocks`}`,
     why: phrase`The others are catching up. It publishes enough to match or beat their chain (Eyal and Sirer, algorithm 1).`,
@@ -95,8 +105,8 @@ function publication(id: NodeId, count: number): Event {
   }
 }
 
-/** Reports each payment to this member once it is confirmed. */
-function confirmations(id: NodeId, { blocks, decided }: MinerLook, past: Past): readonly Event[] {
+/** Reports each confirmed payment to this miner. `past.isNew` is true once for each name, which avoids repetitions. */
+function confirmationEvents(id: NodeId, { blocks, decided }: MinerLook, past: Past): readonly Event[] {
   return blocks
     .filter(({ height }) => height <= decided)
     .flatMap(({ key, payments }) =>

@@ -1,5 +1,9 @@
-// Shows Raft in the playground. Its lens (recording/lens.ts) has three jobs: `look` turns a member's state into what
-// the picture of logs draws, `read` labels a message, and `narrate` describes the change from one look to the next.
+// Shows Raft in the playground. The lens below translates the protocol for the page: `look` turns a member's state into
+// what the picture of logs draws, `read` labels a message, and `narrate` describes the change from one look to the
+// next.
+//
+// Two helpers occur throughout. In a `phrase` template, an array such as `${[id]}` is shown as highlighted member
+// names. `past.isNew(name)` returns true only once in a run for each name, so that an event is reported only once.
 // Section numbers refer to the Raft paper, or to Ongaro's dissertation where it is named.
 
 import { isJoint, majority, type Membership, type NodeId } from 'synod/internal/core'
@@ -7,14 +11,14 @@ import { raftCodec, type Entry, type Message, type RaftNode, type RaftState } fr
 import { raftJudgedBy } from 'synod/internal/lab/raft'
 import { disagreementOf } from '../recording/disagreement.ts'
 import { exploredBy, type ExploredLens } from '../recording/explored-lens.ts'
-import type { Event, Lens, Past, Tally } from '../recording/lens.ts'
+import type { Cell, Event, Lens, Past, Tally } from '../recording/lens.ts'
 import type { Fields, Meaning } from '../recording/message.ts'
-import { phrase } from '../recording/phrase.ts'
+import { phrase, type Phrase } from '../recording/phrase.ts'
 import { storeRecorder, type Record } from '../recording/recorder.ts'
 import { rulesOff } from '../recording/rule-switch.ts'
 import { raftDamage } from './parts/damage.ts'
 import type { LogLook } from './parts/log-look.ts'
-import { machineOf, storeText } from './parts/state-machine.ts'
+import { machineOf, storeText, type MachineLook } from './parts/state-machine.ts'
 import {
   accessOf,
   contentText,
@@ -25,7 +29,12 @@ import {
   writeOf,
 } from './parts/store-text.ts'
 
+/**
+ * A member's visible state. It inherits `cells`, the last entries of its log, and `firstCell`, the number of entries
+ * before them. A cell has the entry's `text`, its term (`note`), and whether it is committed (`isFirm`).
+ */
 interface RaftLook extends LogLook {
+  /** The member's role in the protocol. The inherited `role` only chooses a style. */
   readonly state: RaftNode['state']['role']
   readonly term: number
   readonly knowsLeader: boolean
@@ -33,14 +42,15 @@ interface RaftLook extends LogLook {
   readonly voters: readonly NodeId[]
 }
 
-// For each role of the protocol: its name on the page, and the style in which it is drawn.
-const words = {
+/** The name of each of the protocol's roles on the page. */
+const roleNames = {
   leader: 'leader',
   candidate: 'candidate',
   preCandidate: 'pre-vote',
   follower: 'follower',
 } as const
-const roles = { leader: 'leads', candidate: 'asks', preCandidate: 'asks', follower: 'follows' } as const
+/** The style in which each role is drawn. */
+const roleStyles = { leader: 'leads', candidate: 'asks', preCandidate: 'asks', follower: 'follows' } as const
 /** The label of the empty entry with which a leader begins its term. */
 const noOp = 'no-op'
 /** Only the end of a long log is shown. */
@@ -62,66 +72,7 @@ const raftLens: Lens<RaftNode, RaftLook> = {
     why: phrase`Each member waits a random time for a leader’s heartbeat. The first whose timer expires asks for votes.`,
     tone: 'calm',
   },
-  look: ({ id, state, durable }, _, host) => {
-    const { role, currentTerm: term, votedFor = '', log, compacted, commitIndex, memberships } = state
-
-    // A cell is one log entry. `firstCell` counts the entries before the first cell, and a firm cell is committed.
-    const firstCell = compacted.index + Math.max(0, log.length - cellsMax)
-    const membershipAt = (at: number): Membership | undefined =>
-      memberships.findLast(({ index }) => index <= at)?.membership
-    const cells = log.slice(-cellsMax).map((entry, i) => ({
-      text: entryText(entry, firstCell + i + 1, membershipAt(firstCell + i)),
-      note: String(entry.term),
-      isFirm: firstCell + i < commitIndex,
-    }))
-
-    const newest = membershipAt(Infinity)
-    const standing = role === 'follower' ? followerWords(id, newest) : words[role]
-    const look = { role: roles[role], words: standing, number: `term ${term}`, cells, firstCell }
-    const committed = memberships.findLast(({ index, membership }) => index <= commitIndex && !isJoint(membership))
-    const voters = committed?.membership.voters ?? []
-
-    // The invariants' view of the state leaves out the replication progress.
-    const followers = Object.entries((state as RaftState).progress).filter(([other]) => other !== id)
-    const nextIndex = Object.fromEntries(followers.map(([other, progress]) => [other, progress.nextIndex]))
-    const perFollower = (name: 'nextIndex' | 'matchIndex'): string =>
-      followers.map(([other, progress]) => `${other}: ${progress[name]}`).join(', ')
-
-    const machine = machineOf(host)
-
-    // The inspector shows these under the paper's names.
-    const fields = {
-      currentTerm: term,
-      votedFor,
-      commitIndex,
-      ...(machine && { lastApplied: machine.lastApplied, store: storeText(machine) }),
-      ...(role === 'leader' && { nextIndex: perFollower('nextIndex'), matchIndex: perFollower('matchIndex') }),
-    }
-
-    const marks = {
-      commitIndex,
-      compacted: compacted.index,
-      nextIndex,
-      detail: votedFor === '' ? '' : `voted for ${votedFor}`,
-      electorate: electorateText(newest),
-      isReconfiguring: newest !== undefined && newest.voters.join() !== voters.join(),
-      machine,
-      disk: machine && diskFields(durable),
-      tally: tallyOf(id, state as RaftState, newest),
-      // A lesson outlines a quorum by a fact that its members share, such as `stores INDEX TERM`.
-      facts: [`voted ${votedFor} ${term}`, ...cells.map(({ note }, i) => `stores ${firstCell + i + 1} ${note}`)],
-    }
-
-    return {
-      ...look,
-      ...marks,
-      fields,
-      state: role,
-      term,
-      knowsLeader: (state as RaftState).leader !== undefined,
-      voters,
-    }
-  },
+  look: lookOf,
   read: (frame) => frameMeaning(frame, raftCodec, meaningOf),
   narrate: (id, now, before, past) =>
     before === undefined
@@ -137,12 +88,95 @@ const raftLens: Lens<RaftNode, RaftLook> = {
   isReconfigurable: true,
 }
 
+/** Simulates and records a run. */
 export const record: Record = storeRecorder(raftJudgedBy, raftLens)
+/** Shows a path that the model checker has found. */
 export const explored: ExploredLens = exploredBy(raftLens, meaningOf)
 
-/** The first leader's no-op also carries the initial membership, which changes nothing. */
+/** `host` is the simulated object in which Raft runs. It has the key-value store, and is missing in a model. */
+function lookOf(node: RaftNode, _members: readonly NodeId[], host?: unknown): RaftLook {
+  const { id, durable } = node
+  // The node's type has only the fields that the invariants read, but the object is the whole state.
+  const state = node.state as RaftState
+  const { role, currentTerm: term, votedFor = '', log, compacted, commitIndex, memberships } = state
+
+  const firstCell = compacted.index + Math.max(0, log.length - cellsMax)
+  const cells = log.slice(-cellsMax).map((entry, i) => cellOf(state, entry, firstCell + i + 1))
+
+  // The voters are changing while the newest membership in the log differs from the last committed, non-joint one.
+  const newest = membershipAt(state, Infinity)
+  const committed = memberships.findLast(({ index, membership }) => index <= commitIndex && !isJoint(membership))
+  const voters = committed?.membership.voters ?? []
+
+  const followers = followersOf(id, state)
+  const machine = machineOf(host)
+
+  return {
+    role: roleStyles[role],
+    words: role === 'follower' ? followerWords(id, newest) : roleNames[role],
+    number: `term ${term}`,
+    cells,
+    firstCell,
+    commitIndex,
+    compacted: compacted.index,
+    nextIndex: Object.fromEntries(followers.map(([follower, progress]) => [follower, progress.nextIndex])),
+    detail: votedFor === '' ? '' : `voted for ${votedFor}`,
+    electorate: electorateText(newest),
+    isReconfiguring: newest !== undefined && newest.voters.join() !== voters.join(),
+    machine,
+    // A model has neither a store nor a disk to show.
+    disk: machine && diskFields(durable),
+    tally: tallyOf(id, state, newest),
+    // A lesson outlines a quorum by a fact that its members share, such as `stores INDEX TERM`.
+    facts: [`voted ${votedFor} ${term}`, ...cells.map(({ note }, i) => `stores ${firstCell + i + 1} ${note}`)],
+    fields: inspectorFields(state, followers, machine),
+    state: role,
+    term,
+    knowsLeader: state.leader !== undefined,
+    voters,
+  }
+}
+
+/** The membership that is in force at a log index. */
+function membershipAt({ memberships }: RaftState, logIndex: number): Membership | undefined {
+  return memberships.findLast(({ index }) => index <= logIndex)?.membership
+}
+
+function cellOf(state: RaftState, entry: Entry, index: number): Cell {
+  return {
+    text: entryText(entry, index, membershipAt(state, index - 1)),
+    note: String(entry.term),
+    isFirm: index <= state.commitIndex,
+  }
+}
+
+/** A leader's replication progress for each other member. */
+type Followers = readonly (readonly [id: NodeId, progress: RaftState['progress'][NodeId]])[]
+
+function followersOf(id: NodeId, { progress }: RaftState): Followers {
+  return Object.entries(progress).filter(([other]) => other !== id)
+}
+
+/** What the student sees when inspecting a member, under the paper's names. */
+function inspectorFields(state: RaftState, followers: Followers, machine: MachineLook | undefined): Fields {
+  const { role, currentTerm, votedFor = '', commitIndex } = state
+  const perFollower = (name: 'nextIndex' | 'matchIndex'): string =>
+    followers.map(([follower, progress]) => `${follower}: ${progress[name]}`).join(', ')
+
+  return {
+    currentTerm,
+    votedFor,
+    commitIndex,
+    ...(machine && { lastApplied: machine.lastApplied, store: storeText(machine) }),
+    ...(role === 'leader' && { nextIndex: perFollower('nextIndex'), matchIndex: perFollower('matchIndex') }),
+  }
+}
+
+/** Labels an entry. A membership entry is labeled by how it differs from the `previous` membership. */
 function entryText(entry: Entry, index: number, previous?: Membership): string {
-  return index === 1 && entry.command === undefined ? noOp : contentText(entry, noOp, previous)
+  // The first leader's no-op carries the initial membership, but is not shown as a change.
+  const isFirstNoOp = index === 1 && entry.command === undefined
+  return isFirstNoOp ? noOp : contentText(entry, noOp, previous)
 }
 
 function diskFields({ currentTerm, votedFor = '', log }: RaftNode['durable']): Fields {
@@ -166,6 +200,8 @@ function tallyOf(id: NodeId, { role, votes, reads, progress }: RaftState, member
       needed,
     }
 
+  // A leader numbers its rounds of heartbeats. A read waits until a majority has responded to a certain round, or to a
+  // later one. Round 0 means that there is nothing to wait for.
   const round = reads[0]?.round ?? 0
   if (round === 0) return undefined
   return {
@@ -175,8 +211,9 @@ function tallyOf(id: NodeId, { role, votes, reads, progress }: RaftState, member
   }
 }
 
+/** Any member that follows has the role `follower`, but the page calls it so only if it is a voter, old or new. */
 function followerWords(id: NodeId, membership: Membership | undefined): string {
-  if (membership?.voters.includes(id) === true || membership?.outgoing.includes(id) === true) return words.follower
+  if (membership?.voters.includes(id) === true || membership?.outgoing.includes(id) === true) return roleNames.follower
   return membership?.learners.includes(id) === true ? 'learner' : 'not a voter'
 }
 
@@ -193,6 +230,7 @@ function appendText(entries: readonly string[], prevLogIndex: number): string {
   return `AppendEntries ${entries.length > 1 ? indexes : shortText(entries.join(''))}`
 }
 
+/** Labels a message. `kind` chooses its style, and `fields` is what the student sees when inspecting it. */
 function meaningOf(message: Message): Meaning {
   switch (message.type) {
     case 'requestVote': {
@@ -226,6 +264,7 @@ function meaningOf(message: Message): Meaning {
       const success = rejection === undefined
       const text = success ? `stored up to ${matchIndex}` : 'rejected'
       const fields = { term, success, matchIndex }
+      // A follower repeats its response after every heartbeat. `isOnce` draws the repetitions as heartbeats.
       return { kind: 'gives', text, isResponse: true, isRefusal: !success, isOnce: success, fields }
     }
     case 'installSnapshot': {
@@ -240,11 +279,12 @@ function meaningOf(message: Message): Meaning {
   }
 }
 
+/** Reports that a member has taken a new role, or that a candidate stands again in a later term. */
 function roleEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): readonly Event[] {
   const isNewElection = now.state === 'candidate' && now.term !== before.term
   if (now.state === before.state && !isNewElection) return []
 
-  const { number, term } = now
+  const { number: termName, term } = now
   switch (now.state) {
     case 'preCandidate':
       return [
@@ -257,7 +297,7 @@ function roleEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): re
     case 'candidate':
       return [
         {
-          phrase: phrase`${[id]} stands for election in ${number}`,
+          phrase: phrase`${[id]} stands for election in ${termName}`,
           why: phrase`It votes for itself and asks the others. Each member has one vote per term (§5.2).`,
           tone: 'asks',
           isKeyEvent: true,
@@ -266,18 +306,27 @@ function roleEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): re
     case 'leader':
       return [
         {
-          phrase: phrase`${[id]} leads ${number}, with the votes of ${votersOf(id, term, past)}`,
-          why: phrase`They are a majority. Each member may vote only once per term, so no other member can win ${number} (§5.2).`,
+          phrase: phrase`${[id]} leads ${termName}, with the votes of ${votersOf(id, term, past)}`,
+          why: phrase`They are a majority. Each member may vote only once per term, so no other member can win ${termName} (§5.2).`,
           tone: 'leads',
           isKeyEvent: true,
         },
       ]
     case 'follower':
-      // A member that has crashed and restarted did not give up its role.
-      if (past.wasDown) return []
-      if (before.state === 'leader') return [steppedDown(id, now, before), ...disruption(id, now, before, past)]
-      return before.state === 'candidate' && term === before.term && !now.knowsLeader ? [gaveUp(id, term, past)] : []
+      return followerEvents(id, now, before, past)
   }
+}
+
+/** Explains why a member has become a follower, unless that is routine. */
+function followerEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): readonly Event[] {
+  // A member that has crashed and restarted did not give up its role.
+  if (past.wasDown) return []
+
+  if (before.state === 'leader') return [steppedDown(id, now, before), ...disruption(id, now, before, past)]
+
+  // A candidate normally yields to a leader or to a higher term. If it has seen neither, it has given up by itself.
+  const hasGivenUp = before.state === 'candidate' && now.term === before.term && !now.knowsLeader
+  return hasGivenUp ? [gaveUp(id, now.term, past)] : []
 }
 
 function gaveUp(id: NodeId, term: number, past: Past): Event {
@@ -285,7 +334,7 @@ function gaveUp(id: NodeId, term: number, past: Past): Event {
     phrase: phrase`${[id]} gives up the election (an extension)`,
     why: phrase`It can no longer win term ${term}, so Synod, like etcd, makes it a follower. In the paper, it remains a candidate (§5.2).`,
     tone: 'calm',
-    // A rival that has already won keeps the headline.
+    // If a rival has already won, the headline should stay with that.
     isKeyEvent: !hadLeaderSince(term, past),
   }
 }
@@ -296,19 +345,23 @@ function hadLeaderSince(term: number, { messages }: Past): boolean {
 }
 
 function steppedDown(id: NodeId, now: RaftLook, before: RaftLook): Event {
-  let why = phrase`It has not heard from a majority for an election timeout, so there may be a new leader. This is the CheckQuorum extension (Ongaro §6.2).`
-  if (now.term > before.term) why = phrase`It has seen a higher term, so its own term is over (§5.1).`
-  else if (!now.voters.includes(id)) why = phrase`It is no longer a voter (Ongaro §4.2.2).`
-  return { phrase: phrase`${[id]} steps down`, why, tone: 'broken', isKeyEvent: true }
+  return { phrase: phrase`${[id]} steps down`, why: whySteppedDown(id, now, before), tone: 'broken', isKeyEvent: true }
 }
 
-/** The rules that protect availability. No invariant fails without them. */
+function whySteppedDown(id: NodeId, now: RaftLook, before: RaftLook): Phrase {
+  if (now.term > before.term) return phrase`It has seen a higher term, so its own term is over (§5.1).`
+  if (!now.voters.includes(id)) return phrase`It is no longer a voter (Ongaro §4.2.2).`
+  return phrase`It has not heard from a majority for an election timeout, so there may be a new leader. This is the CheckQuorum extension (Ongaro §6.2).`
+}
+
+/** The student can switch these rules off. They protect only availability, so no invariant fails without them. */
 const availabilityRules = new Set(['pre-vote', 'recent-heartbeat'])
 
-/** With such a rule off, reports a leader that is deposed by a higher term although it has no successor. */
-function disruption(id: NodeId, now: RaftLook, { term }: RaftLook, past: Past): readonly Event[] {
-  if (now.term === term || !rulesOff(past.plan).some((rule) => availabilityRules.has(rule))) return []
-  if (hadLeaderSince(term + 1, past)) return []
+/** Shows the harm of switching such a rule off: a working leader is deposed by a higher term that has no leader. */
+function disruption(id: NodeId, now: RaftLook, { term: ledTerm }: RaftLook, past: Past): readonly Event[] {
+  const isRuleOff = rulesOff(past.plan).some((rule) => availabilityRules.has(rule))
+  if (now.term === ledTerm || !isRuleOff) return []
+  if (hadLeaderSince(ledTerm + 1, past)) return []
 
   return [
     {
@@ -329,9 +382,11 @@ function votersOf(id: NodeId, term: number, { messages, now }: Past): readonly N
   return [...new Set([id, ...votes.map(({ from }) => from)])].toSorted()
 }
 
+/** Reports that a snapshot has replaced a member's entries up to the index `compacted`, unless it only restarted. */
 function snapshotEvents(id: NodeId, { compacted }: RaftLook, before: RaftLook, past: Past): readonly Event[] {
   if (compacted <= before.compacted || past.wasDown) return []
 
+  // A snapshot that covers entries which the member never had must have come from the leader.
   const isBeyondOwnLog = compacted > before.firstCell + before.cells.length
   const event = isBeyondOwnLog
     ? {
@@ -345,38 +400,60 @@ function snapshotEvents(id: NodeId, { compacted }: RaftLook, before: RaftLook, p
   return [{ ...event, tone: 'calm' }]
 }
 
-/** Reports a change of the voters, entries that a member has dropped, and entries that have been committed. */
 function logEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): readonly Event[] {
-  const events: Event[] = []
+  return [...voterEvents(now, before, past), ...dropEvents(id, now, before), ...commitEvents(now, before, past)]
+}
 
+/** Reports a change of the voters, when the first member sees it committed. The initial voters are not a change. */
+function voterEvents(now: RaftLook, before: RaftLook, past: Past): readonly Event[] {
   const hasChanged = before.voters.length > 0 && now.voters.join(' ') !== before.voters.join(' ')
-  if (hasChanged && past.isNew(`members ${now.voters.join(' ')}`))
-    events.push({
+  if (!hasChanged || !past.isNew(`members ${now.voters.join(' ')}`)) return []
+
+  return [
+    {
       phrase: phrase`The members are now ${now.voters}`,
       why: phrase`Elections and commits now need a majority of these members.`,
       tone: 'leads',
       isKeyEvent: true,
-    })
+    },
+  ]
+}
 
-  // Entries that the member had before, and no longer has.
-  for (const [i, cell] of before.cells.entries()) {
-    const index = before.firstCell + i
-    const kept = now.cells[index - now.firstCell]
-    if (cell === undefined || index < now.firstCell || (kept?.text === cell.text && kept.note === cell.note)) continue
-    if (cell.text === noOp) continue
+/** Reports the entries, other than no-ops, that a member had before and has removed from its log. */
+function dropEvents(id: NodeId, now: RaftLook, before: RaftLook): readonly Event[] {
+  const events: Event[] = []
+
+  for (const [i, oldCell] of before.cells.entries()) {
+    if (oldCell === undefined || oldCell.text === noOp) continue
+
+    // An entry that now lies before the first cell has only moved out of view.
+    const positionNow = before.firstCell + i - now.firstCell
+    if (positionNow < 0) continue
+
+    const newCell = now.cells[positionNow]
+    const isKept = newCell?.text === oldCell.text && newCell.note === oldCell.note
+    if (isKept) continue
 
     events.push({
-      phrase: phrase`${[id]} drops ${cell.text} from its log`,
+      phrase: phrase`${[id]} drops ${oldCell.text} from its log`,
       why: phrase`It was never committed, and the leader has another entry in its place (§5.3). If a client still waits for it, ${[id]} passes it on to the leader.`,
       tone: 'broken',
       isKeyEvent: true,
     })
   }
 
-  // Entries that this member is the first to see committed.
+  return events
+}
+
+/** Reports the entries that this member is the first to see committed. */
+function commitEvents(now: RaftLook, before: RaftLook, past: Past): readonly Event[] {
+  const events: Event[] = []
+
   for (const [i, cell] of now.cells.entries()) {
     const index = now.firstCell + i + 1
-    if (cell?.isFirm !== true || index <= before.commitIndex || !past.isNew(`entry ${index}`)) continue
+    const isNewlyCommitted = cell?.isFirm === true && index > before.commitIndex
+    if (!isNewlyCommitted || !past.isNew(`entry ${index}`)) continue
+
     // No-ops are routine, and membership changes have their own event.
     if (cell.text === noOp || isMembershipText(cell.text)) continue
 

@@ -10,24 +10,35 @@ import type { PictureProps } from './picture.ts'
 const exchanges = ['report', 'proposal'] as const
 type Exchange = (typeof exchanges)[number]
 
+/** A member's visible state at a moment, or its last one if it is down. */
+function stateOf(record: Recorded, id: NodeId, at: number): BenOrLook | undefined {
+  return lastLookAt(record, id, at) as BenOrLook | undefined
+}
+
 /**
- * The picture for Ben-Or's protocol. Each round has two exchanges of votes: reports, then proposals. Each exchange gets
- * a column, with each member's own vote above the votes that it counted.
+ * The playground's picture for Ben-Or's protocol, at the moment `at` of a recorded run. Each round has two exchanges of
+ * votes: reports, then proposals. Each exchange gets a column, with each member's own vote above the votes that it
+ * counted. A vote is 0, 1 or `?`, which is the proposal of a member that saw no majority.
  *
- * A lesson can highlight `member ID`, `vote ID EXCHANGE-ROUND`, `counted ID EXCHANGE-ROUND` and `decision ID`.
+ * `part(...names)` names an element, and returns a CSS class if the current step of a lesson highlights it. The names
+ * are `member ID`, `vote ID EXCHANGE-ROUND`, `counted ID EXCHANGE-ROUND` and `decision ID`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, part } = props
-  const lookOf = (id: NodeId): BenOrLook | undefined => lastLookAt(record, id, at) as BenOrLook | undefined
+  const lookOf = (id: NodeId): BenOrLook | undefined => stateOf(record, id, at)
+  const isDown = (id: NodeId): boolean => lookAt(record, id, at) === undefined
 
   // Show the latest two or three rounds. A member's `said` lists its own votes, by round.
-  const count = width > 760 ? 3 : 2
-  const last = Math.max(count, ...record.members.map((id) => lookOf(id)?.said.length ?? 0))
-  const rounds = Array.from({ length: count }, (_, i) => last - count + i + 1)
-  const rowHeight = clamp(50, (height - (props.scene?.quorums ? 240 : 120)) / record.members.length, 100)
+  const roundCount = width > 760 ? 3 : 2
+  const lastRound = Math.max(roundCount, ...record.members.map((id) => lookOf(id)?.said.length ?? 0))
+  const rounds = Array.from({ length: roundCount }, (_, i) => lastRound - roundCount + i + 1)
+
+  // The members' rows share the height that is left by the heading, the legend and any quorums that a lesson shows.
+  const reservedHeight = props.scene?.quorums ? 240 : 120
+  const rowHeight = clamp(50, (height - reservedHeight) / record.members.length, 100)
 
   return (
-    <div class="coins" style={{ '--rounds': count, '--row': `${rowHeight - 4}px` }}>
+    <div class="coins" style={{ '--rounds': roundCount, '--row': `${rowHeight - 4}px` }}>
       <div class="voter heads">
         <span />
         {rounds.map((round) => (
@@ -50,7 +61,7 @@ export function Picture(props: PictureProps): JSX.Element {
             </span>
           ))}
           <span class={`result bit-${lookOf(id)?.decided} ${part('decision', id)}`}>
-            {lookAt(record, id, at) === undefined ? <small>down</small> : lookOf(id)?.decided}
+            {isDown(id) ? <small>down</small> : lookOf(id)?.decided}
           </span>
         </div>
       ))}
@@ -80,7 +91,7 @@ interface Place {
 }
 
 function Vote({ record, at, part, id, round, exchange }: PictureProps & Place): JSX.Element {
-  const ownVote = (lastLookAt(record, id, at) as BenOrLook | undefined)?.said[round - 1]?.[exchange]
+  const ownVote = stateOf(record, id, at)?.said[round - 1]?.[exchange]
   if (ownVote === undefined) return <span />
 
   // A report comes from a coin toss if none of the proposals that the member counted in the previous round had a value.
@@ -101,28 +112,36 @@ function Vote({ record, at, part, id, round, exchange }: PictureProps & Place): 
   )
 }
 
-/** The votes that reached a member before it moved on. Its own vote counts unless enough others arrived first. */
-function countedVotes(record: Recorded, at: number, { id, round, exchange }: Place): readonly (number | '?')[] {
-  const ownVote = (lastLookAt(record, id, at) as BenOrLook | undefined)?.said[round - 1]?.[exchange]
+/** The votes that a member counted in an exchange, in the order of the members. */
+function countedVotes(record: Recorded, at: number, place: Place): readonly (number | '?')[] {
+  const { id, round, exchange } = place
+  const ownVote = stateOf(record, id, at)?.said[round - 1]?.[exchange]
   if (ownVote === undefined) return []
 
-  // The first state in which the member has cast its next vote, or has decided. Later arrivals did not count.
-  const movedOn = record.samples(id).find(({ look }) => {
-    const { said = [], decided = '' } = (look ?? {}) as Partial<BenOrLook>
-    const nextVote = exchange === 'report' ? said[round - 1]?.proposal : said[round]
-    return decided !== '' || nextVote !== undefined
-  })
-  const until = Math.min(at, movedOn?.at ?? at)
-
+  // A vote that arrived after the member had finished the exchange was not counted.
+  const countedUntil = Math.min(at, finishTime(record, place) ?? at)
   const votes = new Map<NodeId, number | '?'>()
   for (const message of record.messages as readonly (Message & BenOrMeaning)[]) {
     const { from, to, vote } = message
-    if (to === id && vote?.type === exchange && vote.round === round && hasArrived(message, until))
-      votes.set(from, vote.value)
+    const belongsHere = to === id && vote?.type === exchange && vote.round === round
+    if (belongsHere && hasArrived(message, countedUntil)) votes.set(from, vote.value)
   }
 
+  // The member's own vote is not a message. It counts too, unless the others' votes alone were a quorum.
   const { plan, lens, members } = record
-  const quorum = plan && lens.quorum?.(members.length, plan.settings)
-  if (votes.size < (quorum ?? members.length)) votes.set(id, ownVote)
+  const quorumSize = (plan && lens.quorum?.(members.length, plan.settings)) ?? members.length
+  if (votes.size < quorumSize) votes.set(id, ownVote)
+
   return members.flatMap((member) => votes.get(member) ?? [])
+}
+
+/** When a member finished an exchange, by casting its next vote or by deciding. Undefined if it has not. */
+function finishTime(record: Recorded, { id, round, exchange }: Place): number | undefined {
+  const firstStateAfter = record.samples(id).find(({ look }) => {
+    const { said = [], decided = '' } = (look ?? {}) as Partial<BenOrLook>
+    // Round r is at index r - 1. A report is followed by the round's proposal, and a proposal by the next round.
+    const nextVote = exchange === 'report' ? said[round - 1]?.proposal : said[round]
+    return decided !== '' || nextVote !== undefined
+  })
+  return firstStateAfter?.at
 }

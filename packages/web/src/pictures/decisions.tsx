@@ -7,20 +7,24 @@ import { Board, Row, Value } from './board/board.tsx'
 import type { PictureProps } from './picture.ts'
 
 /**
- * Consensus seen from outside, for lessons that come before Paxos: inputs, votes, decisions, and the three properties.
+ * The playground's picture of consensus as seen from outside, for the lessons that come before Paxos. It shows each
+ * member's input, vote and decision at the moment `at` of a recorded run, and whether the three properties hold.
  *
- * A lesson can highlight the ring's parts; `row NAME` and `cell NAME ID`, where NAME is `input`, `vote` or `decided`;
- * `agreement`, `validity`, `termination`.
+ * `part(name)` returns a CSS class if the current step of a lesson highlights that element. A lesson can highlight
+ * `agreement`, `validity`, `termination`, the ring's parts, and the rows `input`, `vote` and `decided` or their cells.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, part } = props
-  // A look is a member's visible state. `lookAt` is undefined while it is down, and `lastLookAt` keeps its last one.
-  // In a look, `decided` is empty until the member has decided.
+
+  // A member's visible state, or its last one if it is down. Its `decided` is empty until it has decided.
   const lookOf = (id: NodeId): PaxosLook | undefined => lastLookAt(record, id, at) as PaxosLook | undefined
 
   const decisions = new Set(record.members.map((id) => lookOf(id)?.decided ?? '').filter((value) => value !== ''))
+  // The inputs are the values that clients have asked for so far.
   const inputs = new Set(record.calls.filter((call) => call.at <= at).map(({ text }) => text))
+  // `lookAt` returns undefined for a member that is down.
   const running = record.members.filter((id) => lookAt(record, id, at) !== undefined)
+
   const isFinished = running.length > 0 && running.every((id) => lookOf(id)?.decided !== '')
   const isValid = [...decisions].every((value) => inputs.has(value))
   const properties = [

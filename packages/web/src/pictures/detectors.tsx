@@ -7,16 +7,17 @@ import { Board, Row, Value } from './board/board.tsx'
 import { History } from './detectors/history.tsx'
 import type { PictureProps } from './picture.ts'
 
-/** The length of the heartbeat timeline, in message delays. */
-const delaysShown = 30
+/** The heartbeat timeline covers this many times the typical latency of a message. */
+const latenciesShown = 30
 
 /**
- * Failure detectors: who has really crashed, and whom each member suspects. Below that is the state of the consensus
- * protocol or, without one, the heartbeats that the first member has received. The view `history` shows all
- * suspicions over time instead.
+ * The playground's picture for failure detectors, at the moment `at` of a recorded run. A table shows who has really
+ * crashed, and whom each member suspects. Below it is the state of the consensus protocol that uses the detector or, if
+ * there is none, the heartbeats that the first member has received. A step of a lesson (`scene`) can choose the view
+ * `history` instead, which shows all suspicions over time.
  *
- * A lesson can highlight the ring's parts; `row NAME` and `cell NAME ID`, where NAME is `truth`, `by-OBSERVER` or a key
- * of `SuspectingLook.consensus`; and `heard ID`.
+ * A lesson can highlight the ring's parts, `heard ID`, `row NAME` and `cell NAME ID`. NAME is `truth`, `by-OBSERVER`,
+ * or the label of a row of the consensus protocol.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, scene } = props
@@ -24,12 +25,16 @@ export function Picture(props: PictureProps): JSX.Element {
 
   // A look is a member's visible state. `lookAt` is undefined while it is down, and `lastLookAt` keeps its last one.
   const lookOf = (id: NodeId): SuspectingLook | undefined => lastLookAt(record, id, at) as SuspectingLook | undefined
-  const consensusRows = Object.keys(record.members.map(lookOf).find((each) => each !== undefined)?.consensus ?? {})
+
+  // Every member's look has the same rows for the consensus protocol, so take their labels from any of them.
+  const anyLook = record.members.map(lookOf).find((look) => look !== undefined)
+  const consensusRows = Object.keys(anyLook?.consensus ?? {})
 
   const truthCell = (id: NodeId): JSX.Element =>
     lookAt(record, id, at) === undefined ? <b class="chip filled crashed">crashed</b> : <b class="chip">up</b>
   const consensusCell = (name: string, id: NodeId): JSX.Element | undefined => {
     const cell = lookOf(id)?.consensus[name]
+    // A round is a plain number. The other rows hold proposed values, which `Value` draws in their colors.
     if (cell !== undefined && name === 'round')
       return (
         <span class="chip">
@@ -40,6 +45,7 @@ export function Picture(props: PictureProps): JSX.Element {
     return cell && <Value value={cell.text} note={cell.note} isFinal={cell.isFirm} />
   }
 
+  // The table's height in pixels. Without consensus rows, each member also needs a line in the heartbeat timeline.
   const phoneHeight = consensusRows.length > 0 ? 135 + 40 * record.members.length : 115 + 58 * record.members.length
   return (
     <Board {...props} phoneHeight={phoneHeight}>
@@ -87,22 +93,29 @@ function suspects(look: Look | undefined, id: NodeId): boolean {
   return (look as SuspectingLook | undefined)?.suspected.includes(id) === true
 }
 
-/** All that the first member knows about the others: when their messages arrived. */
+/** A timeline of all that the first member knows about the others: when their messages arrived. */
 function Heard({ record, at, part }: PictureProps): JSX.Element {
   const [observer = '', ...others] = record.members
-  const span = delaysShown * record.typicalLatency
-  // A time's distance from the left and from the right edge. The present is at the right edge.
+
+  // The timeline covers the last `span` milliseconds, with the present at its right edge. These two functions give a
+  // time's distance from each edge.
+  const span = latenciesShown * record.typicalLatency
   const left = (time: number): string => `${100 * Math.max(0, 1 - (at - time) / span)}%`
   const right = (time: number): string => `${100 * Math.max(0, (at - time) / span)}%`
 
-  // A message that arrived while the observer was down was not heard.
-  const arrivals = record.messages.flatMap(({ from, to, arrives = Infinity }) =>
-    to === observer && arrives <= at && arrives > at - span && lookAt(record, to, arrives) ? [{ from, arrives }] : [],
-  )
-  const periods = record
-    .samples(observer)
-    .map(({ at: start, look }, i, all) => ({ start, end: all[i + 1]?.at ?? at, look }))
+  const arrivals = record.messages.flatMap(({ from, to, arrives = Infinity }) => {
+    const isOnTimeline = to === observer && arrives <= at && arrives > at - span
+    // A message that arrived while the observer was down was not heard.
+    const wasHeard = isOnTimeline && lookAt(record, observer, arrives) !== undefined
+    return wasHeard ? [{ from, arrives }] : []
+  })
+
+  // Each of the observer's recorded states lasts until the next one.
+  const states = record.samples(observer)
+  const periods = states
+    .map(({ at: start, look }, i) => ({ start, end: states[i + 1]?.at ?? at, look }))
     .filter(({ start, end }) => start <= at && end > at - span)
+
   const timeouts = (lookAt(record, observer, at) as SuspectingLook | undefined)?.timeouts
 
   return (

@@ -12,59 +12,70 @@ import { Disks } from './logs/disks.tsx'
 import { MessageFields } from './logs/message-fields.tsx'
 import type { PictureProps } from './picture.ts'
 
+/** The table of logs has one column for each log index, within these limits. */
 const columnsMin = 4
 const columnsMax = 12
+/** With more columns than this, the logs take space from the ring. */
+const shortLogColumnsMax = 6
+/** With more members than this, the logs are drawn smaller on a phone. */
+const fullSizeRowsMax = 5
 /** The style sheet has this many colors, which the terms use in turn. */
-const colors = 8
-/** With more columns, the logs take space from the ring. */
-const columnsFew = 6
-/** With more rows, the logs are drawn smaller on a phone. */
-const rowsFew = 5
+const termColorCount = 8
 
 const marksByDefault: readonly LogMark[] = ['committed', 'term', 'commit', 'next', 'no-op', 'timer', 'detail']
 
-/** Whether to draw a detail. A lesson lists those that it has introduced so far. */
-function shows({ scene }: PictureProps, detail: LogMark | LogPanel): boolean {
+/** Whether to draw a feature. Each step of a lesson (`scene`) can list those that it has introduced so far. */
+function shows({ scene }: PictureProps, feature: LogMark | LogPanel): boolean {
   const shown: readonly (LogMark | LogPanel)[] = scene?.shows ?? marksByDefault
-  return shown.includes(detail)
+  return shown.includes(feature)
 }
 
 /**
- * The picture for Raft and Multi-Paxos: the ring of members with their election timers, and their logs colored by term.
- * A member's look is its visible state, in which `cells` holds the end of its log.
+ * The playground's picture for Raft and Multi-Paxos, at the moment `at` of a recorded run: the ring of members with
+ * their election timers, and their logs colored by term.
  *
- * A lesson can highlight the parts of the ring and the panels, and `log ID`, `detail ID`, `entry-INDEX ID term-TERM`,
- * `snapshot ID`, `commit ID`, `next ID` and `machine ID`.
+ * It draws each member's visible state, called its look. `lookAt` returns undefined for a member that is down, and
+ * `lastLookAt` returns its last look. A look's `cells` are the last entries of the log, and `firstCell` is the number
+ * of entries before them. A cell has the entry's `text`, its term (`note`), and whether it is committed (`isFirm`).
+ *
+ * `part(...names)` names an element, and returns a CSS class if the current step of a lesson highlights it. The names
+ * are `log ID`, `detail ID`, `entry-INDEX ID term-TERM`, `snapshot ID`, `commit ID`, `next ID` and `machine ID`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at } = props
   const looks = record.members.map((id) => lastLookAt(record, id, at) as LogLook | undefined)
+  const indexes = shownIndexes(looks, shows(props, 'next'))
 
-  // Show the latest log indexes, up to `end`.
-  const last = Math.max(0, ...looks.map((look) => (look ? look.firstCell + look.cells.length : 0)))
-  // There is a spare column for the nextIndex marks, unless it alone would push index 1 out of view.
-  const end = Math.max(columnsMin, last === columnsMax || !shows(props, 'next') ? last : last + 1)
-  const count = Math.min(end, columnsMax)
-  const indexes = Array.from({ length: count }, (_, i) => end - count + i + 1)
+  // On a phone, the logs are below the ring, and need this many pixels.
+  const logsHeight = looks.length > 3 || shows(props, 'fields') ? 310 : 270
 
   return (
-    <div class={`beside-ring${count > columnsFew ? ' long-logs' : ''}`}>
+    <div class={`beside-ring${indexes.length > shortLogColumnsMax ? ' long-logs' : ''}`}>
       {shows(props, 'copy-on-write') ? (
         <CopyOnWrite {...props} />
       ) : (
-        <Ring
-          {...props}
-          {...(shows(props, 'timer') && { timerSpan: timerSpan(record) })}
-          // On a phone, the logs below the ring need this many pixels.
-          below={looks.length > 3 || shows(props, 'fields') ? 310 : 270}
-        />
+        <Ring {...props} {...(shows(props, 'timer') && { timerSpan: timerSpan(record) })} below={logsHeight} />
       )}
       {shows(props, 'disk') ? <Disks {...props} /> : <Logs {...props} looks={looks} indexes={indexes} />}
     </div>
   )
 }
 
+/** The latest log indexes, as many as the table has columns for. */
+function shownIndexes(looks: readonly (LogLook | undefined)[], showsNextIndex: boolean): number[] {
+  const longestLog = Math.max(0, ...looks.map((look) => (look ? look.firstCell + look.cells.length : 0)))
+
+  // A nextIndex mark can point just past the log, so it needs a spare column. That column is left out if the log fills
+  // the table exactly, because index 1 would move out of view for it.
+  const hasSpareColumn = showsNextIndex && longestLog !== columnsMax
+  const lastIndex = Math.max(columnsMin, hasSpareColumn ? longestLog + 1 : longestLog)
+
+  const count = Math.min(lastIndex, columnsMax)
+  return Array.from({ length: count }, (_, i) => lastIndex - count + i + 1)
+}
+
 interface LogsProps extends PictureProps {
+  /** In the order of the members. */
   readonly looks: readonly (LogLook | undefined)[]
   readonly indexes: readonly number[]
 }
@@ -75,7 +86,7 @@ function Logs(props: LogsProps): JSX.Element {
   const hasMachines = shows(props, 'machine')
   return (
     <div
-      class={`logs${looks.length > rowsFew ? ' many-logs' : ''}${hasMachines ? ' with-machines' : ''}`}
+      class={`logs${looks.length > fullSizeRowsMax ? ' many-logs' : ''}${hasMachines ? ' with-machines' : ''}`}
       style={{ '--columns': indexes.length, '--rows': looks.length }}
     >
       <div class="log indexes">
@@ -94,26 +105,38 @@ function Logs(props: LogsProps): JSX.Element {
   )
 }
 
+interface LegendItem {
+  readonly mark: LogMark
+  readonly isInPicture: boolean
+  readonly text: string
+  /** The CSS classes of the sample that is drawn before the text. */
+  readonly icon?: string
+}
+
 /** Explains the notations that are in the picture, once the lesson has introduced them. */
 function Legend(props: LogsProps & { readonly hasNext: boolean }): JSX.Element {
   const { record, looks, hasNext } = props
   const { table } = record.lens
   const cells = looks.flatMap((look) => look?.cells ?? []).filter((cell) => cell !== undefined)
-  const items: readonly (readonly [mark: LogMark, isDrawn: boolean, text: string, icon?: string])[] = [
-    ['committed', cells.length > 0, table.firm, 'entry-key firm-entry'],
-    ['committed', cells.length > 0, table.open, 'entry-key'],
-    ['term', cells.length > 0, table.note],
-    ['commit', cells.length > 0, 'commit index', 'commit-key'],
-    ['next', hasNext, '▲ leader’s nextIndex'],
-    ['no-op', cells.some(({ text }) => text === 'no-op'), 'no-op: empty entry'],
-    ['timer', record.plan !== undefined, 'election timer', 'timer-key'],
+
+  // The labels in `table` are the protocol's words: `firm` for a committed entry, and `open` for any other.
+  const hasEntries = cells.length > 0
+  const items: readonly LegendItem[] = [
+    { mark: 'committed', isInPicture: hasEntries, text: table.firm, icon: 'entry-key firm-entry' },
+    { mark: 'committed', isInPicture: hasEntries, text: table.open, icon: 'entry-key' },
+    { mark: 'term', isInPicture: hasEntries, text: table.note },
+    { mark: 'commit', isInPicture: hasEntries, text: 'commit index', icon: 'commit-key' },
+    { mark: 'next', isInPicture: hasNext, text: '▲ leader’s nextIndex' },
+    { mark: 'no-op', isInPicture: cells.some(({ text }) => text === 'no-op'), text: 'no-op: empty entry' },
+    // Only a simulated run, which has a plan, has timers.
+    { mark: 'timer', isInPicture: record.plan !== undefined, text: 'election timer', icon: 'timer-key' },
   ]
 
   return (
     <p class="key">
       {items
-        .filter(([mark, isDrawn]) => isDrawn && shows(props, mark))
-        .map(([, , text, icon]) => (
+        .filter(({ mark, isInPicture }) => isInPicture && shows(props, mark))
+        .map(({ text, icon }) => (
           <span>
             {icon !== undefined && <i class={icon} />} {text}
           </span>
@@ -136,7 +159,11 @@ function Log(props: LogProps): JSX.Element {
   const role = lookAt(record, id, at)?.role ?? 'down'
   const { firm, open } = record.lens.table
   const { compacted = 0, commitIndex } = look ?? {}
+
+  // A snapshot has replaced the entries up to `compacted`. One box spans their columns.
   const inSnapshot = indexes.filter((index) => index <= compacted)
+
+  // The signs for the commit index and for nextIndex, if they belong in this column.
   const marks = (index: number): JSX.Element => (
     <>
       {index === commitIndex && shows(props, 'commit') && <i class={`commit ${part('commit', id)}`} />}
@@ -164,7 +191,7 @@ function Log(props: LogProps): JSX.Element {
       )}
       {indexes.slice(inSnapshot.length).map((index) => {
         const cell = look?.cells[index - 1 - look.firstCell]
-        const style = `term-${Number(cell?.note) % colors}${cell?.isFirm === true ? ' firm-entry' : ''}`
+        const style = `term-${Number(cell?.note) % termColorCount}${cell?.isFirm === true ? ' firm-entry' : ''}`
         return (
           <span class="slot">
             {cell !== undefined && (
@@ -189,6 +216,7 @@ function Log(props: LogProps): JSX.Element {
 
 /** An entry's text in a full and a short form. The style sheet shows the one that fits the cell. */
 function Content({ text }: { readonly text: string }): JSX.Element {
+  // A membership entry's label is long, so it is broken into two lines.
   const isTall = isMembershipText(text)
   return (
     <>
@@ -198,9 +226,10 @@ function Content({ text }: { readonly text: string }): JSX.Element {
   )
 }
 
-/** The line below a member's name. In a run with admin operations, it lists the voters that the member counts. */
+/** The line below a member's name. In a run with admin operations (`errands`), it lists the voters that it counts. */
 function detailOf({ plan }: Recorded, look: LogLook): string {
-  return plan !== undefined && plan.errands.length > 0 ? (look.electorate ?? look.detail) : look.detail
+  const changesMembership = plan !== undefined && plan.errands.length > 0
+  return changesMembership ? (look.electorate ?? look.detail) : look.detail
 }
 
 /**
@@ -215,7 +244,7 @@ function newestLeader(record: Recorded, at: number): LogLook | undefined {
     .toSorted((a, b) => lastTerm(b) - lastTerm(a))[0]
 }
 
-/** Election timeouts are drawn from [T, 2T), so a full circle is 2T. */
+/** The time that a full timer circle stands for. Election timeouts are drawn from [T, 2T), so it is 2T. */
 function timerSpan({ plan }: Recorded): number {
   const settings = plan?.settings as { readonly member?: { readonly electionTimeout?: number } } | undefined
   return 2 * (settings?.member?.electionTimeout ?? 1000)

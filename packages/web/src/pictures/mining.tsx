@@ -6,18 +6,23 @@ import { Chain } from './blocks/chain.tsx'
 import { chainAt, colored } from './blocks/panel.tsx'
 import type { PictureProps } from './picture.ts'
 
+/** A block with its height. A block's `id` is its hash, and `parent` is the hash of the previous block. */
 type Entry = TreeEntry<Block>
 
+/** The panel `nonces` lists at most this many tries, including the successful one. */
 const triesMax = 7
+/** The panels `headers` and `forgery` show this many of the newest blocks. */
 const headersMax = 3
 
 /**
- * The picture for proof of work: the block tree, and a panel that a lesson's step can choose. `nonces` repeats the
- * search for the newest block, `headers` shows how the newest blocks are linked, and `forgery` hashes them again with
- * their payments reduced to one coin.
+ * The playground's picture for proof of work: the tree of blocks, and below it a panel that a lesson's step can choose.
+ * - `nonces` repeats the search for the newest block's nonce.
+ * - `headers` shows how the newest blocks are linked by their hashes.
+ * - `forgery` shows how those links break if the payments are changed.
  *
- * A lesson can highlight the chain's parts, and `nonce-N`, `hash-HEIGHT` and `previous-HEIGHT`, each `valid` or
- * `invalid`.
+ * Each panel draws the longest chain that a member has, which `chainAt` returns. `part(...names)` names an element, and
+ * returns a CSS class if the lesson highlights it. The names are `nonce-N`, `hash-HEIGHT` and `previous-HEIGHT`, each
+ * with `valid` or `invalid`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ nonces: Nonces, headers: Headers, forgery: Forgery }} />
@@ -40,6 +45,7 @@ function Nonces(props: PictureProps): JSX.Element {
   if (entry === undefined) return <p>No miner is running.</p>
 
   const { block } = entry
+  // `blockOf` hashes the same block again with another nonce.
   const firstTries = Array.from({ length: Math.min(block.nonce, triesMax - 1) }, (_, nonce) => blockOf(block, nonce))
   const renderTry = (tried: Block): JSX.Element => (
     <p class={`${validity(hasWork(tried))} ${props.part(`nonce-${tried.nonce}`, validity(hasWork(tried)))}`}>
@@ -65,6 +71,7 @@ function Nonces(props: PictureProps): JSX.Element {
   )
 }
 
+/** The headers of the newest blocks, side by side. If `edit` is given, it alters each block before it is drawn. */
 function Headers({ edit, ...props }: PictureProps & { readonly edit?: (entry: Entry) => Entry }): JSX.Element {
   const entries = chainAt<Block>(props)
     .slice(-headersMax)
@@ -96,13 +103,17 @@ function forged(entry: Entry): Entry {
 
 interface HeaderProps extends PictureProps {
   readonly entry: Entry
-  /** The block that is drawn before it. */
+  /** The block that is drawn before it. Undefined for the first one, whose link is not checked. */
   readonly parent: Block | undefined
 }
 
-/** One block's header. A hash has the same color here and in the next block's "previous hash". */
+/**
+ * One block's header. Its hash gets the color `height + 1`, and its "previous hash" the color `height`, so that a hash
+ * has the same color in both places where it appears.
+ */
 function Header({ entry: { block, height }, parent, part }: HeaderProps): JSX.Element {
   const isLinked = parent === undefined || parent.id === block.parent
+  // The genesis block, at height 0, needs no proof of work.
   const isValid = height === 0 || hasWork(block)
   return (
     <div class={`block-header ${isLinked ? '' : 'is-unlinked'}`}>
@@ -126,6 +137,7 @@ function Header({ entry: { block, height }, parent, part }: HeaderProps): JSX.El
       >
         {nameOf(block.id)}…
       </span>
+      {/* The line from the previous block's hash to this block's "previous hash". */}
       {parent !== undefined && (
         <svg viewBox="0 0 2 2" preserveAspectRatio="none" aria-hidden="true">
           <path d="M0 2H1V0H2" />

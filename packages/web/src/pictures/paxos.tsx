@@ -6,6 +6,7 @@ import { ballotsAt, compareBallots, inputAt, type BallotHistory } from './board/
 import { Board, Row, Value } from './board/board.tsx'
 import type { PictureProps } from './picture.ts'
 
+/** Only this many of the highest ballots are shown. */
 const ballotsMax = 3
 
 /** The quorum sizes of phase 1 and phase 2. */
@@ -15,24 +16,27 @@ interface Quorums {
 }
 
 /**
- * The picture for Paxos: each acceptor's state, and below it the two quorums that each recent ballot collects.
+ * The playground's picture for Paxos, at the moment `at` of a recorded run: a table of each acceptor's state, and below
+ * it the promises and acceptances that each recent ballot has collected. A ballot is named `ROUND.PROPOSER`, and an
+ * empty string stands for no ballot or no value.
  *
- * A lesson can highlight the ring's parts; `row NAME` and `cell NAME ID`, where NAME is `input`, `promised`,
- * `accepted`, `decided`, `promises-BALLOT` or `accepts-BALLOT`; and `ballot BALLOT`.
+ * A lesson can highlight the ring's parts, `ballot BALLOT`, `row NAME` and `cell NAME ID`. NAME is `input`, `promised`,
+ * `accepted`, `decided`, `promises-BALLOT` or `accepts-BALLOT`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at } = props
+  // A member's visible state, or its last one if it is down.
   const lookOf = (id: NodeId): PaxosLook | undefined => lastLookAt(record, id, at) as PaxosLook | undefined
   const { prepare, accept } = quorumsOf(record)
   const ballots = ballotsAt(record, at)
     .filter(({ promised }) => promised.size > 0)
     .slice(-ballotsMax)
 
-  const promise = (id: NodeId): JSX.Element | undefined => {
+  const promisedCell = (id: NodeId): JSX.Element | undefined => {
     const ballot = lookOf(id)?.promised ?? ''
     return ballot === '' ? undefined : <span class="chip">{ballot}</span>
   }
-  const accepted = (id: NodeId): JSX.Element => (
+  const acceptedCell = (id: NodeId): JSX.Element => (
     <Value value={lookOf(id)?.accepted} note={`in ${lookOf(id)?.acceptedIn}`} />
   )
 
@@ -43,8 +47,8 @@ export function Picture(props: PictureProps): JSX.Element {
       phoneHeight={180 + 68 * Math.max(2, ballots.length)}
     >
       <Row {...props} name="input" label="input" cell={(id) => <Value value={inputAt(record, id, at)} />} />
-      <Row {...props} name="promised" label="promised" cell={promise} />
-      <Row {...props} name="accepted" label="accepted" cell={accepted} />
+      <Row {...props} name="promised" label="promised" cell={promisedCell} />
+      <Row {...props} name="accepted" label="accepted" cell={acceptedCell} />
       <Row {...props} name="decided" label="decided" cell={(id) => <Value value={lookOf(id)?.decided} isFinal />} />
       {ballots.map((ballot) => (
         <Ballot {...props} ballot={ballot} />
@@ -67,29 +71,40 @@ export function Picture(props: PictureProps): JSX.Element {
 /** One ballot's promises and acceptances, and whether it has won, has lost or is still open. */
 function Ballot({ ballot, ...props }: PictureProps & { readonly ballot: BallotHistory }): JSX.Element {
   const { record, at, part } = props
+  // `promised` has the acceptors that have promised, and `counted` those whose promises the proposer has counted.
+  // `value` is empty until the ballot reaches phase 2.
   const { name, value, promised, counted, accepted } = ballot
   const quorums = quorumsOf(record)
 
-  const hasPromisedHigher = (id: NodeId): boolean =>
-    compareBallots((lastLookAt(record, id, at) as PaxosLook | undefined)?.promised ?? '', name) > 0
-  const refusal = (id: NodeId): JSX.Element | undefined =>
-    hasPromisedHigher(id) ? <span class="chip bare">✗</span> : undefined
-  const promise = (id: NodeId): JSX.Element | undefined => {
-    // `report` is the value that the acceptor had accepted before: empty for none, and undefined without a promise.
-    const report = promised.get(id)
-    if (report === undefined) return refusal(id)
-    return <span class={counted.has(id) ? 'chip' : 'chip pending'}>{report === '' ? '✓' : `had ${report}`}</span>
+  const hasPromisedHigher = (id: NodeId): boolean => {
+    const look = lastLookAt(record, id, at) as PaxosLook | undefined
+    return compareBallots(look?.promised ?? '', name) > 0
   }
 
-  const isChosen = accepted.size >= quorums.accept
   // A ballot is lost once too few acceptors have accepted it, or still could.
-  const isLost = record.members.filter((id) => accepted.has(id) || !hasPromisedHigher(id)).length < quorums.accept
-  const acceptance = (id: NodeId): JSX.Element | undefined =>
-    accepted.has(id) ? <Value value={value} isFinal={isChosen} /> : refusal(id)
+  const possibleAcceptors = record.members.filter((id) => accepted.has(id) || !hasPromisedHigher(id))
+  const isLost = possibleAcceptors.length < quorums.accept
+  const isChosen = accepted.size >= quorums.accept
   const progress =
     value === ''
       ? `has ${counted.size} of ${quorums.prepare} promises needed`
       : `has ${accepted.size} of ${quorums.accept} accepts needed`
+
+  // The cell of an acceptor that has not taken part: a cross if it never will, and otherwise blank.
+  const absentCell = (id: NodeId): JSX.Element | undefined =>
+    hasPromisedHigher(id) ? <span class="chip bare">✗</span> : undefined
+
+  const promiseCell = (id: NodeId): JSX.Element | undefined => {
+    if (!promised.has(id)) return absentCell(id)
+
+    // A promise reports the value that the acceptor had accepted before, if any.
+    const earlierValue = promised.get(id)
+    const text = earlierValue === '' ? '✓' : `had ${earlierValue}`
+    return <span class={counted.has(id) ? 'chip' : 'chip pending'}>{text}</span>
+  }
+
+  const acceptCell = (id: NodeId): JSX.Element | undefined =>
+    accepted.has(id) ? <Value value={value} isFinal={isChosen} /> : absentCell(id)
 
   return (
     <div class={`ballot ${part('ballot', name)}`}>
@@ -97,16 +112,20 @@ function Ballot({ ballot, ...props }: PictureProps & { readonly ballot: BallotHi
         <b>Ballot {name}</b>
         {isChosen ? <b class="is-chosen">{value} is chosen</b> : <span>{isLost ? 'can no longer win' : progress}</span>}
       </p>
-      <Row {...props} name={`promises-${name}`} label="1. promise" cell={promise} />
-      <Row {...props} name={`accepts-${name}`} label="2. accept" cell={acceptance} />
+      <Row {...props} name={`promises-${name}`} label="1. promise" cell={promiseCell} />
+      <Row {...props} name={`accepts-${name}`} label="2. accept" cell={acceptCell} />
     </div>
   )
 }
 
-/** The quorum sizes of the two phases. A model's bounds or a plan's settings may replace the majorities. */
+/** The quorum sizes of the two phases. They are majorities, unless the run sets others. */
 function quorumsOf({ plan, bounds, members }: Recorded): Quorums {
+  // A run from the model checker has `bounds`, which may set the size for phase 2. Phase 1 then gets the smallest size
+  // with which any two quorums of the two phases overlap.
   const accept = bounds?.['acceptQuorum']
   if (typeof accept === 'number') return { prepare: members.length - accept + 1, accept }
+
+  // A simulated run has a plan, whose settings may give both sizes.
   const settings = plan?.settings as { readonly paxos?: { readonly quorums?: Quorums } } | null | undefined
   return settings?.paxos?.quorums ?? { prepare: majority(members.length), accept: majority(members.length) }
 }

@@ -10,23 +10,34 @@ import { progressAt, type Band, type Progress } from './pbft/bands.ts'
 import { ClientArrow, clientAt, ClientLane } from './pbft/client.tsx'
 import type { PictureProps } from './picture.ts'
 
-/** In pixels. The head has the titles and the client's lane. */
+// All sizes are in pixels.
+
+/** The top of the diagram, which has the titles and the client's line. */
 const headHeight = 84
+/** The position of the client's line. */
 const clientY = 67
+/** The space for the quorums that a lesson may show below the picture. */
 const quorumsHeight = 90
+/** The space for the table, if it stands beside the diagram. */
+const tableWidth = 400
+/** A column of the diagram needs this width for its title to fit on one line. */
 const bandWidthMin = 96
-/** The reply band has no labels, and is narrower than the others. */
+/** The column for the replies has no labels, so it gets only this fraction of the others' width. */
 const replyShare = 0.75
 
 /**
- * The picture for PBFT. It follows one sequence number: a diagram shows its messages, with a line for each replica and
- * a column (a band) for each phase, and a table shows each replica's certificates.
+ * The playground's picture for PBFT, at the moment `at` of a recorded run. It follows one sequence number. A diagram
+ * shows that number's messages, with a line (a lane) for each replica and a column (a band) for each phase. A table
+ * shows each replica's certificates.
  *
- * A lesson can highlight `member ID`, `band PHASE view-VIEW`, `label PHASE ID`, `replica ID`, `accepted ID`,
- * `prepared ID`, `committed ID`, `executed ID` and `client`.
+ * `part(...names)` names an element, and returns a CSS class if the current step of a lesson (`scene`) highlights it.
+ * The names are `member ID`, `band PHASE view-VIEW`, `label PHASE ID`, `replica ID`, `accepted ID`, `prepared ID`,
+ * `committed ID`, `executed ID` and `client`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, scene } = props
+
+  // `progress` has the sequence number, its messages by band, and the requests that replicas have accepted for it.
   const progress = progressAt(record, at)
   // The legend explains the label "other" only if a message names a request that no replica has accepted.
   const hasUnacceptedRequest = progress.bands.some(({ sent }) =>
@@ -35,16 +46,23 @@ export function Picture(props: PictureProps): JSX.Element {
     ),
   )
 
-  // In a wide, low frame, the table stands beside the diagram. Otherwise the two share the height.
+  // Each replica has a lane in the diagram and a row in the table. In a wide, low frame, the two stand side by side.
+  // Otherwise they share the height, and the lane gets what the row leaves.
   const count = record.members.length
-  const isFlat = width > 760 && height < 560
-  const free = height - headHeight - (isFlat ? 44 : 94) - (scene?.quorums === undefined ? 0 : quorumsHeight)
-  const rowHeight = clamp(26, free / (isFlat ? count : 2 * count), 64)
-  const laneHeight = isFlat ? rowHeight : clamp(26, free / count - rowHeight, 84)
+  const isSideBySide = width > 760 && height < 560
+  const textHeight = isSideBySide ? 44 : 94
+  const freeHeight = height - headHeight - textHeight - (scene?.quorums === undefined ? 0 : quorumsHeight)
+  const rowHeight = clamp(26, freeHeight / (isSideBySide ? count : 2 * count), 64)
+  const laneHeight = isSideBySide ? rowHeight : clamp(26, freeHeight / count - rowHeight, 84)
 
   return (
-    <div class={`pbft ${isFlat ? 'flat' : ''}`} style={{ '--row': `${rowHeight - 4}px` }}>
-      <Diagram {...props} width={isFlat ? width - 400 : width} progress={progress} laneHeight={laneHeight} />
+    <div class={`pbft ${isSideBySide ? 'flat' : ''}`} style={{ '--row': `${rowHeight - 4}px` }}>
+      <Diagram
+        {...props}
+        width={isSideBySide ? width - tableWidth : width}
+        progress={progress}
+        laneHeight={laneHeight}
+      />
       <div class="certificates">
         <div class="replica heads">
           <b>Number {progress.sequence}</b>
@@ -89,15 +107,21 @@ interface DiagramProps extends PictureProps {
 function Diagram(props: DiagramProps): JSX.Element {
   const { record, at, width, part, progress, laneHeight } = props
   const space = width - namesWidth - 2
-  // The previous view's bands are shown only if all bands fit.
-  const fits = (progress.bands.length + replyShare) * bandWidthMin <= space
-  const current = progress.bands.at(-1)?.view ?? 0
-  // A phone has space for the last four phases.
-  const bands = progress.bands.filter(({ view }) => fits || view === current).slice(props.isPhone === true ? -4 : 0)
 
+  // After a view change, there are bands for two views. Those of the previous view are shown only if all bands fit. A
+  // phone has space for the last four in any case.
+  const allBandsFit = (progress.bands.length + replyShare) * bandWidthMin <= space
+  const currentView = progress.bands.at(-1)?.view ?? 0
+  const fittingBands = progress.bands.filter(({ view }) => allBandsFit || view === currentView)
+  const bands = props.isPhone === true ? fittingBands.slice(-4) : fittingBands
+
+  // One more column follows the bands, for the replies to the client.
+  const columns = [...bands, { phase: 'reply', view: currentView }]
   const bandWidth = space / (bands.length + replyShare)
-  const columns = [...bands, { phase: 'reply', view: current }]
   const spanOf = (phase: string): number => (phase === 'reply' ? replyShare : 1) * bandWidth
+  // In a narrow column, a title such as "pre-prepare" is broken after its hyphen.
+  const titleLines = (phase: string): string[] => (bandWidth < bandWidthMin ? phase.split(/(?<=-)/) : [phase])
+
   const isRoomy = bandWidth > 130
   const height = headHeight + record.members.length * laneHeight
   const yOf = (id: NodeId): number => headHeight + (record.members.indexOf(id) + 0.5) * laneHeight
@@ -120,7 +144,7 @@ function Diagram(props: DiagramProps): JSX.Element {
               View {view}
             </text>
           )}
-          {(bandWidth < bandWidthMin ? phase.split(/(?<=-)/) : [phase]).map((line, row, lines) => (
+          {titleLines(phase).map((line, row, lines) => (
             <text class="band-title" x={spanOf(phase) / 2} y={44 + 13 * row - 7 * lines.length}>
               {line}
             </text>
@@ -158,17 +182,19 @@ function Messages(props: MessagesProps): JSX.Element {
   const mediumLabelWidth = width > 90 ? 44 : 36
   const labelWidth = width > 130 ? 58 : mediumLabelWidth
   const margin = width > 90 ? 6 : 3
-
-  // The primary's proposals are labeled at their receivers, at the end of the arrows. All others are labeled at the
-  // start.
-  const isAtEnd = band.phase === 'pre-prepare' || band.phase === 'new-view'
-  const labels = labelsOf(props, isAtEnd)
   const start = left + margin
   const end = left + width - margin
-  const labelX = isAtEnd ? end - labelWidth : start
-  const inset = labels.size > 0 ? labelWidth : 0
-  const x1 = isAtEnd ? start : start + inset
-  const x2 = isAtEnd ? end - inset : end
+
+  // A primary may propose different requests to different replicas, so its proposals are labeled at the receivers, on
+  // the right. All other messages are labeled at their senders, on the left.
+  const isAtReceivers = band.phase === 'pre-prepare' || band.phase === 'new-view'
+  const labels = labelsOf(props, isAtReceivers)
+  const labelX = isAtReceivers ? end - labelWidth : start
+
+  // The arrows take the width that the labels leave.
+  const labelSpace = labels.size > 0 ? labelWidth : 0
+  const x1 = isAtReceivers ? start : start + labelSpace
+  const x2 = isAtReceivers ? end - labelSpace : end
 
   return (
     <g class={band.phase}>
@@ -197,37 +223,45 @@ function Messages(props: MessagesProps): JSX.Element {
   )
 }
 
-/**
- * The request that each replica received (`isAtEnd`) or sent. Prepares and commits are labeled only if they name
- * different requests, and never at a faulty sender.
- */
-function labelsOf({ record, at, band, progress: { requests } }: MessagesProps, isAtEnd: boolean): Map<NodeId, string> {
-  const isVote = band.phase === 'prepare' || band.phase === 'commit'
+/** For each replica, the name of the request that it has received in this band, or else of the one that it has sent. */
+function labelsOf({ record, at, band, progress }: MessagesProps, isAtReceivers: boolean): Map<NodeId, string> {
   const labels = new Map<NodeId, string>()
+
+  // Prepares and commits need labels only if they name different requests.
+  const isVote = band.phase === 'prepare' || band.phase === 'commit'
   if (isVote && new Set(band.sent.map(({ digest }) => digest)).size < 2) return labels
 
   for (const { message, digest } of band.sent) {
-    const absent = band.phase === 'request' ? message.text : 'none'
-    const text = digest === undefined ? absent : (requests.get(digest) ?? 'other')
+    // A faulty replica may vote differently to each receiver, so no single label fits it.
     if (isVote && record.liars.includes(message.from)) continue
-    if (!isAtEnd) labels.set(message.from, text)
+
+    // A client's request has no digest, but its own text. Any other message without one names no request.
+    const textWithoutDigest = band.phase === 'request' ? message.text : 'none'
+    const text = digest === undefined ? textWithoutDigest : (progress.requests.get(digest) ?? 'other')
+
+    if (!isAtReceivers) labels.set(message.from, text)
     else if (hasArrived(message, at)) labels.set(message.to, text)
   }
+
   return labels
 }
 
 /** One replica's row in the table of certificates. */
 function Replica(props: PictureProps & { readonly id: NodeId; readonly progress: Progress }): JSX.Element {
   const { record, at, part, id, progress } = props
+  // The replica's visible state, or its last one if it is down. `lookAt` returns undefined in that case.
   const look = lastLookAt(record, id, at) as PbftLook | undefined
   const slot = look?.slots.find(({ sequence }) => sequence === progress.sequence)
-  const links = latest(record.cuts, at)?.links ?? new Set()
-  const isAlone =
-    links.size > 0 &&
-    record.members.every((other) => other === id || (links.has(`${id}>${other}`) && links.has(`${other}>${id}`)))
-  const role = look?.isChanging === true ? 'waiting' : look?.words
-  const status = isAlone ? 'cut off' : role
 
+  const cutLinks = latest(record.cuts, at)?.links ?? new Set()
+  const isCutBothWays = (other: NodeId): boolean => cutLinks.has(`${id}>${other}`) && cutLinks.has(`${other}>${id}`)
+  const isCutOff = cutLinks.size > 0 && record.members.every((other) => other === id || isCutBothWays(other))
+
+  // `words` is "primary" or "backup". During a view change, the replica is neither.
+  const role = look?.isChanging === true ? 'waiting' : look?.words
+  const status = isCutOff ? 'cut off' : role
+
+  // A certificate has one box for each signature that it needs.
   const certificate = (name: string, signers: readonly NodeId[] = []): JSX.Element => (
     <span class={`certificate ${name} ${signers.length >= progress.quorum ? 'full' : ''} ${part(name, id)}`}>
       {Array.from({ length: progress.quorum }, (_, i) => (

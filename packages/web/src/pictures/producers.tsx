@@ -16,23 +16,30 @@ import { Chain } from './blocks/chain.tsx'
 import { chainAt, colored, StakeBar, stakeOf } from './blocks/panel.tsx'
 import type { PictureProps } from './picture.ts'
 
+/** A block, with its height and the state of the chain that ends in it, such as the votes and the schedule. */
 type Entry = TreeEntry<Block, Branch>
 
+/** The panel `turns` shows this many slots. */
 const turnsMax = 8
 
 /**
- * The picture for delegated proof of stake: the block tree, and a panel that a lesson's step can choose. `election`
- * counts the stakeholders' votes that the chain records, `turns` shows who had each slot, and `stages` follows the
- * first block until it is irreversible.
+ * The playground's picture for delegated proof of stake: the tree of blocks, and below it a panel that a lesson's step
+ * can choose.
+ * - `election` counts the stakeholders' votes that the chain records.
+ * - `turns` shows whose turn each time slot was.
+ * - `stages` follows the first block until it is irreversible.
  *
- * A lesson can highlight the chain's parts, and `voters`, `candidate ID votes-N` (`elected` or `out`), `turn-SLOT ID`
- * (`filled` or `missed`), `stage-N IDS` and `schedule`.
+ * Each panel draws the longest chain that a member has, which `chainAt` returns. Its last block is called the tip.
+ *
+ * `part(...names)` names an element, and returns a CSS class if the lesson highlights it. The names are `voters`,
+ * `candidate ID votes-N` (with `elected` or `out`), `turn-SLOT ID` (with `filled` or `missed`), `stage-N IDS` and
+ * `schedule`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ election: Election, turns: Turns, stages: Stages }} />
 }
 
-/** The holders' stakes, and for each candidate the stake that votes for it. The tip is the chain's last block. */
+/** The holders' stakes, and for each candidate the stake that votes for it. */
 function Election(props: PictureProps): JSX.Element {
   const { record, part } = props
   const tip = chainAt<Block, Branch>(props).at(-1)
@@ -40,8 +47,10 @@ function Election(props: PictureProps): JSX.Element {
 
   const options = producerOptions(record.plan?.settings as Json, record.members)
   const { stakes } = options.genesis
+  // If the votes produce no new schedule, the current producers remain.
   const elected = electedSchedule(tip, options) ?? tip.schedule
   const supporters = supportersOf(tip, stakes)
+  // `choices` holds the vote of each holder that has voted.
   const hasVotes = Object.keys(tip.choices).length > 0
 
   const coins = (id: NodeId): string => String(stakeOf(stakes, [id]))
@@ -81,6 +90,7 @@ function Election(props: PictureProps): JSX.Element {
   )
 }
 
+/** The current producers, and those that are due to replace them, if any. */
 function Schedule(props: PictureProps): JSX.Element {
   const { schedule = [], next } = chainAt<Block, Branch>(props).at(-1) ?? {}
   return (
@@ -104,8 +114,10 @@ function Turns(props: PictureProps): JSX.Element {
   const tipSlot = chain.at(-1)?.block.slot ?? 0
 
   const renderTurn = (slot: number): JSX.Element => {
+    // Whose turn a slot is depends on the schedule of the last block before it.
     const parent = chain.findLast(({ block }) => block.slot < slot)
     const owner = (parent && producerOf(slot, parent)) ?? ''
+
     const made = chain.find(({ block }) => block.slot === slot)
     const pastStatus = made ? 'filled' : 'missed'
     const status = slot > tipSlot ? 'upcoming' : pastStatus
@@ -129,58 +141,73 @@ function Turns(props: PictureProps): JSX.Element {
 
 /**
  * The two stages that make the first block irreversible. It is proposed once more than two thirds of the producers have
- * confirmed it, and irreversible once as many have shown that they know this. A stage's `result` is false until then.
+ * confirmed it, and irreversible once as many have shown that they know this.
  */
 function Stages(props: PictureProps): JSX.Element {
-  const { record, part } = props
   const chain = chainAt<Block, Branch>(props).filter(({ height }) => height > 0)
   const [first] = chain
   const tip = chain.at(-1)
   if (first === undefined || tip === undefined) return <p>The chain has no blocks yet.</p>
 
+  // With each block, its producer confirms all blocks from the height `confirmsFrom` on. An entry's `proposed` and
+  // `irreversible` are the greatest heights that had reached those stages when that block was made.
   const { height, schedule } = first
-  // The bar gives each scheduled producer the same weight, whatever its stake.
-  const seats = Object.fromEntries(record.members.map((id) => [id, Number(schedule.includes(id))]))
-  const renderStage = (
-    number: number,
-    title: string,
-    result: string | false,
-    blocks: readonly Entry[],
-  ): JSX.Element => {
-    const ids = [...new Set(blocks.map(({ block }) => block.producer))]
-    const label = (id: NodeId): string => `in block ${blocks.find(({ block }) => block.producer === id)?.height}`
-    return (
-      <div class={`stake-tally ${part(`stage-${number}`, ids.join(''))}`}>
-        <p>
-          <span>
-            {number}. {title}
-          </span>
-          <b>
-            {ids.length} of {schedule.length}
-            {result !== false && `: ${result}`}
-          </b>
-        </p>
-        <StakeBar stakes={seats} holders={ids} label={label} />
-        <small class="stake-threshold">2/3 of the seats</small>
-      </div>
-    )
-  }
+  const confirmingBlocks = chain.filter(({ block }) => block.confirmsFrom <= height)
+  const knowingBlocks = chain.filter(({ proposed }) => proposed >= height)
 
   return (
     <>
       <b>Block {height}</b>
-      {renderStage(
-        1,
-        'Who confirmed it',
-        tip.proposed >= height && 'proposed',
-        chain.filter(({ block }) => block.confirmsFrom <= height),
-      )}
-      {renderStage(
-        2,
-        'Who showed they know that',
-        tip.irreversible >= height && 'irreversible',
-        chain.filter(({ proposed }) => proposed >= height),
-      )}
+      <Stage
+        {...props}
+        schedule={schedule}
+        number={1}
+        title="Who confirmed it"
+        blocks={confirmingBlocks}
+        result={tip.proposed >= height ? 'proposed' : undefined}
+      />
+      <Stage
+        {...props}
+        schedule={schedule}
+        number={2}
+        title="Who showed they know that"
+        blocks={knowingBlocks}
+        result={tip.irreversible >= height ? 'irreversible' : undefined}
+      />
     </>
+  )
+}
+
+interface StageProps extends PictureProps {
+  readonly schedule: readonly NodeId[]
+  readonly number: number
+  readonly title: string
+  /** The blocks whose producers count toward this stage. */
+  readonly blocks: readonly Entry[]
+  /** What the first block is called once this stage is complete. Undefined until then. */
+  readonly result: string | undefined
+}
+
+/** A bar that fills up with the producers that count toward a stage. */
+function Stage({ record, part, schedule, number, title, blocks, result }: StageProps): JSX.Element {
+  const producers = [...new Set(blocks.map(({ block }) => block.producer))]
+  const label = (id: NodeId): string => `in block ${blocks.find(({ block }) => block.producer === id)?.height}`
+  // The bar gives each scheduled producer the same weight, whatever its stake.
+  const seats = Object.fromEntries(record.members.map((id) => [id, schedule.includes(id) ? 1 : 0]))
+
+  return (
+    <div class={`stake-tally ${part(`stage-${number}`, producers.join(''))}`}>
+      <p>
+        <span>
+          {number}. {title}
+        </span>
+        <b>
+          {producers.length} of {schedule.length}
+          {result !== undefined && `: ${result}`}
+        </b>
+      </p>
+      <StakeBar stakes={seats} holders={producers} label={label} />
+      <small class="stake-threshold">2/3 of the seats</small>
+    </div>
   )
 }

@@ -7,6 +7,7 @@ import { lastLookAt, type Recorded } from '../recording/recording.ts'
 import { Arrow, clamp, fitted, hasArrived, Lane, namesWidth } from './lanes/lanes.tsx'
 import type { PictureProps } from './picture.ts'
 
+// All sizes are in pixels.
 const titlesHeight = 30
 const roundWidthMin = 80
 
@@ -18,30 +19,42 @@ interface Layout {
   readonly laneHeight: number
   readonly cardWidth: number
   readonly cardHeight: number
+  /** The vertical position of a member's line. */
   readonly yOf: (id: NodeId) => number
 }
 
 /**
- * The picture for the Byzantine generals and Dolev-Strong: a line for each member and a column for each round, with a
- * card for each message that a member received.
+ * The playground's picture for the Byzantine generals and Dolev-Strong, at the moment `at` of a recorded run. Each
+ * member has a horizontal line (a lane), and each round has a column. Each message is an arrow that ends in a card with
+ * its value. A last column has the members' decisions.
  *
- * A lesson can highlight `member ID`, `round-ROUND`, `card to-ID from-ID in-ROUND VALUE` and `decision ID`.
+ * `part(...names)` names an element, and returns a CSS class if the current step of a lesson highlights it. The names
+ * are `member ID`, `round-ROUND`, `card to-ID from-ID in-ROUND VALUE` and `decision ID`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, part } = props
   const { members } = record
   const relays = record.messages.filter((message): message is Relay => message.sent <= at && 'said' in message)
+  // Of the protocols with this picture, only the generals' oral messages have no signatures.
+  const isSigned = record.plan?.protocol !== 'byzantine-generals'
 
   const isRoomy = width > 760 && height > 130 * members.length
   const cardWidth = isRoomy ? 92 : 58
-  const space = width - namesWidth - cardWidth - 14
-  const rounds = roundsShown(record, at, Math.max(1, Math.floor(space / roundWidthMin)))
-  const laneHeight = clamp(44, (height - titlesHeight - 70) / members.length, 150)
+  const cardHeight = isRoomy ? 46 : 32
+
+  // The rounds share the width between the members' names and their decisions.
+  const roundsWidth = width - namesWidth - cardWidth - 14
+  const rounds = roundsShown(record, at, Math.max(1, Math.floor(roundsWidth / roundWidthMin)))
+  const roundWidth = roundsWidth / rounds.length
+  const leftOf = (column: number): number => namesWidth + column * roundWidth
+
+  // The lanes share the height between the titles and the legend.
+  const legendHeight = 70
+  const laneHeight = clamp(44, (height - titlesHeight - legendHeight) / members.length, 150)
   const yOf = (id: NodeId): number => titlesHeight + (members.indexOf(id) + 0.5) * laneHeight
-  const layout = { roundWidth: space / rounds.length, laneHeight, cardWidth, cardHeight: isRoomy ? 46 : 32, yOf }
   const bottom = titlesHeight + members.length * laneHeight
-  const leftOf = (column: number): number => namesWidth + column * layout.roundWidth
-  const isSigned = record.plan?.protocol !== 'byzantine-generals'
+
+  const layout: Layout = { roundWidth, laneHeight, cardWidth, cardHeight, yOf }
 
   return (
     <div class="rounds">
@@ -58,11 +71,11 @@ export function Picture(props: PictureProps): JSX.Element {
               class={`band ${part(`round-${round}`)}`}
               x={2}
               y={2}
-              width={layout.roundWidth - 4}
+              width={roundWidth - 4}
               height={bottom - 4}
               rx={6}
             />
-            <text class="band-title" x={layout.roundWidth / 2} y={17}>
+            <text class="band-title" x={roundWidth / 2} y={17}>
               Round {round}
             </text>
           </g>
@@ -98,24 +111,29 @@ export function Picture(props: PictureProps): JSX.Element {
   )
 }
 
-/** The run's settings. A model checker path has none, and gets the defaults. */
+/** The run's sender, and f, the number of traitors to tolerate. A run from the model checker gets these defaults. */
 function settingsOf({ plan, members }: Recorded): Pick<LockStepSettings, 'sender' | 'faults'> {
   return { sender: members[0] ?? '', faults: 0, ...(plan?.settings as Partial<LockStepSettings> | undefined) }
 }
 
-/** All f + 1 rounds, or as many as fit up to the current one. */
+/** The numbers of all f + 1 rounds. If more than `countMax` exist, a window of them that includes the current one. */
 function roundsShown(record: Recorded, at: number, countMax: number): readonly number[] {
-  // A traitor reports no decision, so its round counter says nothing about the end.
+  // The current round is the highest that a member is in. A member counts one past the last round when it finishes,
+  // so one that has decided is a round behind its counter. Traitors are ignored, because they report no decision.
   const honest = record.members.filter((id) => !record.liars.includes(id))
-  const looks = honest.flatMap((id) => (lastLookAt(record, id, at) as LockStepLook | undefined) ?? [])
-  // A member that has decided has already counted past its last round.
-  const current = Math.max(1, ...looks.map(({ round, decision }) => (decision === undefined ? round : round - 1)))
+  const states = honest.flatMap((id) => (lastLookAt(record, id, at) as LockStepLook | undefined) ?? [])
+  const current = Math.max(1, ...states.map(({ round, decision }) => (decision === undefined ? round : round - 1)))
 
-  const count = Math.min(countMax, Math.max(current, settingsOf(record).faults + 1))
-  return Array.from({ length: count }, (_, i) => Math.max(current, count) - count + i + 1)
+  const roundCount = Math.max(current, settingsOf(record).faults + 1)
+  const shownCount = Math.min(countMax, roundCount)
+  const firstShown = Math.max(current, shownCount) - shownCount + 1
+  return Array.from({ length: shownCount }, (_, i) => firstShown + i)
 }
 
-/** A chain must start with the sender. In round r, a path has exactly r members, and a signed value at least r. */
+/**
+ * Whether a receiver accepts the chain of a message. It must start with the sender. In round r, it must have exactly r
+ * members, or at least r if they have signed.
+ */
 function isValid(record: Recorded, { said: { chain, round, isSigned } }: Relay): boolean {
   return chain[0] === settingsOf(record).sender && (isSigned ? chain.length >= round : chain.length === round)
 }
@@ -126,23 +144,34 @@ type MemberProps = PictureProps & Layout & { readonly id: NodeId }
 function Inbox(props: MemberProps & { readonly left: number; readonly relays: readonly Relay[] }): JSX.Element {
   const { record, at, part, id, left, relays, roundWidth, laneHeight, cardWidth, cardHeight, yOf } = props
   const cardsMax = Math.max(2, Math.floor(laneHeight / (cardHeight + 4)))
+  // The cards are stacked in the order of their senders' lanes, so that the arrows do not cross.
   const shown = relays.toSorted((a, b) => yOf(a.from) - yOf(b.from)).slice(0, cardsMax)
+
+  // A card normally has two lines: the value, and its chain. A card that is squeezed too low for that has one line,
+  // and is made wide enough for both if the column allows it.
   const height = Math.min(cardHeight, laneHeight / shown.length - 4)
   const isOneLine = height < 30
-  const width = isOneLine && roundWidth > 200 ? 130 : cardWidth
+  const isWidened = isOneLine && roundWidth > 200
+  const width = isWidened ? 130 : cardWidth
   const x = left + roundWidth - width - 7
+
+  const linesOf = ({ said: { value, chain, isSigned } }: Relay): string[] => {
+    // A narrow card has no space for a check mark before each of three or more signers.
+    const separator = width > 60 || chain.length < 3 ? ' ✓' : ' '
+    const chainText = isSigned ? `✓${chain.join(separator)}` : chain.join(' › ')
+
+    if (!isOneLine) return [value, chainText]
+    return [isWidened ? `${value} ${chainText}` : value]
+  }
 
   return (
     <>
       {shown.map((relay, i) => {
-        const { value, chain, round, isSigned } = relay.said
+        const { value, round } = relay.said
+        // The stack is centered on the member's line.
         const y = yOf(id) + (i - (shown.length - 1) / 2) * (height + 5)
         const isOverflowCard = i === cardsMax - 1 && relays.length > cardsMax
-
-        const separator = width > 60 || chain.length < 3 ? ' ✓' : ' '
-        const path = isSigned ? `✓${chain.join(separator)}` : chain.join(' › ')
-        const singleLine = width > cardWidth ? `${value} ${path}` : value
-        const lines = isOneLine ? [singleLine] : [value, path]
+        const lines = isOverflowCard ? [`${relays.length - i} more`] : linesOf(relay)
 
         return (
           <>
@@ -157,8 +186,8 @@ function Inbox(props: MemberProps & { readonly left: number; readonly relays: re
                   height={height}
                   rx={5}
                 />
-                {(isOverflowCard ? [`${relays.length - i} more`] : lines).map((line, row, { length }) => (
-                  <text x={x + width / 2} y={y + (row - (length - 1) / 2) * 0.43 * height}>
+                {lines.map((line, row) => (
+                  <text x={x + width / 2} y={y + (row - (lines.length - 1) / 2) * 0.43 * height}>
                     {fitted(line, width)}
                   </text>
                 ))}
@@ -171,6 +200,7 @@ function Inbox(props: MemberProps & { readonly left: number; readonly relays: re
   )
 }
 
+/** The card at the end of a member's line. */
 function Decision({ record, at, part, id, width, cardWidth, cardHeight, yOf }: MemberProps): JSX.Element {
   // "the default" is shortened to "default", which fits the card and names a CSS class.
   const decision = (lastLookAt(record, id, at) as LockStepLook | undefined)?.decision?.replace('the ', '')

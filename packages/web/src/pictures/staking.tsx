@@ -10,28 +10,41 @@ import { Chain } from './blocks/chain.tsx'
 import { chainAt, percentOf, StakeBar, stakeOf } from './blocks/panel.tsx'
 import type { PictureProps } from './picture.ts'
 
+/**
+ * A block, with its height and the state of the chain that ends in it: the `stakes`, the `justified` and `finalized`
+ * checkpoints, and in `checkpoints` those of the previous epoch and of its own. A checkpoint's `root` is its block's
+ * ID.
+ */
 type Entry = TreeEntry<Block, Branch>
 
-/** A link from one checkpoint to a later one, and the validators whose votes for it the chain contains. */
+/** A vote names two checkpoints, a source and a later target. A link is such a pair, with those that voted for it. */
 interface Link {
   readonly source: Checkpoint
   readonly target: Checkpoint
   readonly voters: NodeId[]
 }
 
+// The panels show at most this many of the latest draws, epochs and links.
 const drawsMax = 7
 const epochsMax = 4
 const linksMax = 2
-/** As a percentage. */
-const twoThirds = 200 / 3
+
+const twoThirdsPercent = 200 / 3
 
 /**
- * The picture for proof of stake: the block tree, and a panel that a lesson's step can choose. `lottery` shows each
- * slot's draw, `votes` the epochs and the votes between their checkpoints, `rival` what a conflicting checkpoint would
- * need, `surround` what one in a later epoch would need, and `stakes` the stake on each side of a partition.
+ * The playground's picture for proof of stake: the tree of blocks, and below it a panel that a lesson's step can
+ * choose.
+ * - `lottery` shows how each slot's proposer is drawn.
+ * - `votes` shows the epochs, and the votes between their checkpoints.
+ * - `rival` shows what a conflicting checkpoint in the same epoch would need.
+ * - `surround` shows what one in a later epoch would need.
+ * - `stakes` shows the stake on each side of a partition.
  *
- * A lesson can highlight the chain's parts, and `tickets`, `draw-SLOT ticket-N ID`, `checkpoint-HEIGHT STATUS`,
- * `link-SOURCE-TARGET PERCENT%`, `overlap PERCENT%` and `side IDS PERCENT%`.
+ * Each panel draws the longest chain that a member has, which `chainAt` returns. Its last block is called the tip.
+ *
+ * `part(...names)` names an element, and returns a CSS class if the lesson highlights it. The names are `tickets`,
+ * `draw-SLOT ticket-N ID`, `checkpoint-HEIGHT STATUS`, `link-SOURCE-TARGET PERCENT%`, `overlap PERCENT%` and
+ * `side IDS PERCENT%`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ lottery: Lottery, votes: Votes, rival: Rival, surround: Rival, stakes: Sides }} />
@@ -42,22 +55,26 @@ export function Picture(props: PictureProps): JSX.Element {
  */
 function Lottery(props: PictureProps): JSX.Element {
   const { record, part } = props
-  const started = record.samples(record.members[0] ?? '').find(({ look }) => look !== undefined)
-  const [genesis] = chainAt<Block, Branch>({ record, at: started?.at ?? 0 })
+
+  // A chain holds only its newest blocks. So take the genesis block from the moment at which the first member started.
+  const firstState = record.samples(record.members[0] ?? '').find(({ look }) => look !== undefined)
+  const [genesis] = chainAt<Block, Branch>({ record, at: firstState?.at ?? 0 })
   if (genesis === undefined) return <p>No validator is running.</p>
 
   const { stakes, block } = genesis
   const holders = Object.keys(stakes).toSorted()
   const total = stakeOf(stakes)
-  const last = chainAt<Block, Branch>(props).at(-1)?.block.slot ?? 0
+  const tipSlot = chainAt<Block, Branch>(props).at(-1)?.block.slot ?? 0
 
-  const tickets = (id: NodeId): string => {
+  // The tickets are numbered from 0, and each holder has a consecutive range of them.
+  const ticketRange = (id: NodeId): string => {
     const first = stakeOf(stakes, holders.slice(0, holders.indexOf(id)))
     return `${first}–${first + stakeOf(stakes, [id]) - 1}`
   }
   const renderDraw = (slot: number): JSX.Element => {
     const ticket = ticketOf(block.id, slot, total)
     const winner = leaderOf(block.id, slot, stakes) ?? ''
+    // A ticket in the upper half (`is-high`) has its label on the left, so that the label stays inside the bar.
     return (
       <div class={`lottery-row lottery-draw ${part(`draw-${slot}`, `ticket-${ticket}`, winner)}`}>
         <span>slot {slot}</span>
@@ -74,9 +91,9 @@ function Lottery(props: PictureProps): JSX.Element {
     <>
       <div class={`lottery-row ${part('tickets')}`}>
         <b>tickets</b>
-        <StakeBar stakes={stakes} holders={holders} label={tickets} />
+        <StakeBar stakes={stakes} holders={holders} label={ticketRange} />
       </div>
-      {Array.from({ length: last }, (_, i) => i + 1)
+      {Array.from({ length: tipSlot }, (_, i) => i + 1)
         .slice(-drawsMax)
         .map(renderDraw)}
     </>
@@ -95,6 +112,7 @@ function linksIn(chain: readonly Entry[]): readonly Link[] {
   return [...links.values()]
 }
 
+/** The epochs, and a tally for each of the latest links. */
 function Votes(props: PictureProps): JSX.Element {
   const chain = chainAt<Block, Branch>(props)
   return (
@@ -117,22 +135,36 @@ function heightOf({ root }: Checkpoint, chain: readonly Entry[]): number | undef
   return chain.find(({ block }) => block.id === root)?.height
 }
 
+/** How far a checkpoint has come, according to the tip. A plain `checkpoint` is not justified yet. */
 function statusOf({ epoch }: Checkpoint, tip: Branch | undefined): string {
   if (epoch <= (tip?.finalized.epoch ?? 0)) return 'final'
   return tip?.justified.some((candidate) => candidate.epoch === epoch) === true ? 'justified' : 'checkpoint'
 }
 
+/** The checkpoint of the epoch that a block belongs to. */
+function ownCheckpoint({ checkpoints: [, own] }: Entry): Checkpoint {
+  return own
+}
+
 /**
- * The blocks by epoch, with an arrow for each link that has votes. If `surrounded` is given, one more arrow shows a
- * forbidden vote that begins before that link and ends after it.
+ * A grid with a column of blocks for each epoch, and an arrow for each link that has votes. If `surrounded` is given,
+ * one more arrow shows a forbidden vote that begins before that link and ends after it.
  */
 function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?: Link | undefined }): JSX.Element {
-  // The second of an entry's checkpoints is that of its own epoch.
-  const byEpoch = new Map(chain.map(({ checkpoints: [, epochCheckpoint] }) => [epochCheckpoint.epoch, epochCheckpoint]))
-  const checkpoints = [...byEpoch.values()].slice(-epochsMax)
+  const checkpointByEpoch = new Map(chain.map(ownCheckpoint).map((checkpoint) => [checkpoint.epoch, checkpoint]))
+  const checkpoints = [...checkpointByEpoch.values()].slice(-epochsMax)
+
+  // Grid columns count from 1. The result is 0 for an epoch that is not shown.
   const column = ({ epoch }: Checkpoint): number => checkpoints.findIndex((candidate) => candidate.epoch === epoch) + 1
+
   const tip = chain.at(-1)
-  const final = (tip && heightOf(tip.finalized, chain)) ?? 0
+  const finalHeight = (tip && heightOf(tip.finalized, chain)) ?? 0
+
+  const renderBlock = ({ block, height }: Entry, checkpoint: Checkpoint): JSX.Element => (
+    <span class={`${block.id === checkpoint.root ? 'checkpoint' : ''} ${height <= finalHeight ? 'is-final' : ''}`}>
+      {height}
+    </span>
+  )
 
   return (
     <div class="epochs">
@@ -141,7 +173,7 @@ function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?
           class="epoch-link is-surround"
           style={{ gridColumn: `${column(surrounded.source) - 1} / ${column(surrounded.target) + 1}` }}
         >
-          ✗ to a rival of block {tip && heightOf(tip.checkpoints[1], chain)}
+          ✗ to a rival of block {tip && heightOf(ownCheckpoint(tip), chain)}
         </b>
       )}
       {linksIn(chain).map(
@@ -157,16 +189,7 @@ function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?
         return (
           <div class={`epoch is-${status} ${part(`checkpoint-${heightOf(checkpoint, chain)}`, status)}`}>
             <p>
-              {chain.map(
-                ({ checkpoints: [, epochCheckpoint], block, height }) =>
-                  epochCheckpoint.epoch === checkpoint.epoch && (
-                    <span
-                      class={`${block.id === checkpoint.root ? 'checkpoint' : ''} ${height <= final ? 'is-final' : ''}`}
-                    >
-                      {height}
-                    </span>
-                  ),
-              )}
+              {chain.map((entry) => ownCheckpoint(entry).epoch === checkpoint.epoch && renderBlock(entry, checkpoint))}
             </p>
             <b>↑{status}</b>
             <small>epoch {checkpoint.epoch}</small>
@@ -177,6 +200,7 @@ function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?
   )
 }
 
+/** A bar with the stake that has voted for a link. */
 function Tally({ chain, link: { source, target, voters }, part }: ChainProps & { readonly link: Link }): JSX.Element {
   const { stakes = {} } = chain.at(-1) ?? {}
   const from = heightOf(source, chain)
@@ -202,8 +226,9 @@ function Threshold(): JSX.Element {
 }
 
 /**
- * Shows why a conflicting checkpoint cannot get two thirds of the stake honestly. Even with all the stake that has not
- * voted for the latest link, it needs some that has. Those validators would break a slashing rule.
+ * Shows why a conflicting checkpoint cannot get two thirds of the stake honestly. Suppose that 80% has voted for the
+ * latest link. A rival can get the other 20% for free, but the remaining 47% must come from validators that have voted
+ * already. Their second vote breaks a rule, for which they lose their stake.
  */
 function Rival(props: PictureProps): JSX.Element {
   const chain = chainAt<Block, Branch>(props)
@@ -211,7 +236,7 @@ function Rival(props: PictureProps): JSX.Element {
   if (link === undefined) return <p>The chain has no votes yet.</p>
 
   const notVotedPercent = 100 - percentOf(chain.at(-1)?.stakes ?? {}, link.voters)
-  const overlapPercent = Math.max(0, twoThirds - notVotedPercent)
+  const overlapPercent = Math.max(0, twoThirdsPercent - notVotedPercent)
   const isSurround = props.scene?.view === 'surround'
 
   return (
@@ -224,7 +249,7 @@ function Rival(props: PictureProps): JSX.Element {
             {Math.round(overlapPercent)}% must {isSurround ? 'cast a surround vote' : 'vote twice'}
           </span>
           {notVotedPercent > 0 && (
-            <span style={{ '--hue': 'var(--soft)', width: `${twoThirds - overlapPercent}%` }}>the rest</span>
+            <span style={{ '--hue': 'var(--soft)', width: `${twoThirdsPercent - overlapPercent}%` }}>the rest</span>
           )}
         </div>
         <p>The 2/3 that a rival checkpoint needs</p>

@@ -8,6 +8,7 @@ import { Words } from '../view/words.tsx'
 import { Picture as Paxos } from './paxos.tsx'
 import type { PictureProps } from './picture.ts'
 
+/** In a view's props, `at` is a whole step of the run. */
 interface ViewProps extends PictureProps {
   readonly scheduler: ValenceScheduler
 }
@@ -15,6 +16,7 @@ interface ViewProps extends PictureProps {
 /** How many earlier configurations are shown while the scheduler works around a message. */
 const earlierMax = 3
 
+/** The views that a step of the lesson can choose by name. The default is `LatestSteps`. */
 const views: Readonly<Record<string, (props: ViewProps) => JSX.Element>> = {
   inputs: Inputs,
   run: WholeRun,
@@ -24,20 +26,26 @@ const views: Readonly<Record<string, (props: ViewProps) => JSX.Element>> = {
 }
 
 /**
- * The picture for the FLP lesson. A configuration is a state of the whole system. It is bivalent if both 0 and 1 can
- * still be decided, and 0-valent or 1-valent otherwise. Each kind has a column (a zone). The scheduler is the adversary
- * that keeps the run bivalent, and its `junction(step)` says which event it took and which it held back.
+ * The playground's picture for the lesson on the FLP impossibility result.
  *
- * The default view shows the latest steps and the ways out of them, `inputs` shows initial configurations, and `run`
- * shows the whole path so far.
- * `no-detour`, `two-members` and `one-member` draw the proof of Lemma 3. They show an impossible case, not the run.
- * Free play shows Paxos instead, because on a long path the searches would block the page.
+ * A configuration is a state of the whole system. It is bivalent if both 0 and 1 can still be decided, and otherwise
+ * 0-valent or 1-valent. The picture has a column for each of the three kinds, called a zone: `only-0`, `both` and
+ * `only-1`. An element is placed in a zone by having its name as a CSS class.
  *
- * Parts that a lesson can highlight:
- * `state-STEP ZONE`, `inputs-BITS ZONE`, `held-STEP ZONE`, `taken-STEP`, `future ZONE by-IDS`, `order ZONE`
- * and `contradiction`. ZONE is `only-0`, `both` or `only-1`.
+ * The scheduler is the adversary that keeps the run bivalent. For each step, `scheduler.junction(step)` returns the
+ * event that it has `taken`, any event that it has `held` back, and the `futures`: the values that can still be
+ * decided.
+ *
+ * Three views show the run or its possible starts. The other three (`no-detour`, `two-members` and `one-member`) draw
+ * the proof of the paper's Lemma 3, and show an impossible case instead.
+ *
+ * `part(...names)` names an element, and returns a CSS class if the lesson highlights it. The names are
+ * `state-STEP ZONE`, `inputs-BITS ZONE`, `held-STEP ZONE`, `taken-STEP`, `future ZONE by-IDS`, `order ZONE` and
+ * `contradiction`.
  */
 export function Picture(props: PictureProps): JSX.Element {
+  // Outside of a lesson there is no `scene`, and the run may be long. The scheduler's searches would then block the
+  // page, so show the ordinary picture of Paxos.
   if (props.scene === undefined) return <Paxos {...props} />
 
   const View = views[props.scene.view ?? ''] ?? LatestSteps
@@ -72,15 +80,17 @@ function range(from: number, to: number): number[] {
 /** The current configuration, the recent ones in which an event was held back, and the decisions that are possible. */
 function LatestSteps(props: ViewProps): JSX.Element {
   const { scheduler, at, part } = props
-  // Start at the first recent step in which an event was held back. A future is a value that can still be decided.
-  const first = range(Math.max(0, at - earlierMax), at).find((step) => scheduler.junction(step)?.held) ?? at
+
+  // Start at the first recent step in which an event was held back. If there is none, show only the current step.
+  const recentSteps = range(Math.max(0, at - earlierMax), at)
+  const first = recentSteps.find((step) => scheduler.junction(step)?.held !== undefined) ?? at
   const { futures = [] } = scheduler.junction(at) ?? {}
 
   return (
     <>
       {range(first, at).map((step) => (
         <>
-          {step > 0 && <Edge words={scheduler.junction(step - 1)?.taken} style={part(`taken-${step - 1}`)} />}
+          {step > 0 && <Edge words={scheduler.junction(step - 1)?.taken} labelClass={part(`taken-${step - 1}`)} />}
           <div class="valence-row">
             <Configuration {...props} at={step} />
             <Held {...props} at={step} />
@@ -88,6 +98,7 @@ function LatestSteps(props: ViewProps): JSX.Element {
         </>
       ))}
       <div class="valence-row valence-futures">
+        {/* A curve from the middle to the left (x = 0) for the value 0, and to the right (x = 2) for the value 1. */}
         <svg class="both" viewBox="0 0 2 2" preserveAspectRatio="none" aria-hidden="true">
           {futures.map(({ value }) => (
             <path class={zoneOf(value)} d={`M1 0Q1 1 ${2 * Number(value)} 1`} />
@@ -107,23 +118,23 @@ function LatestSteps(props: ViewProps): JSX.Element {
   )
 }
 
-/** An arrow from one configuration to the next, labeled with the event. */
-function Edge({
-  words = [],
-  style = '',
-}: {
+interface EdgeProps {
   readonly words: Phrase | undefined
-  readonly style?: string
-}): JSX.Element {
+  readonly labelClass?: string
+}
+
+/** An arrow from one configuration to the next, labeled with the event. */
+function Edge({ words = [], labelClass = '' }: EdgeProps): JSX.Element {
   return (
     <p class="valence-edge">
-      <span class={style}>
+      <span class={labelClass}>
         <Words of={words} />
       </span>
     </p>
   )
 }
 
+/** A 0 or a 1 in its color, or a dash if there is no value. */
 function Bit({ value = '' }: { readonly value: string | undefined }): JSX.Element {
   return value === '' ? (
     <span>–</span>
@@ -190,7 +201,10 @@ function Held({ scheduler, at, part }: ViewProps): JSX.Element | null {
   )
 }
 
-/** Lemma 2: from all zeros to all ones, one input at a time. */
+/**
+ * Lemma 2: some initial configuration is bivalent. The view changes the members' inputs from 0 to 1, one at a time and
+ * from the last member on (000, 001, 011, 111), and draws each configuration in its zone.
+ */
 function Inputs({ record: { members }, scheduler, part }: ViewProps): JSX.Element {
   const renderStart = (ones: number): JSX.Element => {
     const inputs = '1'.repeat(ones).padStart(members.length, '0')
@@ -220,7 +234,11 @@ function Inputs({ record: { members }, scheduler, part }: ViewProps): JSX.Elemen
   return <>{range(0, members.length).map(renderStart)}</>
 }
 
-/** The configuration in which the order of the message M and the event E would settle the value. */
+// The next views draw the proof of Lemma 3, which says that any message M can be delivered eventually without ending
+// the bivalence. The proof assumes the opposite. It follows that there is a configuration in which the order of M and
+// one other event E settles the value, and both possible cases of that lead to a contradiction.
+
+/** The configuration in which the order of M and E would settle the value. */
 function Fork({ part }: ViewProps): JSX.Element {
   return (
     <div class="valence-row valence-proof">
@@ -249,8 +267,17 @@ function NoDetour(props: ViewProps): JSX.Element {
   )
 }
 
-/** The same event after both orders, and its result, which is also the same. */
-function InBothOrders({ event, result, reason }: Readonly<Record<'event' | 'result' | 'reason', Phrase>>): JSX.Element {
+interface InBothOrdersProps {
+  /** What happens next, after either order of M and E. */
+  readonly event: Phrase
+  /** The state after that event, which is the same on both sides. */
+  readonly result: Phrase
+  /** The text between the two sides, which says in what way they are the same. */
+  readonly reason: Phrase
+}
+
+/** Continues both sides of the fork, the 0-valent and the 1-valent one, in the same way. */
+function InBothOrders({ event, result, reason }: InBothOrdersProps): JSX.Element {
   const zones = ['only-0', 'only-1']
   return (
     <>
@@ -277,7 +304,7 @@ function InBothOrders({ event, result, reason }: Readonly<Record<'event' | 'resu
   )
 }
 
-/** Lemma 3, case 1: events at different members commute. */
+/** Case 1: M and E happen at different members. Then both orders lead to the same configuration. */
 function TwoMembers(props: ViewProps): JSX.Element {
   return (
     <>
@@ -294,7 +321,7 @@ function TwoMembers(props: ViewProps): JSX.Element {
   )
 }
 
-/** Lemma 3, case 2: the others must decide without the only member that knows the order. */
+/** Case 2: M and E both happen at b. If b then goes silent, the others must decide without knowing the order. */
 function OneMember(props: ViewProps): JSX.Element {
   const others = ['a', 'c']
   return (
@@ -325,10 +352,12 @@ function WholeRun(props: ViewProps): JSX.Element {
   const starts = range(0, at).filter((step) => isHeld(step) && !isHeld(step - 1))
 
   const renderDetour = (step: number, i: number): JSX.Element => {
+    // The message is delivered by the first step that no longer holds it, so it has arrived one step later.
     const released = range(step, at - 1).find((later) => !isHeld(later))
+    const stepsSincePreviousDetour = step - (starts[i - 1] ?? 0)
     return (
       <>
-        <Edge words={phrase`${step - (starts[i - 1] ?? 0)} steps`} />
+        <Edge words={phrase`${stepsSincePreviousDetour} steps`} />
         <div class="valence-row">
           <p class="valence-state both">
             <b>step {step}</b>

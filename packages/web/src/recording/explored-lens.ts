@@ -1,31 +1,45 @@
+// The playground can show a path that the model checker has found: a sequence of steps through a model of a protocol.
+// A lens is the object that translates a protocol's states and messages for the page. This file defines the additions
+// that a lens needs to show such a path. A `SceneNode` is one member of the model, with its state after some step.
+
 import type { NodeId } from 'synod/internal/core'
 import type { Exploration, SceneNode, Shows, Space } from 'synod/internal/explorer'
 import type { Lens, Look } from './lens.ts'
 import type { Meaning, Message } from './message.ts'
 import type { Scheduler } from './scheduler.ts'
 
-/** Tells `ExploredRecording` how to show a model checker path: through the protocol's lens, or a generic one. */
+/** Tells the page how to show the paths of one model. */
 export interface ExploredLens {
   readonly lens: Lens<SceneNode>
-  /** Labels a message of the model, which is a plain value and not an encoded frame. */
+  /** Labels a message. `lens.read` cannot do that, because it expects bytes, and a model's messages are objects. */
   readonly say: (message: unknown) => Meaning
-  /** The lens reports no events of its own, so every step is a key event. */
+  /** True if `lens` writes no sentences of its own. The page then gives every step of the path a headline. */
   readonly isPlain?: boolean
-  /** For a model whose scenes lack rounds and messages: derives them from the text of each step. */
-  readonly interpreter?: (exploration: Exploration) => (text: string, nodes: readonly SceneNode[]) => Interpreted
-  /** For a model of an adversary that plans ahead. */
+  /**
+   * Some models do not keep rounds and messages in their state. For such a model, this creates a function that
+   * recovers them from the description of each step.
+   */
+  readonly interpreter?: (exploration: Exploration) => StepInterpreter
+  /** If an adversary chooses the steps, this creates the object that explains its choices. `space` is the model. */
   readonly scheduler?: (space: Space & Shows, exploration: Exploration) => Scheduler
 }
 
-/** The members after a step, and the messages that arrived in it. */
+/** Receives the description of a step, such as `round 2: c hears 1 (signed a b)`, and the members after that step. */
+type StepInterpreter = (text: string, nodes: readonly SceneNode[]) => Interpreted
+
+/** What an interpreter has recovered from one step. */
 export interface Interpreted {
+  /** The members after the step, with any details that the interpreter has added. */
   readonly nodes: readonly SceneNode[]
+  /** The messages that arrived in the step. The recording fills in their times. */
   readonly arrived: readonly Omit<Message, 'sent' | 'arrives' | 'isMissed'>[]
 }
 
 /**
- * Shows a model through the lens of its protocol. A model's members have the same state as the protocol's class, which
- * is why the casts are safe. They lack only the simulator's list of decisions, so an empty one is added.
+ * Reuses the lens of a simulated protocol for the model of that protocol. `say` labels the protocol's messages.
+ *
+ * The casts are safe because a model has the same states and messages as the protocol itself. The one difference is
+ * that a simulated member also has `decided`, the simulator's list of its decisions. An empty list stands in for it.
  */
 export function exploredBy<Node, Shown extends Look>(
   lens: Lens<Node, Shown>,

@@ -20,23 +20,30 @@ import { isSame, type Recorded, type StateSample, type Timeout } from './recordi
 import type { Scheduler } from './scheduler.ts'
 
 /**
- * A model checker path, in the form in which the page shows any run. The constructor replays the whole path, and
- * collects the members' visible states (looks), the messages, and a sentence for each step (the story). Time is counted
- * in steps.
+ * Shows a path that the model checker has found, in the form in which the page shows any run (`Recorded`). The
+ * constructor replays the whole path, and collects each member's visible states (its looks), the messages, and a
+ * sentence for each step (the story). Time is counted in steps, so every `at` is a step number.
  *
- * A `Space` is the model. A scene is one of its states in readable form, and a happening is one of its events. A lens
- * translates a scene's members into looks. An `at` is a step number.
+ * The model checker's terms:
+ * - A `Space` is the model, and `Shows` adds the methods that make its compact states and events readable.
+ * - A `Scene` is a state in readable form: the members, and the messages in the network, each in an `Envelope`.
+ * - A `Happening` is an event in readable form: the delivery of a message, or a member's own action.
+ * - An `Exploration` is the path: an initial state, the steps from there, and the property that they violate.
+ *
+ * The protocol's lens turns the members of a scene into looks, and writes sentences about them. For that it may ask
+ * about the run so far, which is why this class also implements `Past`.
  */
 export class ExploredRecording implements Recorded, Past {
-  // A path has no plan, trace hash, client calls or partitions. The empty fields below only complete `Recorded`.
+  // `Recorded` also describes simulated runs. A path has no simulator plan, trace hash, client calls or cut links.
   readonly plan = undefined
+  readonly trace = ''
+  readonly calls = []
+  readonly cuts = []
+
   readonly unit = 'step'
   /** In steps. A model has no latencies, so this only scales the timeline and the playback. */
   readonly typicalLatency = 0.5
-  readonly trace = ''
   readonly isOver = true
-  readonly calls = []
-  readonly cuts = []
   readonly members: readonly NodeId[]
   readonly messages: Message[] = []
   readonly story: TimedEvent[] = []
@@ -44,7 +51,9 @@ export class ExploredRecording implements Recorded, Past {
   readonly liars: readonly NodeId[]
   readonly lens: Lens<SceneNode>
   readonly violation: Violation | undefined
+  /** Set if an adversary chose the steps. It explains those choices. */
   readonly scheduler: Scheduler | undefined
+  /** The number of steps that have been replayed. */
   now = 0
   /** For the lens: whether the member that it is describing was down until now. */
   wasDown = false
@@ -57,6 +66,7 @@ export class ExploredRecording implements Recorded, Past {
   private readonly samplesById: ReadonlyMap<NodeId, StateSample[]>
   /** The drawn message for each envelope that is still in the model's network. */
   private readonly inFlight = new Map<Envelope<unknown>, Message>()
+  /** The names that `isNew` has been called with. */
   private readonly usedNames = new Set<string>()
 
   constructor(
@@ -79,31 +89,37 @@ export class ExploredRecording implements Recorded, Past {
 
     // Some models keep no messages in their state. An interpreter derives them from the text of each step.
     const interpret = interpreter?.(exploration)
-    const { state, at: impossibleStep } = replay(space, start, path, (next, event) => {
+    const { state, at: impossibleStep } = replay(space, start, path, (stateAfterStep, event) => {
       const happening = space.happening(event)
-      const scene = space.scene(next)
-      const { nodes = scene.nodes, arrived = [] } = interpret?.(happening.text, scene.nodes) ?? {}
+      const scene = space.scene(stateAfterStep)
+      const interpreted = interpret?.(happening.text, scene.nodes)
 
+      // A derived message is drawn from the previous step to this one.
       const sent = this.now
       this.now++
-      for (const message of arrived) this.messages.push({ ...message, sent, arrives: this.now, isMissed: false })
-      this.recordStep(happening, { ...scene, nodes })
+      for (const message of interpreted?.arrived ?? [])
+        this.messages.push({ ...message, sent, arrives: this.now, isMissed: false })
+
+      this.recordStep(happening, { ...scene, nodes: interpreted?.nodes ?? scene.nodes })
     })
 
-    // A file from another version may contain a step that the model no longer has. The replay stops there.
     if (impossibleStep === undefined) {
-      this.violation = this.violationIn(space, state, property)
+      this.violation = this.recordViolation(space, state, property)
     } else {
+      // A file from another version may contain a step that the model no longer has. The replay has stopped there.
       const step = path[Number(impossibleStep)]?.event ?? ''
       this.narrate(phrase`This step is no longer possible with the current code: ${step}`, 'broken')
     }
   }
 
-  /** Checks whether the path's last state still violates the property. If so, adds that to the story. */
-  private violationIn(space: Space, state: Int32Array, property: string): Violation | undefined {
+  /** If the path's last state violates the property, adds the violation to the story and returns it. */
+  private recordViolation(space: Space, state: Int32Array, property: string): Violation | undefined {
     const index = space.properties.findIndex(({ name }) => name === property)
+    if (index < 0) return undefined
+
     // `judge` takes a bit mask of the properties to check, and returns the mask of those that are violated.
-    if (index < 0 || space.judge(state, 1 << index) === 0) return undefined
+    const isViolated = space.judge(state, 1 << index) !== 0
+    if (!isViolated) return undefined
 
     const message = space.finding(state, index)
     const violation = { at: this.now, event: this.now, invariant: property, message }
@@ -111,15 +127,17 @@ export class ExploredRecording implements Recorded, Past {
     return violation
   }
 
+  /** The model's parameters, such as the number of faults. */
   get bounds(): Exploration['bounds'] {
     return this.exploration.bounds
   }
 
+  /** The members, under the name by which `Past` offers them to the lens. */
   get nodes(): readonly NodeId[] {
     return this.members
   }
 
-  /** The whole path is known from the start. */
+  // The whole path is known from the start, so there is nothing to simulate.
   advance(): void {}
   async finish(): Promise<void> {}
 
@@ -149,54 +167,58 @@ export class ExploredRecording implements Recorded, Past {
   }
 
   private recordStep({ text, delivery }: Happening, scene: Scene): void {
-    if (delivery === undefined) {
-      const { member, rest } = actorOf(text, this.members)
-      this.narrate(marked(text, this.members))
-      if (member !== undefined) this.messages.push(this.actionMark(member, rest.replace(/^:? /, '')))
-    } else {
-      this.deliver(delivery)
-    }
+    if (delivery === undefined) this.recordAction(text)
+    else this.recordDelivery(delivery)
 
     this.recordScene(scene)
   }
 
-  /** A member's own action is shown above its lane, as a message to itself that takes no time. */
-  private actionMark(id: NodeId, text: string): Message {
+  /** Records a step that delivers no message, given its description, such as `a times out`. */
+  private recordAction(description: string): void {
+    this.narrate(marked(description, this.members))
+
+    const { member, rest } = actorOf(description, this.members)
+    if (member === undefined) return
+
+    // The timeline also labels the action above the member's lane. It does so for a message from a member to itself
+    // that takes no time. The label is the description without the name and the colon or space after it.
+    const text = rest.replace(/^:? /, '')
     const { now } = this
-    return { from: id, to: id, sent: now, arrives: now, isMissed: false, kind: 'client', text }
+    this.messages.push({ from: member, to: member, sent: now, arrives: now, isMissed: false, kind: 'client', text })
   }
 
   /** Describes the delivery or loss of a message, and completes the message that was drawn when it was sent. */
-  private deliver({ envelope, fate }: NonNullable<Happening['delivery']>): void {
+  private recordDelivery({ envelope, fate }: NonNullable<Happening['delivery']>): void {
     const { from, to, message } = envelope
-    const { text } = this.say(message)
-    if (fate === 'lost') this.narrate(phrase`“${text}” from ${[from]} to ${[to]} is lost`, 'broken')
-    else this.narrate(phrase`${[to]} receives “${text}” from ${[from]}`, 'calm')
+    const meaning = this.say(message)
+    if (fate === 'lost') this.narrate(phrase`“${meaning.text}” from ${[from]} to ${[to]} is lost`, 'broken')
+    else this.narrate(phrase`${[to]} receives “${meaning.text}” from ${[from]}`, 'calm')
 
+    // A message from a member to itself was never drawn.
     const drawn = this.inFlight.get(envelope)
-    // A message from a member to itself is not drawn.
     if (drawn === undefined) return
 
-    const meaning = this.say(message)
-    const place = this.messages.indexOf(drawn)
-    this.messages[place] = { ...drawn, ...meaning, arrives: fate === 'lost' ? undefined : this.now }
+    const position = this.messages.indexOf(drawn)
+    this.messages[position] = { ...drawn, ...meaning, arrives: fate === 'lost' ? undefined : this.now }
 
-    // A duplicated message is drawn twice: one copy has arrived, and the other is still in flight.
-    if (fate === 'doubled') this.messages.splice(place, 0, drawn)
+    // If the network has duplicated the message, one copy has arrived, and the other is still in flight.
+    if (fate === 'doubled') this.messages.splice(position, 0, drawn)
     else this.inFlight.delete(envelope)
   }
 
   /** Records the messages that have entered the network, and each member's state. */
   private recordScene({ nodes, messages }: Scene): void {
+    // Forget the messages that are no longer in the network.
     for (const envelope of this.inFlight.keys()) if (!messages.includes(envelope)) this.inFlight.delete(envelope)
 
     for (const envelope of messages) {
       const { from, to, message } = envelope
       if (from === to || this.inFlight.has(envelope)) continue
 
-      // The kind `other` is drawn as a thin line. `deliver` gives the message its real kind.
+      // Until it is delivered, a message is drawn as a thin line, which is the kind `other`. `recordDelivery` gives it
+      // its real kind.
       const { text, isResponse = false } = this.say(message)
-      const sent: Message = {
+      const drawn: Message = {
         from,
         to,
         sent: this.now,
@@ -206,8 +228,8 @@ export class ExploredRecording implements Recorded, Past {
         text,
         isResponse,
       }
-      this.inFlight.set(envelope, sent)
-      this.messages.push(sent)
+      this.inFlight.set(envelope, drawn)
+      this.messages.push(drawn)
     }
 
     for (const node of nodes) this.recordLook(node)
@@ -238,6 +260,7 @@ function isByzantine({ state }: SceneNode): boolean {
 
 function firstScene(space: Space & Shows, start: number): Scene {
   const scenes: Scene[] = []
+  // `starts` calls the function once for each of the model's initial states.
   space.starts((state) => void scenes.push(space.scene(state)))
 
   const first = scenes[start]

@@ -1,8 +1,11 @@
-// Answers questions about the faults in a simulator plan: who is down, frozen or cut off at a given time. It also turns
-// the faults into the sentences that the page lists under "What happened" (the story).
+// A plan is the script of a simulated run: its members (`nodes`), its faults, and its admin operations (`errands`),
+// such as adding a member. This file answers questions about a plan, such as who is down, frozen or cut off at a given
+// time. It also turns the plan into entries of the story, which is the list that the page shows under "What happened".
 //
-// A fault begins at the simulated time `at`, and lasts `for` milliseconds. A plan's `errands` are its admin operations,
-// such as adding a member. In a phrase template, an array such as `${[node]}` marks the names of members.
+// A fault begins at the simulated time `fault.at`, and lasts `fault.for` milliseconds.
+//
+// An entry of the story has a headline (`phrase`) and an explanation (`why`). Both are written with the template tag
+// `phrase`, which shows an array, such as `${[node]}`, as a list of highlighted member names.
 
 import type { NodeId } from 'synod/internal/core'
 import { faultText, type Fault, type Plan, type Violation } from 'synod/internal/simulator'
@@ -23,8 +26,8 @@ export interface Cuts {
 type Partition = Extract<Fault, { readonly type: 'partition' }>
 
 /**
- * When the simulator ends all faults. A plan's `patience` is how long the run then waits for the cluster to recover. If
- * it is 0, as in a saved run, the faults are never healed.
+ * The time at which the simulator ends all faults. It normally does so when the plan's duration is over, and then gives
+ * the cluster `patience` milliseconds to recover. A plan with no patience, such as a saved run, is never healed.
  */
 function healingTime({ duration, patience }: Plan): number {
   return patience === 0 ? Infinity : duration
@@ -69,24 +72,28 @@ export function cutsOf(plan: Plan): readonly Cuts[] {
   return [...times]
     .toSorted((a, b) => a - b)
     .map((at) => {
-      const holding = partitions.filter((fault) => fault.at <= at && at < endOf(fault, plan))
-      return { at, links: new Set(holding.flatMap(({ links }) => links)) }
+      const activePartitions = partitions.filter((fault) => fault.at <= at && at < endOf(fault, plan))
+      return { at, links: new Set(activePartitions.flatMap(({ links }) => links)) }
     })
 }
 
-/** The groups of members that can reach each other, directly or indirectly, smallest first. */
-export function sides(nodes: readonly NodeId[], links: ReadonlySet<string>): readonly (readonly NodeId[])[] {
+/**
+ * Splits the members into the sides of a partition, smallest first. Two members are on the same side if they can reach
+ * each other, directly or through other members. `cutLinks` has the form of `Cuts.links`.
+ */
+export function sides(nodes: readonly NodeId[], cutLinks: ReadonlySet<string>): readonly (readonly NodeId[])[] {
   const unassigned = new Set(nodes)
   const groups: NodeId[][] = []
 
   for (const first of nodes) {
-    if (!unassigned.delete(first)) continue
+    if (!unassigned.has(first)) continue
 
+    // Grow a side from this member, breadth first: the loop over `group` also visits the members that it appends.
+    unassigned.delete(first)
     const group = [first]
-    // The loop also visits the members that it appends.
     for (const reached of group) {
       for (const other of unassigned) {
-        if (isCut(links, reached, other)) continue
+        if (isCut(cutLinks, reached, other)) continue
 
         unassigned.delete(other)
         group.push(other)
@@ -103,7 +110,9 @@ export function isCut(links: ReadonlySet<string>, one: NodeId, other: NodeId): b
   return links.has(`${one}>${other}`) || links.has(`${other}>${one}`)
 }
 
-/** Whether the members that this one reaches directly, including itself, are fewer than a majority. */
+/**
+ * Whether a partition leaves this member in a minority: it and its direct neighbors are at most half of all members.
+ */
 export function isAlone(nodes: readonly NodeId[], links: ReadonlySet<string>, id: NodeId): boolean {
   if (links.size === 0) return false
 
@@ -111,59 +120,67 @@ export function isAlone(nodes: readonly NodeId[], links: ReadonlySet<string>, id
   return 2 * reachable.length <= nodes.length
 }
 
-/**
- * Describes a plan's faults as events, in order. `needed` is the quorum size, or undefined if the protocol has no
- * quorums.
- */
-export function faultStory(plan: Plan, needed: number | undefined): readonly TimedEvent[] {
-  // Simultaneous events keep the plan's order, so that the student's latest action makes the headline. Partitions may
-  // overlap, so `cutStory` describes all of them together, in the place of the last one.
-  const lastCut = plan.faults.findLast(({ type }) => type === 'partition')
+/** Describes a plan's faults as events, in order of time. `quorumSize` is undefined if the protocol has no quorums. */
+export function faultStory(plan: Plan, quorumSize: number | undefined): readonly TimedEvent[] {
+  // Partitions may overlap, so they are described together, and not one by one. That description takes the position
+  // of the plan's last partition. The position matters for simultaneous events, which keep the order of the plan: the
+  // student's latest action comes last in the plan, and so it makes the headline.
+  const lastPartition = plan.faults.findLast(({ type }) => type === 'partition')
   const events = plan.faults.flatMap((fault) => {
     if (fault.type !== 'partition') return faultEvents(fault, plan)
-    return fault === lastCut ? cutStory(plan, needed) : []
+    return fault === lastPartition ? partitionStory(plan, quorumSize) : []
   })
 
   return events.toSorted((a, b) => timeOf(a) - timeOf(b))
 }
 
 /** One event for each change of the set of cut links. */
-function cutStory(plan: Plan, needed: number | undefined): readonly TimedEvent[] {
-  return cutsOf(plan).flatMap(({ at, links }, i): TimedEvent[] => {
-    if (links.size === 0) {
-      const isRepair = i > 0 && at < healingTime(plan)
-      if (!isRepair) return []
+function partitionStory(plan: Plan, quorumSize: number | undefined): readonly TimedEvent[] {
+  return cutsOf(plan).flatMap((cuts, i): TimedEvent[] => {
+    if (cuts.links.size > 0) return [cutEvent(cuts, plan, quorumSize)]
 
-      const whyRepaired = phrase`All members can reach each other, and catch up on what they missed.`
-      return [{ at, phrase: phrase`The network is whole again`, why: whyRepaired, tone: 'calm', isKeyEvent: true }]
-    }
-
-    const [smallestSide = [], ...rest] = sides(machinesAt(plan, at), links)
-    if (rest.length === 0)
-      return [{ at, phrase: phrase`Some members do not hear each other any more`, tone: 'broken', isKeyEvent: true }]
-
-    const words =
-      rest.length === 1
-        ? phrase`The network is cut between ${smallestSide} and the others`
-        : phrase`The network is cut into ${rest.length + 1} parts`
-    // `needed` is the quorum of the initial membership, so it is not stated once an admin operation has begun.
-    const quorum = plan.errands.some((errand) => errand.at <= at) ? undefined : needed
-    const why =
-      rest.length === 1
-        ? explainCut(plan.nodes.length, smallestSide, quorum)
-        : phrase`Each part keeps running, but cannot reach the others.`
-    return [{ at, phrase: words, why, tone: 'broken', isKeyEvent: true }]
+    // No link is cut. That is not news at the start of the run, nor when the simulator ends all faults.
+    const isRepair = i > 0 && cuts.at < healingTime(plan)
+    return isRepair ? [repairEvent(cuts.at)] : []
   })
 }
 
-/** Explains a cut into two sides. Without a quorum size (`needed`), neither side is said to be stopped. */
-function explainCut(members: number, smallestSide: readonly NodeId[], needed = 0): Phrase {
-  return smallestSide.length >= needed
-    ? phrase`Both sides keep running, but cannot reach each other.`
-    : phrase`Both sides keep running, but cannot reach each other. ${smallestSide} can decide nothing: ${needed} of ${members} must work together.`
+function repairEvent(at: number): TimedEvent {
+  const why = phrase`All members can reach each other, and catch up on what they missed.`
+  return { at, phrase: phrase`The network is whole again`, why, tone: 'calm', isKeyEvent: true }
 }
 
-/** The start of a fault. A crash or a freeze gets a second event if it ends during the run. */
+/** Describes the network while some of its links are cut. The wording depends on the number of sides. */
+function cutEvent({ at, links }: Cuts, plan: Plan, quorumSize: number | undefined): TimedEvent {
+  const style = { tone: 'broken', isKeyEvent: true } as const
+  const [smallestSide = [], ...otherSides] = sides(machinesAt(plan, at), links)
+
+  // All members still reach each other, but some only indirectly.
+  if (otherSides.length === 0) return { at, phrase: phrase`Some members do not hear each other any more`, ...style }
+
+  if (otherSides.length > 1)
+    return {
+      at,
+      phrase: phrase`The network is cut into ${otherSides.length + 1} parts`,
+      why: phrase`Each part keeps running, but cannot reach the others.`,
+      ...style,
+    }
+
+  // The quorum size was computed for the initial members. It may be wrong once an admin operation has begun.
+  const mayHaveNewMembership = plan.errands.some((errand) => errand.at <= at)
+  const why = explainTwoSides(plan.nodes.length, smallestSide, mayHaveNewMembership ? undefined : quorumSize)
+  return { at, phrase: phrase`The network is cut between ${smallestSide} and the others`, why, ...style }
+}
+
+/** Explains a cut into two sides, and points out if the smaller side is known to be less than a quorum. */
+function explainTwoSides(memberCount: number, smallerSide: readonly NodeId[], quorumSize: number | undefined): Phrase {
+  if (quorumSize === undefined || smallerSide.length >= quorumSize)
+    return phrase`Both sides keep running, but cannot reach each other.`
+
+  return phrase`Both sides keep running, but cannot reach each other. ${smallerSide} can decide nothing: ${quorumSize} of ${memberCount} must work together.`
+}
+
+/** Describes the start of a fault. A crash or a freeze (`stall`) gets a second event if it ends during the run. */
 function faultEvents(fault: Fault, plan: Plan): readonly TimedEvent[] {
   if (fault.type !== 'crash' && fault.type !== 'stall')
     return [{ at: fault.at, phrase: faultPhrase(fault, plan), tone: 'broken', isKeyEvent: true }]
@@ -185,25 +202,30 @@ function faultEvents(fault: Fault, plan: Plan): readonly TimedEvent[] {
         }
 
   const end = endOf(fault, plan)
-  const first: TimedEvent = { at, phrase: texts.start, why: texts.startWhy, tone: 'broken', isKeyEvent: true }
-  if (end >= healingTime(plan)) return [first]
+  const startEvent: TimedEvent = { at, phrase: texts.start, why: texts.startWhy, tone: 'broken', isKeyEvent: true }
+  if (end >= healingTime(plan)) return [startEvent]
 
-  return [first, { at: end, phrase: texts.end, why: texts.endWhy, tone: 'calm', isKeyEvent: true }]
+  return [startEvent, { at: end, phrase: texts.end, why: texts.endWhy, tone: 'calm', isKeyEvent: true }]
 }
 
-/** Describes the faults that lessons use in simpler words than the simulator does. */
+/** The simulator's description of a fault, except for two faults that lessons use, which get simpler words. */
 function faultPhrase(fault: Fault, { nodes }: Plan): Phrase {
-  const links = fault.type === 'latency' ? fault.links.map((link) => link.split('>')) : []
-  const senders = [...new Set(links.map(([from = '']) => from))]
-  if (senders.length === 1) return phrase`Messages from ${senders} to ${links.map(([, to = '']) => to)} are slow`
-
   if (fault.type === 'jump') return phrase`${[fault.node]}’s clock jumps ahead`
+
+  if (fault.type === 'latency') {
+    const linkEnds = fault.links.map((link) => link.split('>'))
+    const senders = [...new Set(linkEnds.map(([from = '']) => from))]
+    const receivers = linkEnds.map(([, to = '']) => to)
+    if (senders.length === 1) return phrase`Messages from ${senders} to ${receivers} are slow`
+  }
+
   return phrase`${sentence(faultText(fault, nodes))}`
 }
 
 /**
- * Describes a violated invariant in general terms, for a protocol whose lens has no better description. The checker's
- * message is the headline, unless it quotes raw data such as a checksum, a long number or JSON.
+ * Describes a violated invariant in general terms, for a protocol that has no better description. The violation's
+ * message is the headline. If the message quotes raw data, such as a checksum, a long number or JSON, it is hard to
+ * read, and becomes the explanation instead. `marked` highlights a member's name at the start of the message.
  */
 export function violationEvent({ invariant, message }: Violation, members: readonly NodeId[]): Event {
   const quotesRawData = /checksum|\d{7}|\{"/.test(message)

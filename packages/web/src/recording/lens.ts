@@ -1,6 +1,12 @@
-// The contract between a protocol and the playground. Each protocol has a lens (in `lenses/`), which translates a
-// member's state into a look (its visible state), a frame into a labeled message, and a change of state into sentences.
-// A recording calls the lens during the simulation. The pictures draw only what the lens has returned.
+// The contract between a protocol and the playground. The page knows nothing about any protocol. Instead, each protocol
+// has a translator, called its lens, with three main jobs:
+//
+// - Turn a member's state into a "look": the part of that state which the page shows.
+// - Turn an encoded message (a frame) into a label.
+// - Turn the change from one look to the next into sentences for the student.
+//
+// The page calls the lens while it records a simulated run, and the pictures draw only what the lens has returned. A
+// run may also be a path that the model checker has found. Such a run has no plan (the script of a simulation).
 
 import type { NodeId } from 'synod/internal/core'
 import type { Plan } from 'synod/internal/simulator'
@@ -39,9 +45,9 @@ export interface Look {
   readonly cells: readonly (Cell | undefined)[]
   /** The column of the first cell, from 0. */
   readonly firstCell: number
-  /** The member's state for the inspector. Default: the cells. */
+  /** The named values that the page lists when the student inspects the member. Default: the cells. */
   readonly fields?: Fields
-  /** The voters, as this member knows them. Default: the plan's nodes. */
+  /** The voters, as this member knows them. Default: the initial members of the run. */
   readonly voters?: readonly NodeId[]
   /** Whether a change of the voters is in progress, so that a majority of `voters` may not be a quorum. */
   readonly isReconfiguring?: boolean
@@ -49,9 +55,16 @@ export interface Look {
   readonly facts?: readonly string[]
   /** If the protocol decides one value: what the member tells its client. Empty until it has decided. */
   readonly tells?: string
+  /** Set while the member is collecting responses. */
   readonly tally?: Tally | undefined
   /** The value that the member proposes or has decided, which gives it its color. */
   readonly value?: string
+}
+
+/** A member, and a visible state that it has or has had. */
+export interface Seen<Shown extends Look> {
+  readonly id: NodeId
+  readonly look: Shown
 }
 
 /** The visible states of the members that are up. */
@@ -59,40 +72,39 @@ export type Looks = readonly Seen<Look>[]
 
 /** A sentence about something that happened, and the rule behind it. */
 export interface Event {
+  /** What happened. A `Phrase` is text in which the names of members are marked. */
   readonly phrase: Phrase
+  /** Why the protocol behaves like this. */
   readonly why?: Phrase
+  /** Chooses the color: neutral, that of a role, or that of a fault. */
   readonly tone: 'calm' | 'leads' | 'asks' | 'broken'
-  /** Marks a key event, which gets a headline and a mark on the slider. */
+  /** Marks a key event, which gets a headline and a mark on the time slider. */
   readonly isKeyEvent?: boolean
   /** Marks the step at which a student's code broke a rule, in a replay file from `synod exercise`. */
   readonly isMistake?: boolean
-  /** Marks harm that a missing rule has caused. Playback pauses there, and a banner keeps it on screen. */
+  /** Marks harm that follows from a protocol rule that the student has switched off. Playback pauses there. */
   readonly isDamage?: boolean
 }
 
-/** A member, and a visible state that it has had. */
-export interface Seen<Shown extends Look> {
-  readonly id: NodeId
-  readonly look: Shown
-}
-
-/** A consequence of a violated invariant. */
+/** The concrete harm that follows a violated invariant, such as a lost write. A banner keeps it on screen. */
 export interface Damage extends Pick<Event, 'phrase' | 'why'> {
   /** Identifies this damage, so that the page reports it only once. */
   readonly name: string
 }
 
-/** The context in which a lens describes a change. */
+/** What a lens may ask about the run so far, while it describes the change of one member. */
 export interface Past {
-  /** Undefined on a model checker path. */
+  /** The run's plan, with the rules that are switched off. Undefined on a model checker path. */
   readonly plan?: SwitchedPlan | undefined
+  /** The initial members. */
   readonly nodes: readonly NodeId[]
   /** All messages so far, in the order in which they were sent. */
   readonly messages: readonly Message[]
+  /** The time of the change. */
   readonly now: number
   /** Whether the member was down since its previous look, in which case it did not give up its role by choice. */
   readonly wasDown: boolean
-  /** Returns true only for the run's first call with this name. A lens uses it to report an event once. */
+  /** Remembers the name, and returns true if the run has not used it before. This lets a lens report an event once. */
   isNew(name: string): boolean
 }
 
@@ -118,7 +130,7 @@ export interface Table {
   readonly note: string
 }
 
-/** Describes a protocol to the page, which has no other knowledge of it. */
+/** Describes a protocol to the page. `Node` is a member's real state, and `Shown` is the protocol's kind of look. */
 export interface Lens<Node, Shown extends Look = Look> {
   readonly title: string
   /** The name of a file in `pictures/`. Default: `generic`. */
@@ -129,8 +141,8 @@ export interface Lens<Node, Shown extends Look = Look> {
   /** The headline before the first key event. */
   readonly beginning: Event
   /**
-   * Returns a member's visible state. `members` lists all members of the run. `host` runs the protocol, if the page
-   * simulates the run itself.
+   * Returns a member's visible state. `members` lists all members of the run. `host` is the simulated object in which
+   * the protocol runs, from which a lens can read the member's store. It is given only if the page simulates the run.
    */
   look(node: Node, members: readonly NodeId[], host?: unknown): Shown
   /** Decodes and labels a message. Throws `Malformed` for a damaged frame. */
@@ -141,9 +153,12 @@ export interface Lens<Node, Shown extends Look = Look> {
   describe(operation: unknown): string
   /** Reads the response to a successful read or write of one key. Returns undefined for other operations. */
   access?(operation: unknown, response: string): Access | undefined
-  /** Returns the operation for the student's `count`th write. Undefined if the protocol takes no writes. */
+  /**
+   * Returns the operation that the Write button sends. `count` numbers the student's writes from 1, so that each can
+   * have another value. Undefined if the protocol takes no writes.
+   */
   readonly write: ((count: number) => unknown) | undefined
-  /** The operation for the student's reads. Undefined if the protocol has none. */
+  /** The operation that the Read button sends. Undefined if the protocol has no reads. */
   readonly query?: unknown
   /** Whether the student can add and remove members. */
   readonly isReconfigurable?: boolean
@@ -151,7 +166,7 @@ export interface Lens<Node, Shown extends Look = Look> {
   quorum?(members: number, settings: unknown): number
   /** Reports members that currently contradict each other, such as two leaders. */
   disagreement?(looks: Looks): Event | undefined
-  /** Once an invariant is violated, finds the damage in all states that honest members have had, oldest first. */
+  /** Finds the damage after an invariant is violated. `seen` has every look of every honest member, oldest first. */
   damage?(seen: readonly Seen<Shown>[]): readonly Damage[]
   /** Returns the Byzantine members. */
   liars?(plan: Plan): readonly NodeId[]

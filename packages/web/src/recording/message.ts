@@ -11,26 +11,28 @@ import type { NodeId } from 'synod/internal/core'
  */
 export type MessageKind = 'asks' | 'gives' | 'beat' | 'client' | 'other'
 
-/** Values for the inspector, under the paper's names. */
+/** Named values for the panel in which a student inspects a message or a member. The names are the paper's. */
 export type Fields = Readonly<Record<string, string | number | boolean>>
 
-/** A message's label, and how it is drawn. The protocol's lens (lens.ts) derives it from the encoded message. */
+/** How the page labels and draws a message. Each protocol has a translator (its lens) that derives this. */
 export interface Meaning {
   readonly kind: MessageKind
+  /** The label, such as `prepare 1.a`. */
   readonly text: string
-  /** The proposed value that the message carries, which gives it its color. */
+  /** The proposed value that the message carries. The message is drawn in that value's color. */
   readonly value?: string
+  /** The details that the page shows when the student inspects the message. */
   readonly fields?: Fields
   readonly isResponse?: boolean
   /** A response that says no. It is drawn as a cross. */
   readonly isRefusal?: boolean
   /** If true, only the first message with this text on a link is drawn in full. Repetitions look like heartbeats. */
   readonly isOnce?: boolean
-  /** A tag for the lens's own use, such as `vote 2`. */
+  /** A tag by which the lens can find the message again later, such as `vote 2`. The page does not show it. */
   readonly about?: string
 }
 
-/** Responses to heartbeats, and housekeeping messages, would only crowd a list. */
+/** Whether a message belongs in a list. Housekeeping and the responses to heartbeats would only crowd it. */
 export function isWorthShowing({ kind, isResponse }: Meaning): boolean {
   return kind !== 'other' && !(kind === 'beat' && isResponse === true)
 }
@@ -39,12 +41,12 @@ export function isWorthShowing({ kind, isResponse }: Meaning): boolean {
 export interface Message extends Meaning {
   readonly from: NodeId
   readonly to: NodeId
-  /** The message's number on its link. Undefined on a model checker path. */
+  /** The message's position among those sent on its link. Only simulated runs number their messages. */
   readonly number?: number
-  /** In simulated milliseconds, or in steps on a model checker path. So is `arrives`. */
+  /** When the message leaves: in simulated milliseconds, or in steps if the run comes from the model checker. */
   readonly sent: number
-  /** Undefined if the message is lost. */
+  /** When the message arrives, in the same unit. Undefined if the network loses it. */
   readonly arrives: number | undefined
-  /** The receiver went down before the message arrived. */
+  /** Becomes true if the receiver goes down while the message is on its way. */
   isMissed: boolean
 }

@@ -1,5 +1,7 @@
-// Computes the line in the playground that says whether a cluster can still make progress at the time `at` of a
-// recorded run. A look is a member's visible state, and is undefined while the member is down.
+// Computes the line in the playground that says whether a cluster can still make progress, such as "Stopped: 2 of 3
+// must work together, but only 1 can." Each function examines a recorded run (`record`) at the time `at`.
+//
+// `lookAt` returns a member's visible state (its look) at that time, or undefined if the member is down.
 
 import type { NodeId } from 'synod/internal/core'
 import { isFrozen, sides } from './faults.ts'
@@ -11,25 +13,31 @@ import { latest } from './sorted.ts'
 export interface QuorumStatus {
   /** The number of voters. */
   readonly members: number
-  /** The size of the largest group of honest, running or starting members that can reach each other. */
+  /** The size of the largest group of honest, running voters that can reach each other. */
   readonly together: number
   /** The quorum size. */
   readonly needed: number
 }
 
-/** Returns undefined if the protocol has no quorums of a known size, or while the voters change. */
+/**
+ * Returns undefined if the status is not known: if the run was not simulated from a plan, if the protocol has no quorum
+ * size, or while the voters change.
+ */
 export function quorumStatusAt(record: Recorded, at: number): QuorumStatus | undefined {
+  // The lens describes the protocol to the page, and the liars are the Byzantine members.
   const { plan, lens, liars } = record
   if (plan === undefined || lens.quorum === undefined) return undefined
   if (isReconfiguringAt(record, at)) return undefined
 
+  // A member's first startup takes a moment. It counts as running meanwhile, because it has not failed.
+  const isUpOrStarting = (id: NodeId): boolean => lookAt(record, id, at) !== undefined || isYetToStart(record, id, at)
   const voters = votersAt(record, at) ?? plan.nodes
-  const isRunning = (id: NodeId): boolean =>
-    (lookAt(record, id, at) !== undefined || isYetToStart(record, id, at)) && !isFrozen(plan, id, at)
-  const up = voters.filter((id) => !liars.includes(id) && isRunning(id))
+  const workingVoters = voters.filter((id) => !liars.includes(id) && isUpOrStarting(id) && !isFrozen(plan, id, at))
 
-  const groups = sides(up, latest(record.cuts, at)?.links ?? new Set())
-  const together = Math.max(0, ...groups.map((group) => group.length))
+  const cutLinks = latest(record.cuts, at)?.links ?? new Set()
+  const connectedGroups = sides(workingVoters, cutLinks)
+  const together = Math.max(0, ...connectedGroups.map((group) => group.length))
+
   return { members: voters.length, together, needed: lens.quorum(voters.length, plan.settings) }
 }
 
@@ -43,7 +51,9 @@ export function votersAt(record: Recorded, at: number): readonly NodeId[] | unde
   return membershipLook(record, at)?.voters
 }
 
-/** The visible state from which the page takes the membership. Prefers a leader's. */
+/**
+ * Members may disagree about the membership. This picks the one to believe: a leader, or else any that knows voters.
+ */
 function membershipLook(record: Recorded, at: number): Look | undefined {
   const looks = record.members.flatMap((id) => lookAt(record, id, at) ?? [])
   const withVoters = looks.filter(({ voters = [] }) => voters.length > 0)

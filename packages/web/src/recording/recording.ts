@@ -1,6 +1,13 @@
 // The playground simulates a run once and records all that it may need to draw, so that it can show any moment later.
-// A lens (lens.ts) translates the protocol for it. A "look" is a member's visible state, and the "story" is the list of
-// sentences that describe the run.
+// This file has the result (`Recorded`), functions that look a moment up in it, and the class that records a
+// simulation.
+//
+// Terms:
+// - The plan is the script of a run: its members, faults and client requests.
+// - The subject tells the simulator how to run a protocol, and the lens tells the page how to show that protocol.
+// - A look is a member's visible state, as the lens has made it from the real state.
+// - The story is the list of sentences that describe the run. Its key events get a headline.
+// - Damage is the concrete harm, such as a lost write, that follows when the student switches a protocol rule off.
 
 import { Malformed, present, type NodeId } from 'synod/internal/core'
 import type { Member } from 'synod/internal/member'
@@ -55,15 +62,20 @@ export interface Call {
   readonly at: number
   readonly node: NodeId
   readonly text: string
-  /** Calls that overlap have different rows, from 0. */
+  /** The row of the timeline in which the call is drawn, from 0. Calls that overlap have different rows. */
   readonly row: number
-  /**
-   * Undefined while the client waits. `how` is the outcome, such as `ok` or `unknown`. `told` is the result of a read,
-   * and `isStale` is true if that read missed a confirmed write.
-   */
-  ended:
-    | { readonly at: number; readonly how: keyof OutcomeCounts; readonly told?: string; readonly isStale?: boolean }
-    | undefined
+  /** Undefined while the client waits. */
+  ended: CallEnd | undefined
+}
+
+interface CallEnd {
+  readonly at: number
+  /** The outcome, such as `ok` or `unknown`. */
+  readonly how: keyof OutcomeCounts
+  /** For a read: its result. */
+  readonly told?: string
+  /** For a read: whether it missed a confirmed write. */
+  readonly isStale?: boolean
 }
 
 /** Everything that was observed in a run, ordered by time, so that rewinding is a lookup. */
@@ -77,6 +89,7 @@ export interface Recorded {
   readonly typicalLatency: number
   /** The Byzantine members. */
   readonly liars: readonly NodeId[]
+  /** The parts of the lens that the page still needs once the looks and sentences are recorded. */
   readonly lens: Omit<Lens<never>, 'look' | 'narrate' | 'damage'>
   /** The initial members, and those that are added later. */
   readonly members: readonly NodeId[]
@@ -88,6 +101,7 @@ export interface Recorded {
   readonly messages: readonly Message[]
   readonly calls: readonly Call[]
   readonly story: readonly TimedEvent[]
+  /** The network links that are cut, over time. */
   readonly cuts: readonly Cuts[]
   /** Set if an adversary decides when messages arrive. */
   readonly scheduler?: Scheduler | undefined
@@ -97,7 +111,9 @@ export interface Recorded {
   advance(until: number): void
   /** Simulates the rest of the plan, and runs the final checks. */
   finish(): Promise<void>
+  /** A member's visible states, oldest first. */
   samples(id: NodeId): readonly StateSample[]
+  /** The deadlines that a member's timer has had, oldest first. */
   timeouts(id: NodeId): readonly Timeout[]
   /** A file that `synod simulate` or `synod explore` replays. */
   artefact(): string
@@ -138,18 +154,25 @@ export function timeoutAt(record: Recorded, id: NodeId, at: number): number | un
   return latest(record.timeouts(id), at)?.due
 }
 
-/** The messages that have left and will arrive. Only the latest few hundred are searched. */
+/** In a long run, `inFlight` searches only this many of the latest messages. */
+const inFlightSearchMax = 300
+
+/** The messages that have been sent by this time, and will arrive later. Lost messages are left out. */
 export function inFlight({ messages }: Recorded, at: number): readonly Message[] {
-  const end = firstAfter(messages, at, ({ sent }) => sent)
-  return messages.slice(Math.max(0, end - 300), end).filter(({ arrives = at }) => arrives > at)
+  const sentCount = firstAfter(messages, at, ({ sent }) => sent)
+  const recent = messages.slice(Math.max(0, sentCount - inFlightSearchMax), sentCount)
+  return recent.filter(({ arrives }) => arrives !== undefined && arrives > at)
 }
 
-/** The timers of a member or participant. A protocol never learns its deadlines, but pictures show them. */
+/** A simulated member's timers. The protocol's state does not include their deadlines, but the pictures show them. */
 type WithTimers = Pick<Member<unknown, unknown, unknown>, 'timers'>
 
 /**
- * Runs a plan in the simulator, and records it as its observer. The player calls `advance` as time passes. A run in
- * which the student has switched a rule off continues after a violated invariant, to show the damage that follows.
+ * Runs a plan in the simulator, and records it. The class has three faces: the page reads it as `Recorded` and calls
+ * `advance` as time passes, the simulator reports to it as its `RunObserver`, and the lens asks it about the `Past`.
+ *
+ * A violated invariant normally ends a run. If the student has switched a rule off, the run continues, to show the
+ * damage that follows.
  */
 export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look>
   implements Recorded, RunObserver<Node>, Past
@@ -167,6 +190,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   wasDown = false
 
   private readonly run: Run<Simulated, Node>
+  /** The simulated machines and their network. */
   private readonly world: World<Simulated>
   /** The states of the honest members, in the order in which they occurred. */
   private readonly history: Seen<Shown>[] = []
@@ -185,6 +209,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   /** The client requests that have no outcome yet. */
   private readonly waiting = new Map<ClientOperation, Call>()
   private readonly staleReads = new StaleReads()
+  /** The names that `isNew` has been called with. */
   private readonly usedNames = new Set<string>()
   /** The faults and admin operations that are not in the story yet. */
   private readonly upcoming: TimedEvent[]
@@ -200,9 +225,9 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     this.lens = lens
     this.cuts = cutsOf(plan)
 
-    const administrator = administratorStory(plan, (operation) => subject.administration?.describe(operation) ?? '')
-    const needed = lens.quorum?.(plan.nodes.length, plan.settings)
-    this.upcoming = [...faultStory(plan, needed), ...administrator].toSorted((a, b) => a.at - b.at)
+    const adminEvents = administratorStory(plan, (operation) => subject.administration?.describe(operation) ?? '')
+    const quorumSize = lens.quorum?.(plan.nodes.length, plan.settings)
+    this.upcoming = [...faultStory(plan, quorumSize), ...adminEvents].toSorted((a, b) => a.at - b.at)
 
     this.members = machinesAt(plan, Infinity)
     this.samplesById = new Map(this.members.map((id) => [id, []]))
@@ -213,18 +238,18 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     const worlds: World<Simulated>[] = []
     const play: typeof subject.play = (played, context) => {
       worlds.push(context.world)
-      return this.withRefusals(subject.play(played, context))
+      return this.narratingAdminFailures(subject.play(played, context))
     }
     const options = { isCheckEnabled: (name: string) => isCheckShown(plan, name) }
 
     this.run = withRulesOff(plan, () => beginRun({ ...subject, play }, plan, options, this))
     this.clock = this.run
     this.world = present(worlds[0], 'a run has a world')
-    this.watch(this.world)
+    this.observeEveryEvent(this.world)
   }
 
-  /** Adds each failed admin operation to the story. The run itself only counts them. */
-  private withRefusals(run: SubjectRun<Simulated, Node>): SubjectRun<Simulated, Node> {
+  /** Wraps the run's `administer`, so that each failed admin operation enters the story. The run only counts them. */
+  private narratingAdminFailures(run: SubjectRun<Simulated, Node>): SubjectRun<Simulated, Node> {
     const administer = run.administer?.bind(run)
     if (administer === undefined) return run
 
@@ -237,40 +262,49 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   }
 
   /**
-   * Looks at a member after each of its events. The run reports only changes that invariants can see, but pictures also
-   * need timers, votes and replication progress.
+   * Records a member after each of its events. On its own, the simulator calls `changed` only if something has changed
+   * that an invariant can see, but the pictures also need timers, votes and replication progress.
    */
-  private watch(world: World<Simulated>): void {
-    const { onEvent: check } = world
-    const { timer } = this.lens
+  private observeEveryEvent(world: World<Simulated>): void {
+    const { onEvent: checkInvariants } = world
 
     world.onEvent = (machine) => {
       const { id, member, clock } = machine
       this.hosts.set(id, member)
       const node = this.up.get(id)
-      const statesBefore = this.history.length
-      const eventsBefore = this.story.length
+      const historyLengthBefore = this.history.length
+      const storyLengthBefore = this.story.length
 
-      // If the simulator's check reports a change, `changed` puts the member back into `up`. A running member that is
-      // still missing from `up` afterwards was not reported, so it is recorded here.
+      // The simulator's own handler may call `changed`, which adds the member to `up`. To learn whether it does, take
+      // the member out of `up` first. If a running member is still missing afterwards, call `changed` here instead.
       this.up.delete(id)
-      check?.(machine)
+      checkInvariants?.(machine)
       const isUnreported = node !== undefined && !this.up.has(id) && world.isUp(id)
       if (isUnreported && this.samplesById.get(id)?.at(-1)?.look !== undefined) this.changed(id, node)
 
-      if (this.violation !== undefined && this.history.length > statesBefore) this.narrateDamage(eventsBefore)
-      if (timer === undefined) return
+      // After a violation, any new state may reveal more damage.
+      const hasNewState = this.history.length > historyLengthBefore
+      if (this.violation !== undefined && hasNewState) this.narrateDamage(storyLengthBefore)
 
-      // The deadline is on the member's own clock. It is converted to simulated time, and rounded to 0.01 ms.
-      // A timer's name has the prefix `engine:` in a member of the store, and `protocol:` in any other participant.
-      const { timers } = (member ?? {}) as Partial<WithTimers>
-      const deadline = timers?.deadline(`engine:${timer}`) ?? timers?.deadline(`protocol:${timer}`)
-      const due = deadline === undefined ? undefined : Math.round(100 * (this.now + deadline - clock.now())) / 100
-
-      const timeouts = this.deadlines.get(id) ?? []
-      if (timeouts.at(-1)?.due !== due) timeouts.push({ at: this.now, due })
-      this.deadlines.set(id, timeouts)
+      this.recordTimeout(id, member, clock)
     }
+  }
+
+  /** Records when the timer that the lens wants to show is due, if that has changed. */
+  private recordTimeout(id: NodeId, member: Simulated | undefined, memberClock: { now(): number }): void {
+    const { timer } = this.lens
+    if (timer === undefined) return
+
+    // A timer's name has the prefix `engine:` in a protocol that replicates the store, and `protocol:` in any other.
+    const { timers } = (member ?? {}) as Partial<WithTimers>
+    const deadline = timers?.deadline(`engine:${timer}`) ?? timers?.deadline(`protocol:${timer}`)
+
+    // The deadline is on the member's own clock. It is converted to simulated time, and rounded to 0.01 ms.
+    const due = deadline === undefined ? undefined : Math.round(100 * (this.now + deadline - memberClock.now())) / 100
+
+    const timeouts = this.deadlines.get(id) ?? []
+    if (timeouts.at(-1)?.due !== due) timeouts.push({ at: this.now, due })
+    this.deadlines.set(id, timeouts)
   }
 
   timeouts(id: NodeId): readonly Timeout[] {
@@ -310,30 +344,34 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   }
 
   advance(until: number): void {
-    if (!this.isOver) withRulesOff(this.plan, () => this.play(until))
+    if (!this.isOver) withRulesOff(this.plan, () => this.simulateWithPlannedEvents(until))
   }
 
   /** Simulates from one planned fault or admin operation to the next, and inserts each into the story. */
-  private play(until: number): void {
+  private simulateWithPlannedEvents(until: number): void {
     for (let next = this.upcoming[0]; next !== undefined && next.at <= until; next = this.upcoming[0]) {
-      const { at } = next
-      this.simulate(at)
+      this.simulate(next.at)
       if (this.isOver) return
 
-      const dueCount = this.upcoming.filter((event) => event.at === at).length
-      const due = this.upcoming.splice(0, dueCount)
-      const events = this.violation === undefined ? due : due.map(withoutHeadline)
-
-      // A fault comes first among the events of its instant, because the others may follow from it.
-      const firstOfInstant = this.story.findIndex((event) => event.at >= at)
-      this.story.splice(firstOfInstant < 0 ? this.story.length : firstOfInstant, 0, ...events)
+      this.narratePlannedEvents(next.at)
     }
 
     this.simulate(until)
     if (this.now >= this.plan.duration) this.isOver = true
   }
 
-  /** The simulator stops at a violation. With a rule off, its world is then driven directly, to show the damage. */
+  /** Moves the events that are planned for this instant from `upcoming` to the story. */
+  private narratePlannedEvents(at: number): void {
+    const dueCount = this.upcoming.filter((event) => event.at === at).length
+    const due = this.upcoming.splice(0, dueCount)
+    const events = this.violation === undefined ? due : due.map(withoutHeadline)
+
+    // A fault comes first among the events of its instant, because the others may follow from it.
+    const firstOfInstant = this.story.findIndex((event) => event.at >= at)
+    this.story.splice(firstOfInstant < 0 ? this.story.length : firstOfInstant, 0, ...events)
+  }
+
+  /** Simulates up to a time. A violation ends the run, unless a rule is off and the damage is still to be shown. */
   private simulate(until: number): void {
     this.run.advance(until)
     const { violation } = this
@@ -341,10 +379,11 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
 
     this.narrateViolation()
 
-    // An exception leaves its member in the middle of an event.
+    // A failed assertion is an exception, which leaves its member in the middle of an event. No run can survive that.
     this.isOver = rulesOff(this.plan).length === 0 || violation.invariant.startsWith('assertion')
     if (this.isOver) return
 
+    // `run.advance` does not go beyond a violation, so drive the machines directly.
     try {
       this.world.runUntil(Math.min(until, this.plan.duration))
     } catch (error) {
@@ -358,12 +397,14 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     if (this.run.violation !== undefined) return
 
     await this.loadChecker?.()
+    // `outcome` runs the final checks, which may find a violation too.
     withRulesOff(this.plan, () => this.run.outcome())
     this.narrateViolation()
   }
 
   /** Adds the violation to the story, once: as the damage that the lens finds, or else in general terms. */
   private narrateViolation(): void {
+    // `finalTrace` is set below, so its presence means that the violation has been told already.
     const { violation } = this
     if (violation === undefined || this.finalTrace !== undefined) return
 
@@ -373,11 +414,11 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   }
 
   /**
-   * Adds the damage that the lens finds to the story, such as a lost write. The story's events from index `first` on
-   * happened with or after the violation, so they lose their headlines.
+   * Adds the damage that the lens finds to the story, such as a lost write. The story's events from index
+   * `firstAfterViolation` on happened with or after the violation, so they lose their headlines.
    */
-  private narrateDamage(first: number): void {
-    const laterEvents = this.story.splice(first)
+  private narrateDamage(firstAfterViolation: number): void {
+    const laterEvents = this.story.splice(firstAfterViolation)
     this.story.push(...laterEvents.map(withoutHeadline))
 
     for (const { name, ...words } of this.lens.damage?.(this.history) ?? [])
@@ -398,6 +439,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
 
   // RunObserver: the simulator calls `sent`, `changed`, `asked` and `ended` as the run proceeds.
 
+  /** Records a message. A duplicated frame has several arrival times, of which only the first is drawn. */
   sent({ from, to, number, bytes, arrivals: [arrives], fate }: SentFrame): void {
     const meaning = this.meaningOf(bytes, `${from}>${to}`)
     const isLost = fate === 'damaged'
@@ -444,7 +486,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     if (!this.liars.includes(id)) this.history.push({ id, look })
 
     this.wasDown = before !== undefined && before.look === undefined
-    for (const event of this.lens.narrate(id, look, lastLook(samples), this)) this.narrate(event)
+    for (const event of this.lens.narrate(id, look, previousLook(samples), this)) this.narrate(event)
 
     const disagreement = this.lens.disagreement?.(looksAt(this, this.now))
     if (disagreement !== undefined && this.isNew(plain(disagreement.phrase))) this.narrate(disagreement)
@@ -456,6 +498,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
       if (message.to === id && (message.arrives ?? 0) > this.now) message.isMissed = true
   }
 
+  /** Records that a client has sent a request. */
   asked(operation: ClientOperation): void {
     // Take the lowest row that no waiting call occupies.
     const busy = new Set([...this.waiting.values()].map(({ row }) => row))
@@ -468,20 +511,22 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     this.waiting.set(operation, call)
   }
 
+  /** Records the outcome of a client's request, and describes it in the story. */
   ended(operation: ClientOperation, how: keyof OutcomeCounts, response = ''): void {
     const call = this.waiting.get(operation)
     if (call === undefined) return
 
     this.waiting.delete(operation)
 
+    // `access` is set for a successful read or write of one key. Its `told` is the result of a read.
     const access = how === 'ok' ? this.lens.access?.(operation.operation, response) : undefined
-    const stale = access && this.staleReads.check(call, access, this.now)
+    const staleReadEvent = access && this.staleReads.check(call, access, this.now)
     call.ended =
       access?.told === undefined
         ? { at: this.now, how }
-        : { at: this.now, how, told: access.told, isStale: stale !== undefined }
-    if (stale !== undefined) {
-      this.narrate(stale)
+        : { at: this.now, how, told: access.told, isStale: staleReadEvent !== undefined }
+    if (staleReadEvent !== undefined) {
+      this.narrate(staleReadEvent)
       return
     }
 
@@ -504,10 +549,11 @@ function withoutHeadline(event: TimedEvent): TimedEvent {
 }
 
 /** The look before the newest one, skipping any time in which the member was down. */
-function lastLook<Shown>(samples: readonly { readonly look: Shown | undefined }[]): Shown | undefined {
+function previousLook<Shown>(samples: readonly { readonly look: Shown | undefined }[]): Shown | undefined {
   return samples.slice(0, -1).findLast(({ look }) => look !== undefined)?.look
 }
 
+/** Whether two looks have the same content. */
 export function isSame(a: Look | undefined, b: Look | undefined): boolean {
   return a === b || JSON.stringify(a) === JSON.stringify(b)
 }

@@ -1,9 +1,12 @@
 // A student can switch off a protocol's rule, such as "Compare logs before voting", to see what goes wrong without it.
-// The build wraps the rule's expression in `switched`, and a recording runs the protocol inside `withRulesOff`.
+//
+// The protocols' source knows nothing about this. Instead, the playground's build replaces the expression that
+// implements a rule with a call to `switched`, which picks the original or a broken version. `switched` learns which
+// rules are off from a module variable, which `withRulesOff` sets while the simulation runs.
 
 import type { Plan } from 'synod/internal/simulator'
 
-/** A plan that may switch rules off. `without` names one or more files in `rules/`. */
+/** A plan is the script of a simulated run. `without` names the rule, or the rules, that the run switches off. */
 export type SwitchedPlan = Plan & { readonly without?: string | readonly string[] | undefined }
 
 /** The names of the rules that a plan switches off, always as a list. */
@@ -24,8 +27,8 @@ export function withRulesOff<Result>(plan: SwitchedPlan, run: () => Result): Res
   }
 }
 
-/** These checks fail as soon as a rule is broken, before that has done any damage. */
-const checksOfCauses: ReadonlySet<string> = new Set([
+/** The simulator's checks that fail as soon as a rule is broken, before that has done any damage. */
+const earlyChecks: ReadonlySet<string> = new Set([
   'a leader commits through an entry of its own term',
   'a read covers what was decided when it arrived',
   'a quorum was heard after the read arrived',
@@ -37,11 +40,12 @@ const checksOfCauses: ReadonlySet<string> = new Set([
  * so it leaves out the checks that would end it at the broken rule itself.
  */
 export function isCheckShown(plan: SwitchedPlan, name: string): boolean {
-  return rulesOff(plan).length === 0 || !checksOfCauses.has(name)
+  return rulesOff(plan).length === 0 || !earlyChecks.has(name)
 }
 
 /**
- * The build replaces each expression that a rule names with a call to this function (plugins/rule-switches.ts).
+ * Evaluates `off` if the rule is switched off, and otherwise `on`. Only the build writes calls to this function
+ * (plugins/rule-switches.ts), so the tag below keeps it from being reported as unused.
  *
  * @public
  */

@@ -2,26 +2,48 @@ import type { NodeId } from 'synod/internal/core'
 import type { Access, Event } from './lens.ts'
 import { phrase } from './phrase.ts'
 
-/** A client's request: when it was sent, to which member, and its label, such as `x = 1`. */
+/** A client's request. */
 interface Request {
+  /** When the client sent it. */
   readonly at: number
+  /** The member that received it. */
   readonly node: NodeId
+  /** Its label, such as `x = 1`. */
   readonly text: string
 }
 
-/** Finds a stale read as it happens. The history checker would find it only at the end of the run. */
-export class StaleReads {
-  private readonly writes: (Access & { readonly text: string; readonly ended: number })[] = []
+/** A write whose client has received the response. */
+interface ConfirmedWrite {
+  readonly key: string
+  /** The store's revision after the write. Each write increases the revision. */
+  readonly revision: number
+  readonly text: string
+  readonly confirmedAt: number
+}
 
-  /** Call this for each response. Returns an event if a read misses a write that was confirmed before it began. */
-  check({ at, node, text }: Request, { key, revision, told }: Access, now: number): Event | undefined {
-    // `told` is the result of a read. Without it, this response confirms a write.
+/**
+ * Finds stale reads in a simulated run. A read is stale if it misses a write that was confirmed before the read began.
+ * The simulator finds that too, but only at the end of the run, and the page should report it when it happens.
+ */
+export class StaleReads {
+  private readonly confirmedWrites: ConfirmedWrite[] = []
+
+  /**
+   * Call this for each response, at the time `now` of its arrival. It remembers a write, and checks a read against the
+   * writes so far. Returns an event for the student if the response is a stale read.
+   */
+  check({ at: sentAt, node, text }: Request, response: Access, now: number): Event | undefined {
+    // `told` is the result of a read. A response without one confirms a write.
+    const { key, revision, told } = response
     if (told === undefined) {
-      this.writes.push({ key, revision, text, ended: now })
+      this.confirmedWrites.push({ key, revision, text, confirmedAt: now })
       return undefined
     }
 
-    const missed = this.writes.findLast((write) => write.key === key && write.ended < at && write.revision > revision)
+    // A read reflects the store at its own revision, so it has missed every write with a higher one.
+    const missed = this.confirmedWrites.findLast(
+      (write) => write.key === key && write.confirmedAt < sentAt && write.revision > revision,
+    )
     if (missed === undefined) return undefined
 
     return {

@@ -7,44 +7,54 @@ import type { Message } from './message.ts'
 import { marked, phrase } from './phrase.ts'
 import { typicalLatencyOf, type Recorded, type StateSample, type Timeout } from './recording.ts'
 
-/** For a run that counts steps. It has no latencies, so this only scales the timeline and the playback. */
+/** A run that counts steps has no latencies. The page needs one anyway, to scale the timeline and the playback. */
 const typicalLatencyInSteps = 0.5
 
+/** A lens translates a protocol's states for the page. The generic one shows any state field by field. */
 type GenericLens = ReturnType<typeof genericRunLens>
 
 /**
  * A run of a user's own protocol. The page does not have that protocol's code, so it cannot simulate the run. It shows
  * the tape instead: the states and messages that the replay file has recorded. The run can be viewed but not changed.
  *
- * A look is a member's visible state, and the story is the list of sentences that describe the run.
+ * The constructor converts the whole tape into `Recorded`, the form in which the page shows any run: each member's
+ * visible states (looks) over time, the messages, and the sentences that describe the run (the story).
  */
 export class TapedRecording implements Recorded {
   /** Always undefined, even if the file has a plan, because the page offers to change any run that has one. */
   readonly plan = undefined
   readonly unit: Recorded['unit']
   readonly isOver = true
+  /** A tape does not say which members are Byzantine. */
   readonly liars = []
+  /** A tape has no responses to clients. The requests appear only in the story. */
   readonly calls = []
   readonly typicalLatency: number
   readonly lens: Recorded['lens']
   readonly members: readonly NodeId[]
+  /** The time up to which the run is known, which is its end. */
   readonly now: number
+  /** The hash of the run's events. */
   readonly trace: string
   readonly violation: Violation | undefined
   readonly messages: readonly Message[]
   readonly story: readonly TimedEvent[]
+  /** The network links that are cut, over time. */
   readonly cuts: readonly Cuts[]
-  private readonly text: string
+  private readonly replayFile: string
   private readonly samplesById: ReadonlyMap<NodeId, StateSample[]>
 
-  /** `text` is the whole replay file. A model checker path has no plan, and counts its time in steps. */
-  constructor(text: string, title: string, tape: Tape, plan?: Plan) {
+  /**
+   * `replayFile` is the text of the file that contains `tape`. A run from the simulator also has a `plan`: its script
+   * of faults and requests. A run from the model checker has none, and counts its time in steps.
+   */
+  constructor(replayFile: string, title: string, tape: Tape, plan?: Plan) {
     const { changes, messages, violation, end, steps = [] } = tape
     const lens = genericRunLens(title)
     const members = plan?.nodes ?? [...new Set(changes.map(({ id }) => id))]
 
     this.unit = plan === undefined ? 'step' : 'ms'
-    this.text = text
+    this.replayFile = replayFile
     this.lens = lens
     this.typicalLatency = plan === undefined ? typicalLatencyInSteps : typicalLatencyOf(plan)
     this.members = members
@@ -58,42 +68,45 @@ export class TapedRecording implements Recorded {
     )
 
     this.samplesById = new Map(members.map((id) => [id, []]))
-    const changeEvents = this.storeChanges(changes, lens)
+    const changeEvents = this.recordChanges(changes, lens)
 
-    const faultEvents = plan === undefined ? [] : faultStory(plan, undefined)
+    const faultEvents = plan === undefined ? [] : faultStory(plan, /* quorumSize */ undefined)
     const events = [...faultEvents, ...stepEvents(steps, members), ...requestEvents(plan, lens), ...changeEvents]
     if (violation !== undefined) events.push({ at: end, ...violationEvent(violation, members) })
+
+    // A violation ends the run early, so the plan may have faults and requests that never happened.
     this.story = events.filter(({ at }) => at <= end).toSorted((a, b) => a.at - b.at)
   }
 
   /** Stores each member's states in `samplesById`. Returns the events that describe new leaders and new decisions. */
-  private storeChanges(changes: Tape['changes'], lens: GenericLens): TimedEvent[] {
+  private recordChanges(changes: Tape['changes'], lens: GenericLens): TimedEvent[] {
     const events: TimedEvent[] = []
-    const decidedCounts = new Map<NodeId, number>()
+    const reportedDecisionCounts = new Map<NodeId, number>()
 
+    // In each change, `node` is the member's new state, or undefined if the member has gone down.
     for (const { at, id, node } of changes) {
-      // `node` is the member's new state, or undefined if it has gone down.
       const look = node && lens.look(node, this.members)
-      const becomesLeader = look?.role === 'leads' && this.samples(id).at(-1)?.look?.role !== 'leads'
-      if (becomesLeader)
-        events.push({
-          at,
-          phrase: phrase`${[id]} becomes the leader${look.number && ` of ${look.number}`}`,
-          tone: 'leads',
-          isKeyEvent: true,
-        })
-
+      const previousLook = this.samples(id).at(-1)?.look
       this.samplesById.get(id)?.push({ at, look })
+
+      if (look?.role === 'leads' && previousLook?.role !== 'leads') {
+        // `look.number` is text such as `term 2`, or empty if the protocol has no terms.
+        const ofTerm = look.number === '' ? '' : ` of ${look.number}`
+        events.push({ at, phrase: phrase`${[id]} becomes the leader${ofTerm}`, tone: 'leads', isKeyEvent: true })
+      }
+
       if (node === undefined) continue
 
-      for (const value of node.decided.slice(decidedCounts.get(id)))
+      const newDecisions = node.decided.slice(reportedDecisionCounts.get(id) ?? 0)
+      for (const value of newDecisions)
         events.push({ at, phrase: phrase`${[id]} decides ${lens.describe(value)}`, tone: 'leads', isKeyEvent: true })
-      decidedCounts.set(id, node.decided.length)
+      reportedDecisionCounts.set(id, node.decided.length)
     }
+
     return events
   }
 
-  /** The whole run is known from the start. */
+  // The whole run is known from the start, so there is nothing to simulate.
   advance(): void {}
   async finish(): Promise<void> {}
 
@@ -101,13 +114,14 @@ export class TapedRecording implements Recorded {
     return this.samplesById.get(id) ?? []
   }
 
+  /** A tape does not record the members' timers. */
   timeouts(): readonly Timeout[] {
     return []
   }
 
   /** The replay file, unchanged. */
   artefact(): string {
-    return this.text
+    return this.replayFile
   }
 }
 

@@ -1,5 +1,10 @@
-// The student's moves in free play: crash a member, drop a message, switch a rule off, and so on. A move never changes
-// the running simulation. It changes the run's plan, which the player then simulates again from the start.
+// The student's moves in the playground: crash a member, drop a message, switch a rule off, and so on. A move never
+// changes the running simulation. It changes the run's plan (its script of faults and requests), which the player then
+// simulates again from the start.
+//
+// An `Action` is a button that any member can have, such as Crash. An `Edit` is one concrete move, such as "Crash a"
+// now. In this file, `at` is the current moment, `record` is the run as it has been recorded, and `record.lens`
+// describes the protocol. Functions such as `crashed` and `isolated` return the plan with that change made.
 
 import type { NodeId } from 'synod/internal/core'
 import type { Fault } from 'synod/internal/simulator'
@@ -14,7 +19,7 @@ import { rules } from './rules.ts'
 
 /** A change that the student can make to a run at its current moment. */
 export interface Edit {
-  /** The name by which a challenge refers to the action, such as `crash` or `drop`. */
+  /** The name by which a lesson's challenge allows this kind of move, such as `crash` or `drop`. */
   readonly action: string
   /** A member, a link such as `a>b`, or the name of a rule. */
   readonly target: string
@@ -38,7 +43,7 @@ export interface Action {
   apply(plan: SwitchedPlan, id: NodeId, at: number, record: Recorded): SwitchedPlan
 }
 
-/** A member has a look (a visible state) only while it is up. */
+/** `lookAt` returns a member's visible state, which exists only while the member is up. */
 const isUp = (record: Recorded, id: NodeId, at: number): boolean => lookAt(record, id, at) !== undefined
 
 export const actions: readonly Action[] = [
@@ -63,6 +68,7 @@ export const actions: readonly Action[] = [
     name: 'isolate',
     key: 'i',
     label: (plan, id, at) => {
+      // This is needed only within a partition. Without one, Cut off already isolates the member.
       const { peers, others } = sidesAround(plan, id, at)
       return peers.length > 0 && others.length > 0 ? 'Isolate' : undefined
     },
@@ -81,7 +87,7 @@ export const actions: readonly Action[] = [
     name: 'timeout',
     key: 't',
     label: (_, id, at, record) => (timeoutAt(record, id, at) === undefined ? undefined : 'Time out'),
-    // The member's clock jumps to its deadline.
+    // A timer is fired by making the member's clock jump to the deadline, and by at least a millisecond.
     apply: (plan, id, at, record) => {
       const due = timeoutAt(record, id, at) ?? at
       return withFault(plan, { type: 'jump', node: id, at, by: Math.max(1, due - at) })
@@ -93,7 +99,7 @@ export const actions: readonly Action[] = [
     isRequest: true,
     label: (_, id, at, record) => (isUp(record, id, at) && record.lens.write !== undefined ? 'Write' : undefined),
     apply: (plan, id, at, { lens }) => {
-      // `lens.query` is the protocol's read. The writes are numbered, so that each has a different value.
+      // The writes are numbered, so that each has a different value. Any operation but the read (`query`) is a write.
       const writes = plan.operations.filter(({ operation }) => JSON.stringify(operation) !== JSON.stringify(lens.query))
       return requested(plan, id, at, lens.write?.(writes.length + 1))
     },
@@ -109,10 +115,10 @@ export const actions: readonly Action[] = [
     name: 'add',
     key: 'a',
     isRequest: true,
-    label: (plan, id, at, record) =>
-      record.lens.isReconfigurable === true && isUp(record, id, at) && unusedName(plan, at) !== undefined
-        ? 'Add a member'
-        : undefined,
+    label: (plan, id, at, record) => {
+      const canAdd = record.lens.isReconfigurable === true && isUp(record, id, at) && unusedName(plan, at) !== undefined
+      return canAdd ? 'Add a member' : undefined
+    },
     apply: added,
   },
   {
@@ -120,21 +126,27 @@ export const actions: readonly Action[] = [
     key: 'd',
     isRequest: true,
     label: (plan, id, at, record) => {
-      const voters = votersAt(record, at) ?? machinesAt(plan, at)
+      const voters = currentVoters(plan, at, record)
       return record.lens.isReconfigurable === true && voters.length > 1 && voters.includes(id) ? 'Remove' : undefined
     },
     apply: (plan, id, at, record) => {
-      // An administrator would ask a running member on the largest side of the network.
-      const reachablePeers = (other: NodeId): number =>
-        isFrozen(plan, other, at) ? -1 : sidesAround(plan, other, at).peers.length
-      const others = (votersAt(record, at) ?? machinesAt(plan, at)).filter((other) => other !== id)
-      const bestConnectedFirst = others.toSorted((a, b) => reachablePeers(b) - reachablePeers(a))
+      // The request goes to another voter. An administrator would pick a running one on the largest side of the
+      // network, so rank the voters by the number of peers that they reach, with frozen ones last.
+      const rank = (voter: NodeId): number =>
+        isFrozen(plan, voter, at) ? -1 : sidesAround(plan, voter, at).peers.length
+      const otherVoters = currentVoters(plan, at, record).filter((voter) => voter !== id)
+      const bestConnectedFirst = otherVoters.toSorted((a, b) => rank(b) - rank(a))
       return removed(plan, id, at, bestConnectedFirst)
     },
   },
 ]
 
-/** The labels that do not read as an instruction if a member's name follows. */
+/** The voters as the running members report them. If none does, every machine counts as a voter. */
+function currentVoters(plan: SwitchedPlan, at: number, record: Recorded): readonly NodeId[] {
+  return votersAt(record, at) ?? machinesAt(plan, at)
+}
+
+/** An edit's text is the button's label and the member's name, as in "Crash a". These labels need other words there. */
 const instructions: Readonly<Record<string, string>> = {
   'Switch sides': 'Switch the side of',
   Write: 'Write to',
@@ -142,16 +154,19 @@ const instructions: Readonly<Record<string, string>> = {
   'Add a member': 'Add a member through',
 }
 
-/** Returns undefined if the action does not apply. The edit drops the faults and requests that were planned for later. */
+/**
+ * The edit that applies an action to a member now. Undefined if the action does not apply. Like every move on a member
+ * or a message, the edit discards the faults and requests that were planned for later.
+ */
 export function memberEdit(
   player: Player,
   action: Action,
   id: NodeId,
 ): (Edit & { readonly label: string }) | undefined {
-  const { record, plan: current, editTime: at } = player
-  if (current === undefined || !machinesAt(current, at).includes(id)) return undefined
+  const { record, plan: currentPlan, editTime: at } = player
+  if (currentPlan === undefined || !machinesAt(currentPlan, at).includes(id)) return undefined
 
-  const label = action.label(current, id, at, record)
+  const label = action.label(currentPlan, id, at, record)
   if (label === undefined) return undefined
 
   return {
@@ -164,6 +179,7 @@ export function memberEdit(
   }
 }
 
+/** Loses a message. The plan lists it among its `deviations`, by its link and its number on that link. */
 export function drop(player: Player, { from, to, number = 0 }: Message): Edit {
   const link = `${from}>${to}`
   return {
@@ -179,14 +195,17 @@ export function drop(player: Player, { from, to, number = 0 }: Message): Edit {
 
 /** A delay is this many times as long as a message usually takes. */
 const delayFactor = 10
-/** A delay is a brief latency fault around the moment of sending. It begins this long before the message leaves. */
+/**
+ * The simulator cannot delay a single message. So the link is made slow for an instant, from this long before the
+ * message leaves until this long after.
+ */
 const faultLeadMs = 0.001
 
-/** As on a TCP connection, later messages on the same link wait behind the delayed one. */
+/** Delays a message. As on a TCP connection, later messages on the same link wait behind the delayed one. */
 export function delay(player: Player, { from, to, sent, arrives = sent }: Message): Edit {
   const link = `${from}>${to}`
-  const time = arrives - sent + delayFactor * player.record.typicalLatency
-  const latency = { kind: 'uniform', min: time, max: time } as const
+  const delayedLatencyMs = arrives - sent + delayFactor * player.record.typicalLatency
+  const latency = { kind: 'uniform', min: delayedLatencyMs, max: delayedLatencyMs } as const
   const at = Math.max(0, sent - faultLeadMs)
 
   return {
@@ -200,21 +219,26 @@ export function delay(player: Player, { from, to, sent, arrives = sent }: Messag
 
 /** Switches a rule off, or on again, for the whole run. */
 export function toggleRule(player: Player, name: string): Edit {
-  const off = rulesOff(player.plan)
-  const without = off.includes(name) ? off.filter((other) => other !== name) : [...off, name]
+  const offBefore = rulesOff(player.plan)
+  const wasOff = offBefore.includes(name)
+  const offAfter = wasOff ? offBefore.filter((other) => other !== name) : [...offBefore, name]
+
+  // The plan's field `without` is a list only for two or more rules. One rule is stored as a string, because older
+  // pages read only that form. With no rule off, the field is undefined, because `synod simulate` requires that.
+  const without = offAfter.length > 1 ? offAfter : offAfter[0]
 
   return {
     action: 'without',
     target: name,
-    text: `Switch ${off.includes(name) ? 'on' : 'off'} “${rules.get(name)?.text}”`,
-    // One rule is stored as a string, because a page from before lists were allowed reads only that form. With no rule
-    // off, the field is undefined, because `synod simulate` reads only such a plan.
-    apply: (plan) => ({ ...plan, without: without.length > 1 ? without : without[0] }),
+    text: `Switch ${wasOff ? 'on' : 'off'} “${rules.get(name)?.text}”`,
+    apply: (plan) => ({ ...plan, without }),
   }
 }
 
-/** The plan up to the current moment. A deviation (a dropped message) has no time, so its message is looked up. */
+/** The plan without anything that happens after the current moment. */
 function planSoFar({ record, editTime }: Player, plan: SwitchedPlan): SwitchedPlan {
+  // `until` removes the later faults and requests. A dropped message has no time in the plan, so find it in the
+  // recording, and keep it only if it has been sent by now.
   const deviations = plan.deviations.filter(({ link, frame }) =>
     record.messages.some(
       ({ from, to, number, sent }) => number === frame && `${from}>${to}` === link && sent <= editTime,

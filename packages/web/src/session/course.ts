@@ -1,3 +1,5 @@
+// The playground's course: its chapters, and the lessons in them. Each lesson is a JSON file in `scenarios/`.
+
 import type { Lesson, Listing } from './lesson.ts'
 
 /** The chapters in order. Each builds only on earlier ones. */
@@ -15,19 +17,30 @@ export const chapters = {
   blockchains: { title: 'Blockchains', about: 'Consensus among strangers, by work or by stake.' },
 } as const
 
-// The front page needs only the listings. A lesson is loaded when it is opened.
-const listings = import.meta.glob<Listing>('../../scenarios/*.json', { eager: true, import: 'listing' })
-const texts = import.meta.glob<string>('../../scenarios/*.json', { query: '?raw', import: 'default' })
+// Vite replaces each `import.meta.glob` with an object that has an entry for every matching file. The front page needs
+// only each lesson's `listing` (its title, summary and place in the course), so those are bundled. The full text of a
+// lesson is loaded when the student opens it.
+const listingsByPath = import.meta.glob<Listing>('../../scenarios/*.json', { eager: true, import: 'listing' })
+const loadersByPath = import.meta.glob<string>('../../scenarios/*.json', { query: '?raw', import: 'default' })
 
 /** `name` is the lesson's file name without the extension. */
 export type Listed = Listing & { readonly name: string }
 
-const order = Object.keys(chapters)
+const chapterOrder = Object.keys(chapters)
+
+function compareByPlaceInCourse(a: Listing, b: Listing): number {
+  const byChapter = chapterOrder.indexOf(a.chapter) - chapterOrder.indexOf(b.chapter)
+  return byChapter || a.position - b.position
+}
+
+function fileNameWithoutExtension(path: string): string {
+  return path.replace(/^.*\/(.*)\.json$/, '$1')
+}
 
 /** All lessons in the order of the course. */
-export const lessons: readonly Listed[] = Object.entries(listings)
-  .map(([path, listing]) => Object.assign({ name: path.replace(/^.*\/(.*)\.json$/, '$1') }, listing))
-  .toSorted((a, b) => order.indexOf(a.chapter) - order.indexOf(b.chapter) || a.position - b.position)
+export const lessons: readonly Listed[] = Object.entries(listingsByPath)
+  .map(([path, listing]) => Object.assign({ name: fileNameWithoutExtension(path) }, listing))
+  .toSorted(compareByPlaceInCourse)
 
 export function lessonAfter(name: string): Listed | undefined {
   return lessons[lessons.findIndex((lesson) => lesson.name === name) + 1]
@@ -35,7 +48,7 @@ export function lessonAfter(name: string): Listed | undefined {
 
 /** Throws if there is no such lesson. */
 export async function readLesson(name: string): Promise<Lesson> {
-  const load = texts[`../../scenarios/${name}.json`]
+  const load = loadersByPath[`../../scenarios/${name}.json`]
   if (load === undefined) throw new Error(`There is no lesson named “${name}”. Choose one below.`)
   return JSON.parse(await load()) as Lesson
 }

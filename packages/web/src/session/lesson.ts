@@ -1,3 +1,7 @@
+// The format of the playground's lessons. A lesson walks the student through a recorded run, step by step, with a
+// picture beside each step's text. It then asks a question, and ends with a challenge in which the student changes the
+// run by hand (free play).
+
 import type { SwitchedPlan } from '../recording/rule-switch.ts'
 
 /**
@@ -10,13 +14,17 @@ export interface Lesson extends LessonRun {
   readonly question: Question
   readonly challenge: Challenge
   readonly paper: { readonly title: string; readonly url: string }
-  /** A file below `packages/synod/src/protocols`, and a declaration in it: `raft/election.ts#campaign`. */
+  /**
+   * The code that the lesson is about: a file below `packages/synod/src/protocols`, as in `raft/election.ts#campaign`.
+   */
   readonly source: string
-  /** Further runs, by name. The fields of a variant's `plan` replace those of the lesson's plan. */
+  /** Further runs, by name. A variant's `plan` lists only the fields that differ from the lesson's own plan. */
   readonly variants?: Readonly<Record<string, LessonRun>>
 }
 
+/** The run that a lesson shows. It has one of these two fields. */
 export interface LessonRun {
+  /** The script for the simulator: members, faults, requests, and the protocol rules that are switched off. */
   readonly plan?: Partial<SwitchedPlan>
   /** Instead of a plan: a model checker path, as `synod explore` writes it. */
   readonly exploration?: { readonly model: string }
@@ -38,33 +46,51 @@ export interface Scene {
   readonly run?: string
   /** In simulated milliseconds, or in steps on a model checker path. */
   readonly at: number
-  /** The parts of the picture to highlight. `"a entry-2"` matches the parts that have both names. */
+  /**
+   * The parts of the picture to highlight. Each part has several names, and an entry selects the parts that have all
+   * of its words: `"a entry-2"` selects entry 2 in the log of member a.
+   */
   readonly focus?: readonly string[]
   /** Selects one of the picture's views, if it has several. */
   readonly view?: string
   /** One or two groups of members to outline. */
   readonly quorums?: readonly Quorum[]
-  /** Indexes into the run's calls. Default: the calls that wait, or that have ended since the previous step. */
+  /**
+   * The client requests to draw, by their position among the run's requests. Default: those that are waiting, or that
+   * have ended since the previous step.
+   */
   readonly clients?: readonly number[]
-  /** In the picture of logs: the details that the lesson has introduced. Default: the marks, and no panel. */
+  /** For the picture of logs: what the lesson has introduced so far. Default: every `LogMark`, and no `LogPanel`. */
   readonly shows?: readonly (LogMark | LogPanel)[]
 }
 
-/** A notation that the picture of logs explains in its legend, or the line below a member's name (`detail`). */
-export type LogMark = 'committed' | 'term' | 'commit' | 'next' | 'no-op' | 'timer' | 'detail'
+/** A notation in the picture of logs. */
+export type LogMark =
+  | 'committed' // The legend for committed and uncommitted entries.
+  | 'term' // The term in each entry.
+  | 'commit' // Each member's commit index.
+  | 'next' // The leader's nextIndex for each follower.
+  | 'no-op' // The legend for empty entries.
+  | 'timer' // The election timers.
+  | 'detail' // The line below a member's name, such as "voted for b".
 
-/** The state machines, a highlighted message's fields, each member's disk, or the leader's store and snapshot. */
-export type LogPanel = 'machine' | 'fields' | 'disk' | 'copy-on-write'
+/** An additional panel in the picture of logs. */
+export type LogPanel =
+  | 'machine' // Each member's state machine.
+  | 'fields' // The fields of a highlighted message.
+  | 'disk' // Each member's memory and disk.
+  | 'copy-on-write' // The leader's store and its snapshot.
 
-/** A group of members, outlined in the color of `value`. */
+/** A group of members that the picture outlines. */
 export interface Quorum {
   readonly label: string
-  /** Selects the members that have this fact (`Look.facts`) at the moment `at`, by default that of the scene. */
+  /** Selects the members that have done something, such as `accepted 1.a`. Each protocol defines such facts. */
   readonly fact?: string
+  /** The moment at which `fact` is tested. Default: the moment of the scene. */
   readonly at?: number
-  /** Adds members that the run cannot select: those of a hypothetical group, or Byzantine ones. */
+  /** Adds members by name, where no fact can select them: for a hypothetical group, or for Byzantine members. */
   readonly members?: readonly string[]
-  /** A proposed value, such as `red`. */
+  /** A proposed value, such as `red`. The outline gets its color. */
   readonly value?: string
 }
 
@@ -76,7 +102,10 @@ export interface Step extends Scene {
   readonly source?: string
   /** A second run to show beside the first. */
   readonly beside?: Scene & Pick<Step, 'expect'>
-  /** Prefixes of facts that must hold at this step; see `factsAt` in lessons.vite.test.ts. */
+  /**
+   * What must be true of the run at this step, so that the text is right. Only the tests read this. They describe the
+   * moment in short statements (`factsAt` in lessons.vite.test.ts), and each entry must be the start of one.
+   */
   readonly expect: readonly string[]
 }
 
@@ -97,8 +126,8 @@ export interface Challenge extends Pick<Scene, 'shows'> {
   readonly run?: string
   readonly at: number
   /**
-   * One or more regular expressions. The challenge is solved when later events match them in order. A fault also
-   * matches by the quorum status after it, such as `^Stopped`.
+   * One or more regular expressions. The challenge is solved when the sentences that describe the run match them in
+   * order. After a fault, the line that says whether a quorum is left can match too, as with `^Stopped`.
    */
   readonly goal: string | readonly string[]
   /** The moves that the student may make: `"crash"` for any target, or `"crash a"` for one. */
@@ -110,7 +139,9 @@ export interface Challenge extends Pick<Scene, 'shows'> {
 }
 
 /**
- * An action from actions.ts on a member (`[900, "crash", "a"]`), on the oldest message in flight on a link (`[900,
- * "drop", "a>b"]`), or on a rule (`[900, "without", "compare-logs"]`).
+ * A move of the student. Its target is one of these:
+ * - A member: `[900, "crash", "a"]`.
+ * - The oldest message in flight on a link: `[900, "drop", "a>b"]`.
+ * - A protocol rule to switch off: `[900, "without", "compare-logs"]`.
  */
 export type Move = readonly [at: number, action: string, target: string]

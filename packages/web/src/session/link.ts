@@ -1,10 +1,18 @@
-// Writes and reads the playground's URL fragments, such as `#s=figure-8&step=3`. `s` names a lesson, `r` holds a whole
-// replay file, and `t` is a moment in the run.
+// Writes and reads the playground's URL fragments:
+//
+//   #s=NAME&step=3         a page of a lesson
+//   #s=NAME&challenge      the challenge at the end of a lesson
+//   #s=NAME&run=V&t=900    free play on a lesson's run, or on its variant V, at the time t
+//   #r=DATA&t=900          free play on a run whose whole replay file is in the link
+//   #file                  the run that `synod play FILE` serves
+//   #opened                a run that the student opened from disk
+//
+// Anything else leads to the front page, which shows the course.
 
-/** Some programs truncate longer URLs. */
+/** The length of the longest link that the page offers, because some programs truncate longer URLs. */
 export const linkMax = 8000
 
-/** The address of a run that was opened from the student's disk. */
+/** The address of a run that was opened from the student's disk. The page cannot load that file again by itself. */
 export const openedLink = '#opened'
 
 /** What a URL fragment asks for. */
@@ -28,19 +36,28 @@ export function challengeLink(name: string): string {
   return `#s=${name}&challenge`
 }
 
-/** The page for a path relative to `packages/synod/src/protocols`, which `#NAME` or `#L12` may follow. */
+/**
+ * The page that shows a protocol's source. For example, `raft/election.ts#campaign` becomes
+ * `source/raft/election.ts.html#campaign`. The path is relative to `packages/synod/src/protocols`, and its anchor is
+ * optional. For a file outside of that folder, the page's address omits the `../`.
+ */
 export function sourceLink(source: string): string {
+  const path = source.replace('../', '')
   // `.html` goes before the `#`, or at the end if there is none.
-  return `source/${source.replace('../', '').replace(/#|$/, '.html$&')}`
+  return `source/${path.replace(/#|$/, '.html$&')}`
 }
 
-/** Rounds up to 0.1 ms, because playback pauses exactly at an event, and the link must include that event. */
+/**
+ * Rounds a time to 0.1 ms, to keep the link short. It rounds up, because playback pauses exactly at an event, and an
+ * earlier time would not show that event.
+ */
 function linkTime(at: number): number {
   return Math.ceil(at * 10) / 10
 }
 
 export function scenarioLink(name: string, at: number, variant?: string): string {
-  return `#s=${name}${variant === undefined ? '' : `&run=${variant}`}&t=${linkTime(at)}`
+  const variantField = variant === undefined ? '' : `&run=${variant}`
+  return `#s=${name}${variantField}&t=${linkTime(at)}`
 }
 
 /** Encodes a whole replay file in the link, deflated and in base64url. */
@@ -51,29 +68,34 @@ export async function runLink(replayFile: string, at: number): Promise<string> {
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer())
 
   const base64 = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''))
-  return `#r=${base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}&t=${linkTime(at)}`
+  const base64url = base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
+  return `#r=${base64url}&t=${linkTime(at)}`
 }
 
-/** Throws an error that says what is wrong with the address. */
+/** Parses a URL fragment. If it cannot be opened, throws an error that tells the student why. */
 export async function readAddress(hash: string): Promise<Address> {
   if (hash === openedLink) throw new Error('This page showed a replay file. Choose “Open a run” to see it again.')
 
   const fields = new URLSearchParams(hash.replace(/^#/, ''))
-  const at = Number(fields.get('t') ?? NaN)
-  const name = fields.get('s')
-  const run = fields.get('r')
+  const time = Number(fields.get('t') ?? NaN)
+  const hasTime = Number.isFinite(time)
+  const at = hasTime ? Math.max(0, time) : 0
 
-  if (run !== null) return { type: 'run', run: await inflated(run), at: Number.isFinite(at) ? Math.max(0, at) : 0 }
+  const encodedRun = fields.get('r')
+  if (encodedRun !== null) return { type: 'run', run: await decodeReplayFile(encodedRun), at }
+
+  const name = fields.get('s')
   if (name === null) return fields.has('file') ? { type: 'file' } : { type: 'course' }
   if (fields.has('challenge')) return { type: 'challenge', name }
-  if (Number.isFinite(at))
-    return { type: 'scenario', name, variant: fields.get('run') ?? undefined, at: Math.max(0, at) }
+  if (hasTime) return { type: 'scenario', name, variant: fields.get('run') ?? undefined, at }
 
+  // Without a `step`, the page is -1. A lesson treats any page before its first as the first.
   const step = Number(fields.get('step'))
   return { type: 'lesson', name, page: Number.isInteger(step) ? step - 1 : 0 }
 }
 
-async function inflated(base64url: string): Promise<string> {
+/** Reverses the encoding of `runLink`. */
+async function decodeReplayFile(base64url: string): Promise<string> {
   try {
     const binary = atob(base64url.replaceAll('-', '+').replaceAll('_', '/'))
     const bytes = Uint8Array.from(binary, (character) => character.charCodeAt(0))

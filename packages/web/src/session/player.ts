@@ -1,4 +1,5 @@
 import type { Picture } from '../pictures/picture.ts'
+import type { MessageKind } from '../recording/message.ts'
 import type { Record } from '../recording/recorder.ts'
 import type { Recorded } from '../recording/recording.ts'
 import type { SwitchedPlan } from '../recording/rule-switch.ts'
@@ -8,18 +9,23 @@ import type { StartedRun } from './runs.ts'
 import { Scale } from './scale.ts'
 import { simulateInSlices, type Seek } from './slices.ts'
 
-/** The simulation stays this many milliseconds ahead of the picture, so that the timeline can show what comes next. */
-const ahead = 120
-/** A typical message's width on the timeline, in pixels. */
-const messageWidth = 30
-/** A typical message's playing time, in real milliseconds. */
-const messageTime = 250
-/** The speed-up while nothing visible happens. */
-const quietSpeed = 4
-/** The longest step, in simulated milliseconds. */
-const stepMax = 5000
-/** The zoom levels of the timeline, as factors of `messageWidth`. */
-const zooms = [0.3, 0.45, 0.7, 1, 1.25, 1.8, 2.7, 4]
+/** The simulation stays this far ahead of the picture, so that the timeline can show what comes next. */
+const lookaheadMs = 120
+/** The width on the timeline of a message with the typical latency. */
+const messageWidthPx = 30
+/** How long the student watches such a message travel, in real time. */
+const messagePlayingMs = 250
+/** Playback is this many times as fast while nothing visible happens. */
+const quietSpeedUp = 4
+/** A change of the playback speed takes about this long, in real time. */
+const speedEasingMs = 200
+/** One step forward covers at most this much simulated time. */
+const stepMaxMs = 5000
+/** The zoom levels of the timeline, as factors of `messageWidthPx`. */
+const zoomFactors = [0.3, 0.45, 0.7, 1, 1.25, 1.8, 2.7, 4]
+// The test for a quiet period runs in every frame, so it examines only this many of the latest messages and events.
+const quietCheckMessages = 500
+const quietCheckEvents = 20
 /** Moments that are closer than this count as the same. */
 const epsilon = 1e-6
 
@@ -27,8 +33,13 @@ const epsilon = 1e-6
 type FindGoal = (record: Recorded) => number | undefined
 
 /**
- * A run in free play, and the moment that is shown. The page calls it to play, step and rewind. Going back is a lookup
- * in the recording. Going forward simulates as far as needed, in slices, and a newer request supersedes an older one.
+ * Plays a run like a video: the page calls it to play, step and rewind, and draws the moment `at`.
+ *
+ * Going back is a lookup in the recording. Going forward may have to simulate more of the run first. That is done in
+ * short slices, so the page stays responsive, and the student may ask for another moment meanwhile. The request in
+ * progress is held in `seek`. A newer request replaces it there, and the older one then gives up.
+ *
+ * A run's plan is its script of faults and requests, and its story is the list of sentences that describe it.
  */
 export class Player {
   /** What has been simulated so far. It may extend beyond the moment that is shown. */
@@ -36,19 +47,22 @@ export class Player {
   /** The moment that is shown, in simulated time. */
   at = 0
   isPlaying = false
+  /** The playback speed that the student has chosen. */
   speed = 1
+  /** The component that draws this protocol. */
   readonly picture: Picture
+  /** Maps times to pixels on the timeline. */
   scale: Scale
   /** Whether the whole run has been simulated. Its long quiet periods are then drawn short on the timeline (folded). */
   isComplete: boolean
-  /** Starts recording another plan of this protocol. Undefined if the run cannot be changed. */
+  /** A function that starts recording another plan of this protocol. Undefined if the run cannot be changed. */
   readonly begin: Record | undefined
   /** Set while the latest request is being simulated. Until then, the page shows the previous moment. */
   seek: Seek | undefined
-  /** An index into `zooms`. */
-  private zoom = 4
-  /** The current speed, which eases toward the wanted one. */
-  private rate = 1
+  /** An index into `zoomFactors`. */
+  private zoomLevel = 4
+  /** The actual playback speed. It moves gradually toward `speed`, or toward a multiple of it in quiet periods. */
+  private easedSpeed = 1
   private readonly findGoal: FindGoal | undefined
 
   constructor({ record, picture, begin }: StartedRun, findGoal?: FindGoal) {
@@ -56,13 +70,16 @@ export class Player {
     this.picture = picture
     this.begin = begin
     this.record = record
+    // Only a simulated run can be changed. Any other, such as a model checker path, is known in full from the start.
     this.isComplete = begin === undefined
     this.scale = this.newScale()
   }
 
   private newScale(): Scale {
-    const density = ((zooms[this.zoom] ?? 1) * messageWidth) / this.record.typicalLatency
-    return new Scale(density, this.isComplete ? momentsOf(this.record) : [])
+    const pixelsPerMs = ((zoomFactors[this.zoomLevel] ?? 1) * messageWidthPx) / this.record.typicalLatency
+    // The scale folds the long gaps between these moments. Without any, it folds nothing.
+    const moments = this.isComplete ? visibleMoments(this.record) : []
+    return new Scale(pixelsPerMs, moments)
   }
 
   /** Where the slider ends. While a run is incomplete, it covers what is simulated, and at least 4 seconds. */
@@ -70,6 +87,7 @@ export class Player {
     return this.isComplete ? this.record.now : Math.min(this.duration, Math.max(4000, this.record.now))
   }
 
+  /** The length of the run: the planned one, unless the run has already ended. */
   private get duration(): number {
     const { plan, isOver, now } = this.record
     return isOver || plan === undefined ? now : plan.duration
@@ -94,13 +112,15 @@ export class Player {
     return true
   }
 
+  /** Shows a moment. If a changed run is still being simulated, the moment is one of that run. */
   async goTo(time: number): Promise<void> {
     await this.showRecord(this.seek?.record ?? this.record, time)
   }
 
   /** Shows a moment of the current run, or of a new one that replaces it. */
   private async showRecord(record: Recorded, time: number): Promise<void> {
-    if (!(await this.simulateTo(record, time + ahead))) return
+    const isStillWanted = await this.simulateTo(record, time + lookaheadMs)
+    if (!isStillWanted) return
 
     if (record !== this.record) {
       this.record = record
@@ -108,17 +128,18 @@ export class Player {
       this.scale = this.newScale()
     }
 
-    this.show(time)
+    this.setMoment(time)
   }
 
-  private show(time: number): void {
+  private setMoment(time: number): void {
     this.at = Math.max(0, Math.min(time, this.duration))
   }
 
   /** Simulates the whole run, and shows its end. */
   async goToEnd(): Promise<void> {
     const { record } = this
-    if (!(await this.simulateTo(record, Infinity))) return
+    const isStillWanted = await this.simulateTo(record, Infinity)
+    if (!isStillWanted) return
 
     await record.finish()
     this.isComplete = true
@@ -126,15 +147,17 @@ export class Player {
     this.at = record.now
   }
 
-  /** Goes to the next or previous visible moment. With `keyEventsOnly`, only key events count. */
+  /** Goes to the next or previous visible moment. With `keyEventsOnly`, only events with a headline count. */
   async step(direction: 1 | -1, keyEventsOnly = false): Promise<void> {
     const { record, at } = this
-    const moments = (): readonly number[] => (keyEventsOnly ? keyEventTimes(record) : momentsOf(record))
+    // This is a function because the recording gains moments while it is simulated.
+    const moments = (): readonly number[] => (keyEventsOnly ? keyEventTimes(record) : visibleMoments(record))
     if (direction < 0) return this.goTo(moments().findLast((moment) => moment < at - epsilon) ?? 0)
 
-    const next = (): number | undefined => moments().find((moment) => moment > at + epsilon)
-    const isStillWanted = await this.simulateTo(record, at + stepMax, () => next() !== undefined)
-    if (isStillWanted) await this.goTo(next() ?? Math.min(record.now, at + stepMax))
+    // Simulate until there is a next moment. If none comes within the limit, go as far as the simulation got.
+    const nextMoment = (): number | undefined => moments().find((moment) => moment > at + epsilon)
+    const isStillWanted = await this.simulateTo(record, at + stepMaxMs, () => nextMoment() !== undefined)
+    if (isStillWanted) await this.goTo(nextMoment() ?? Math.min(record.now, at + stepMaxMs))
   }
 
   /** When the run reaches the goal of its challenge, if it does. */
@@ -142,56 +165,64 @@ export class Player {
     return this.findGoal?.(this.record)
   }
 
-  /** Plays up to the next visible moment, without animation. */
+  /** Playback without animation: like a step forward, but it pauses wherever playback would. */
   async skip(): Promise<void> {
     const { at } = this
     await this.step(1)
-    this.pauseAtResult(at)
+    this.pauseIfStopWasPassed(at)
   }
 
-  /** Pauses at the end of the run, or if playback has just passed the goal or some damage. */
-  private pauseAtResult(from: number): void {
+  /**
+   * Playback has just moved from `from` to `this.at`. If it has passed a moment that the student must not miss, this
+   * goes back there and pauses. Such stops are the challenge's goal, damage such as a lost write, and the run's end.
+   */
+  private pauseIfStopWasPassed(from: number): void {
     const { story, isOver, now } = this.record
     const damageTimes = story.filter(({ isDamage }) => isDamage === true).map(timeOf)
-    const results = [this.goalTime ?? Infinity, ...damageTimes]
-    const next = Math.min(isOver ? now : Infinity, ...results.filter((time) => time > from))
-    if (next > this.at) return
+    const laterStops = [this.goalTime ?? Infinity, ...damageTimes].filter((time) => time > from)
+    const endOfRun = isOver ? now : Infinity
+    const nextStop = Math.min(endOfRun, ...laterStops)
+    if (nextStop > this.at) return
 
-    this.at = next
+    this.at = nextStop
     this.isPlaying = false
   }
 
-  /** Advances the run by `passed` real milliseconds. */
-  tick(passed: number): void {
+  /** Plays for `passedMs` of real time. The page calls this for each animation frame. */
+  tick(passedMs: number): void {
     if (this.seek !== undefined) return
 
     const { at, scale, speed, record } = this
     const { typicalLatency } = record
 
-    const wanted = !this.isComplete && this.isQuiet(at, at + 2 * typicalLatency) ? speed * quietSpeed : speed
-    // Close the gap to the wanted speed over about 200 real milliseconds.
-    this.rate += (wanted - this.rate) * Math.min(1, passed / 200)
+    // Hurry through quiet periods. A complete run does not need that, because its timeline has folded them.
+    const shouldHurry = !this.isComplete && this.isQuiet(at, at + 2 * typicalLatency)
+    const targetSpeed = shouldHurry ? speed * quietSpeedUp : speed
+    this.easedSpeed += (targetSpeed - this.easedSpeed) * Math.min(1, passedMs / speedEasingMs)
 
-    // Playback moves along the timeline in pixels, so that it passes a folded period quickly.
-    const pixels = ((passed * this.rate * typicalLatency) / messageTime) * scale.density
+    // Playback moves along the timeline in pixels, and not in time, so that it passes a folded period quickly.
+    const simulatedMs = (passedMs * this.easedSpeed * typicalLatency) / messagePlayingMs
+    const pixels = simulatedMs * scale.density
     const time = scale.time(scale.x(at) + pixels)
-    record.advance(time + ahead)
-    this.show(time)
-    this.pauseAtResult(at)
+
+    record.advance(time + lookaheadMs)
+    this.setMoment(time)
+    this.pauseIfStopWasPassed(at)
   }
 
   /** Whether nothing but heartbeats and housekeeping happens in a period. Only the latest messages and events count. */
   private isQuiet(from: number, to: number): boolean {
     const { messages, story } = this.record
-    const isBusy = messages.slice(-500).some(({ kind, sent, arrives = sent }) => {
-      return kind !== 'beat' && kind !== 'other' && sent < to && arrives > from
+    const hasTraffic = messages.slice(-quietCheckMessages).some(({ kind, sent, arrives = sent }) => {
+      return isEyeCatching(kind) && sent < to && arrives > from
     })
-    if (isBusy) return false
+    if (hasTraffic) return false
 
-    return !story.slice(-20).some(({ at }) => at > from - this.record.typicalLatency && at < to)
+    // An event shortly before the period counts too, so that playback does not speed up right after it.
+    return !story.slice(-quietCheckEvents).some(({ at }) => at > from - this.record.typicalLatency && at < to)
   }
 
-  /** The time that an edit gets in the plan: the current moment, rounded up to keep links short. */
+  /** The time at which a move of the student enters the plan: the current moment, rounded up to keep links short. */
   get editTime(): number {
     return Math.ceil(this.at * 10) / 10
   }
@@ -202,7 +233,7 @@ export class Player {
   }
 
   zoomBy(steps: number): void {
-    this.zoom = Math.max(0, Math.min(zooms.length - 1, this.zoom + steps))
+    this.zoomLevel = Math.max(0, Math.min(zoomFactors.length - 1, this.zoomLevel + steps))
     this.scale = this.newScale()
   }
 
@@ -211,18 +242,23 @@ export class Player {
     const { record, isComplete, at } = this
     if (isComplete || record.plan === undefined || this.begin === undefined) return record.artefact()
 
-    const ended = this.begin({ ...until(record.plan, at), duration: Math.max(1, at) })
-    await simulateInSlices({ record: ended, to: Infinity, from: 0 }, () => true)
-    await ended.finish()
-    return ended.artefact()
+    // The recording reaches beyond the moment that is shown. So simulate a copy of the run that ends at that moment.
+    const shortened = this.begin({ ...until(record.plan, at), duration: Math.max(1, at) })
+    await simulateInSlices({ record: shortened, to: Infinity, from: 0 }, /* isWanted */ () => true)
+    await shortened.finish()
+    return shortened.artefact()
   }
 }
 
+/** False for heartbeats (`beat`) and housekeeping (`other`), which go on all the time. */
+function isEyeCatching(kind: MessageKind): boolean {
+  return kind !== 'beat' && kind !== 'other'
+}
+
 /** The times at which something visible happens, in order: messages, client requests and events. */
-function momentsOf({ messages, calls, story }: Recorded): readonly number[] {
+function visibleMoments({ messages, calls, story }: Recorded): readonly number[] {
   const moments = story.map(timeOf)
-  for (const { kind, sent, arrives = sent } of messages)
-    if (kind !== 'beat' && kind !== 'other') moments.push(sent, arrives)
+  for (const { kind, sent, arrives = sent } of messages) if (isEyeCatching(kind)) moments.push(sent, arrives)
   for (const { at, ended } of calls) moments.push(at, ended?.at ?? at)
   return moments.toSorted((a, b) => a - b)
 }

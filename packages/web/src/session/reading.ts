@@ -7,9 +7,9 @@ import { beginLessonRun, type StartedRun } from './runs.ts'
 const animationMinMs = 500
 const animationMaxMs = 2200
 /** The real time that the animation gives one message, in milliseconds. */
-const messageTime = 500
+const messagePlayingMs = 500
 
-/** What one picture shows: the moment `at` of a run, with the highlights that the lesson's `scene` asks for. */
+/** What one picture shows: the moment `at` of a run, with the highlights that the lesson asks for in `scene`. */
 export interface Shown {
   readonly run: StartedRun
   readonly scene: Scene
@@ -18,7 +18,14 @@ export interface Shown {
   readonly since: number
 }
 
-/** A lesson and the student's place in it. Its pages are the steps, then the question, then the end. */
+/**
+ * A lesson and the student's place in it. With n steps, the pages 0 to n - 1 are the steps, page n is the question, and
+ * page n + 1 is the last page, which leads to the challenge.
+ *
+ * Each step shows a scene: a moment of a simulated run. A lesson has its own run, and may have further ones, called
+ * variants. When the student turns to the next step, the picture moves from the previous step's moment (`since`) to the
+ * new one (`target`), and `at` is where that animation currently is.
+ */
 export class Reading implements Shown {
   readonly name: string
   readonly lesson: Lesson
@@ -51,11 +58,13 @@ export class Reading implements Shown {
    */
   async load(isWanted: () => boolean): Promise<void> {
     const { lesson } = this
+    // A step can show a second scene beside its own. The challenge's starting point is a scene too.
     const scenes = [...lesson.steps, ...lesson.steps.flatMap(({ beside }) => beside ?? []), lesson.challenge]
 
     for (const variant of new Set(scenes.map(({ run }) => run))) {
       const started = await beginLessonRun(lesson, variant)
       const to = Math.max(...scenes.filter(({ run }) => run === variant).map(({ at }) => at))
+
       this.runs.set(variant, started)
       this.seek = { record: started.record, from: 0, to }
       await simulateInSlices(this.seek, isWanted)
@@ -88,7 +97,7 @@ export class Reading implements Shown {
 
   /** The previous step's moment, if this step continues from there. Otherwise 0. */
   get since(): number {
-    return sinceOf(this.scene, this.lesson.steps[this.stepIndex - 1])
+    return animationStart(this.scene, this.lesson.steps[this.stepIndex - 1])
   }
 
   /** The moment at which the animation ends: the step's moment, unless a violation has ended the run before it. */
@@ -101,35 +110,43 @@ export class Reading implements Shown {
     const scene = this.page === this.lastPage ? undefined : this.step.beside
     if (scene === undefined) return undefined
 
-    const since = sinceOf(scene, this.lesson.steps[this.stepIndex - 1]?.beside)
-    const remainingShare = this.isMoving ? (this.target - this.at) / (this.target - this.since) : 0
+    const since = animationStart(scene, this.lesson.steps[this.stepIndex - 1]?.beside)
     const run = present(this.runs.get(scene.run), 'the lesson is loaded')
-    return { run, scene, since, at: scene.at - remainingShare * (scene.at - since) }
+
+    // If the first picture has a quarter of its way left, then so has this one.
+    const remainingShare = this.isMoving ? (this.target - this.at) / (this.target - this.since) : 0
+    const at = scene.at - remainingShare * (scene.at - since)
+    return { run, scene, since, at }
   }
 
   get isMoving(): boolean {
     return this.at < this.target
   }
 
-  /** Only a move to the following step of the same run is animated. */
+  /** Turns to a page. Even with `isAnimated`, only a move to the following step of the same run is animated. */
   turnTo(page: number, isAnimated = false): void {
-    const before = this.scene
-    const from = this.page
+    const previousScene = this.scene
+    const previousPage = this.page
     this.page = Math.max(0, Math.min(page, this.lastPage))
 
-    const continues = this.page === from + 1 && this.scene.run === before.run
-    this.at = isAnimated && continues ? Math.min(before.at, this.target) : this.target
+    const continuesRun = this.page === previousPage + 1 && this.scene.run === previousScene.run
+    this.at = isAnimated && continuesRun ? Math.min(previousScene.at, this.target) : this.target
   }
 
   /** Advances the animation by `passed` real milliseconds. */
   tick(passed: number): void {
+    // The animation's duration depends on how many messages could travel, one after the other, in the simulated time.
     const distance = this.target - this.since
     const messageCount = distance / this.run.record.typicalLatency
-    const duration = Math.max(animationMinMs, Math.min(animationMaxMs, messageCount * messageTime))
+    const duration = Math.max(animationMinMs, Math.min(animationMaxMs, messageCount * messagePlayingMs))
     this.at = Math.min(this.target, this.at + (distance * passed) / duration)
   }
 }
 
-function sinceOf(scene: Scene, before: Scene | undefined): number {
-  return before !== undefined && before.run === scene.run && before.at <= scene.at ? before.at : 0
+/**
+ * A scene continues from the previous one if it shows the same run, and no earlier moment. Otherwise it starts at 0.
+ */
+function animationStart(scene: Scene, previous: Scene | undefined): number {
+  const continues = previous !== undefined && previous.run === scene.run && previous.at <= scene.at
+  return continues ? previous.at : 0
 }

@@ -1,8 +1,10 @@
-// Starts a run from a lesson or a replay file. The protocol, its lens and its picture are loaded on demand, so that a
-// page downloads only those that it shows.
+// Starts a run from a lesson or a replay file. The protocol, its lens (which translates it for the page) and its
+// picture are loaded on demand, so that the browser downloads only those that it shows.
 //
-// A replay file (an artefact, in the simulator's API) holds either a simulator plan or an exploration, which is a path
-// of the model checker. For a user's own protocol it also holds a tape: the recorded states and messages.
+// A replay file, which the simulator's API calls an artefact, holds one of three things:
+// - A plan: the script of a simulated run. The page simulates it again.
+// - A plan with a tape: the recorded states and messages of a user's own protocol, whose code the page does not have.
+// - An exploration: a path that the model checker has found.
 
 import { ArtefactUnreadable, readArtefact, type Artefact, type Plan } from 'synod/internal/simulator'
 import type { Picture } from '../pictures/picture.ts'
@@ -18,17 +20,18 @@ import { rules } from './rules.ts'
 export interface StartedRun {
   readonly record: Recorded
   readonly picture: Picture
-  /** The trace hash in the replay file, if the run comes from one. */
+  /** If the run comes from a replay file: the hash of the original run's events, to compare the replay with. */
   readonly trace?: string
-  /** Starts the same protocol with another plan. Undefined if the run cannot be changed. */
+  /** A function that starts the same protocol with another plan. Undefined if the run cannot be changed. */
   readonly begin?: Record
 }
 
-const pictures = import.meta.glob<Picture>('../pictures/*.tsx', { import: 'Picture' })
+/** For each picture's file, a function that loads its component. Vite generates this object. */
+const pictureLoaders = import.meta.glob<Picture>('../pictures/*.tsx', { import: 'Picture' })
 
 async function withPicture(record: Recorded): Promise<StartedRun> {
   const name = record.lens.picture ?? 'generic'
-  const load = pictures[`../pictures/${name}.tsx`]
+  const load = pictureLoaders[`../pictures/${name}.tsx`]
   if (load === undefined) throw new Error(`There is no picture named “${name}”`)
 
   return { record, picture: await load() }
@@ -36,26 +39,32 @@ async function withPicture(record: Recorded): Promise<StartedRun> {
 
 async function beginPlan(plan: SwitchedPlan): Promise<StartedRun> {
   const { protocol } = plan
+  // A plan's `without` names the protocol rules that it switches off.
   for (const name of rulesOff(plan))
     if (rules.get(name)?.protocol !== protocol)
       throw new ArtefactUnreadable(`plan.without: ${protocol} has no rule named ${JSON.stringify(name)}`)
 
+  // `recordOf` loads the plan's protocol, and returns the function that starts recording a run of it.
   const begin = await recordOf(plan)
   return { ...(await withPicture(begin(plan))), begin }
 }
 
-/** Shows the tape of a user's own protocol. It is checked here, because it may come from a link instead of a file. */
+/** Shows the tape of a user's own protocol. `text` is the replay file that contains it. */
 async function beginTape(text: string, plan: Plan, tape: Tape): Promise<StartedRun> {
   const [{ checkRun }, { TapedRecording }] = await Promise.all([
     import('../server.ts'),
     import('../recording/taped.ts'),
   ])
 
+  // `checkRun` throws if the file is malformed. `beginFile` checks that too, but a tape may also come from a link. A
+  // link has no file name, so the error message gets a generic one.
   checkRun('run.json', text)
   return withPicture(new TapedRecording(text, plan.protocol, tape, plan))
 }
 
-/** Checks a file as the command line does, and starts its run. Throws an error that says what is wrong, and where. */
+/**
+ * Like `beginArtefact`, for a file from the student's disk: checks it as the command line does, and names it in errors.
+ */
 export async function beginFile(file: string, text: string): Promise<StartedRun> {
   if (!isExploration(text)) (await import('../server.ts')).checkRun(file, text)
 
@@ -67,23 +76,24 @@ export async function beginFile(file: string, text: string): Promise<StartedRun>
   }
 }
 
+/** An exploration's file says so in its field `synod`. This does not parse the text, which may be malformed. */
 function isExploration(text: string): boolean {
   return /"synod"\s*:\s*"exploration"/.test(text)
 }
 
-/** Throws an error that says why the text is not a replay file. */
+/** Starts the run in the text of a replay file. Throws an error that says why the text is not one. */
 export async function beginArtefact(text: string): Promise<StartedRun> {
-  if (!isExploration(text)) {
-    const { plan, trace, recording }: Artefact & { readonly recording?: Tape } = readArtefact(text)
-    const started = recording === undefined ? beginPlan(plan) : beginTape(text, plan, recording)
-    const run = await started
-    // A link holds only a plan, so its trace hash is empty, and there is nothing to compare the replay with.
-    return trace === '' ? run : { ...run, trace }
+  if (isExploration(text)) {
+    // The model checker and its models are loaded on demand.
+    const { recordExploration } = await import('../explorations.ts')
+    return withPicture(await recordExploration(text))
   }
 
-  // The model checker and its models are loaded on demand.
-  const { recordExploration } = await import('../explorations.ts')
-  return withPicture(await recordExploration(text))
+  const { plan, trace, recording: tape }: Artefact & { readonly recording?: Tape } = readArtefact(text)
+  const run = await (tape === undefined ? beginPlan(plan) : beginTape(text, plan, tape))
+
+  // A link holds only a plan, so its trace hash is empty, and there is nothing to compare the replay with.
+  return trace === '' ? run : { ...run, trace }
 }
 
 /** Starts a lesson's own run, or one of its variants. */
@@ -91,5 +101,7 @@ export async function beginLessonRun(lesson: Lesson, variant?: string): Promise<
   const run = variant === undefined ? lesson : lesson.variants?.[variant]
   if (run === undefined) throw new Error(`The lesson “${lesson.listing.title}” has no run named “${variant}”`)
   if (run.exploration !== undefined) return beginArtefact(JSON.stringify(run.exploration))
+
+  // A variant's plan lists only the fields that differ from the lesson's own plan.
   return beginPlan({ ...lesson.plan, ...run.plan } as SwitchedPlan)
 }

@@ -1,6 +1,7 @@
 import type { NodeId } from 'synod/internal/core'
 import { ArtefactUnreadable, writeArtefact } from 'synod/internal/simulator'
 import type { Message } from '../recording/message.ts'
+import type { Recorded } from '../recording/recording.ts'
 import { rulesOff, type SwitchedPlan } from '../recording/rule-switch.ts'
 import type { Edit } from './actions.ts'
 import { goalTime, objectionTo, playSolution, type ShownMove } from './challenge.ts'
@@ -16,17 +17,19 @@ import { beginArtefact, beginFile, beginLessonRun, type StartedRun } from './run
 /** Where a run in free play comes from. */
 interface Origin {
   readonly title: string
-  /** The name of the lesson, and of its variant. */
+  /** The name of the lesson that the run belongs to. */
   readonly lesson?: string
+  /** A lesson may have further runs besides its own, which are called variants. This names the one that is shown. */
   readonly variant?: string | undefined
   /** The protocol rules that were already off when the run was opened, as opposed to those the student switched off. */
   readonly omitted: readonly string[]
+  /** Set if the student is working on the lesson's challenge: a goal to reach with certain moves. */
   readonly challenge?: Challenge
   /** Set if the run shows the challenge's solution. */
   readonly solution?: readonly ShownMove[]
 }
 
-/** The run as it was before one of the student's moves. Undo returns to it. */
+/** A run's plan (its script of faults and requests, which the student's moves change), and the moment that is shown. */
 interface Version {
   readonly plan: SwitchedPlan
   readonly at: number
@@ -36,12 +39,14 @@ interface Version {
 export interface Work extends Version {
   /** The URL fragment of the run before the moves. */
   readonly hash: string
+  /** The undo stack, oldest first. */
   readonly versions: readonly Version[]
 }
 
 /**
- * The state of the page: a lesson (`reading`), free play (`player`), or, with neither, the front page. The views read
- * its fields and call its methods, and main.tsx calls `open` whenever the URL changes.
+ * The state of the playground's page. It shows one of three things: a lesson (`reading` is set), a run that the student
+ * can play and change (free play, `player` is set), or the front page (neither is set). The views read the session's
+ * fields and call its methods, and main.tsx calls `open` whenever the URL changes.
  *
  * Opening anything is asynchronous, and the student may navigate again meanwhile. Each request therefore carries an
  * `isWanted` function, and changes the page only if no later request has begun.
@@ -52,43 +57,45 @@ export class Session {
   origin: Origin = { title: '', omitted: [] }
   /** The member in the inspector, which actions apply to. */
   selected: NodeId = ''
-  /** The message in the inspector. It belongs to the current record. */
+  /** The message in the inspector. It belongs to the player's current recording. */
   opened: Message | undefined
   /** A message for the student, such as why a link cannot be opened. */
   notice = ''
   isHelpOpen = false
   /** Whether another address is being opened. The previous page stays until then. */
   isLoading = false
-  /** The lesson or run that is being loaded. */
-  private opening: Reading | Player | undefined
-  /** The undo stack, oldest first. */
+  /** The lesson or run that is being simulated before it is shown. The progress bar follows it. */
+  private beingLoaded: Reading | Player | undefined
+  /** The undo stack: the run as it was before each of the student's moves, oldest first. */
   private readonly versions: Version[] = []
   /** The URL fragment that opened the run. Undefined for a file, which may have changed by the next visit. */
   private hash: string | undefined
-  private readonly keep: ((work: Work | undefined) => void) | undefined
+  private readonly saveWork: ((work: Work | undefined) => void) | undefined
   /** Counts requests, because a later one may finish loading before an earlier one. */
-  private requests = 0
+  private requestCount = 0
 
-  /** `keep` is called whenever the student's moves have changed. */
-  constructor(keep?: (work: Work | undefined) => void) {
-    this.keep = keep
+  /** `saveWork` is called whenever the student's moves have changed, to store them in the browser's history. */
+  constructor(saveWork?: (work: Work | undefined) => void) {
+    this.saveWork = saveWork
   }
 
   /**
-   * Shows the page that a URL fragment names. `load` fetches the run that `synod play FILE` serves. `work` restores the
-   * student's moves from the browser's history. A failure leads to the front page, with a notice.
+   * Shows the page that a URL fragment names. A failure leads to the front page, with a notice.
+   *
+   * `fetchServedRun` fetches the run that `synod play FILE` serves, in case the fragment asks for that. `work` comes
+   * from the browser's history. If it is given, its run is opened instead, and the student's moves are restored.
    */
-  async open(hash: string, load: () => Promise<string>, work?: Work): Promise<void> {
+  async open(hash: string, fetchServedRun: () => Promise<string>, work?: Work): Promise<void> {
     const isWanted = this.newRequest()
-    const start = work?.hash ?? hash
+    const originalHash = work?.hash ?? hash
     this.isLoading = true
 
     try {
-      const address = await readAddress(start)
-      await this.openAddress(address, load, isWanted)
+      const address = await readAddress(originalHash)
+      await this.openAddress(address, fetchServedRun, isWanted)
       if (!isWanted()) return
 
-      if (address.type !== 'file') this.hash = start
+      if (address.type !== 'file') this.hash = originalHash
       if (work !== undefined) {
         this.versions.push(...work.versions)
         await this.player?.replay(work.plan, work.at)
@@ -102,7 +109,7 @@ export class Session {
     if (isWanted()) this.isLoading = false
   }
 
-  /** Undefined if the run cannot be changed, or has no address. */
+  /** What the browser's history needs to restore the run. Undefined if the run cannot be changed, or has no address. */
   get work(): Work | undefined {
     const { hash, player, versions } = this
     if (hash === undefined || player?.begin === undefined || player.plan === undefined) return undefined
@@ -117,28 +124,34 @@ export class Session {
 
   /** Supersedes all earlier requests. Returns a function that tells whether this one is still the latest. */
   private newRequest(): () => boolean {
-    const request = ++this.requests
+    const request = ++this.requestCount
+    // Any address that was being opened is abandoned now.
     this.isLoading = false
-    return () => request === this.requests
+    return () => request === this.requestCount
   }
 
   private clear(): void {
     this.reading = undefined
     this.player = undefined
-    this.opening = undefined
+    this.beingLoaded = undefined
     this.opened = undefined
     this.hash = undefined
     this.notice = ''
     this.versions.length = 0
   }
 
-  private async openAddress(address: Address, load: () => Promise<string>, isWanted: () => boolean): Promise<void> {
+  private async openAddress(
+    address: Address,
+    fetchServedRun: () => Promise<string>,
+    isWanted: () => boolean,
+  ): Promise<void> {
     switch (address.type) {
       case 'course':
         this.clear()
         return
       case 'lesson':
         return this.showLesson(address.name, address.page, isWanted)
+      // Free play on a lesson's run.
       case 'scenario': {
         const { name, variant, at } = address
         const lesson = await readLesson(name)
@@ -150,13 +163,13 @@ export class Session {
       case 'run':
         return this.showRun(await beginArtefact(address.run), address.at, { title: 'Shared run' }, isWanted)
       case 'file':
-        return this.showFile(await beginArtefact(await load()), isWanted)
+        return this.showFile(await beginArtefact(await fetchServedRun()), isWanted)
     }
   }
 
   private async showLesson(name: string, page: number, isWanted: () => boolean): Promise<void> {
     const reading = new Reading(name, await readLesson(name))
-    this.opening = reading
+    this.beingLoaded = reading
     await reading.load(isWanted)
     if (!isWanted()) return
 
@@ -171,7 +184,7 @@ export class Session {
     if (lesson === undefined) return
 
     // The moves of the previous attempt must not come back after a reload.
-    this.keep?.(undefined)
+    this.saveWork?.(undefined)
     const isWanted = this.newRequest()
     await this.showChallenge(lesson, withSolution, isWanted)
     if (isWanted() && !withSolution) this.hash = challengeLink(lesson)
@@ -182,15 +195,18 @@ export class Session {
     const { challenge, listing } = lesson
     const started = await beginLessonRun(lesson, challenge.run)
 
-    // The student's moves replace whatever the lesson's plan does after the challenge starts.
+    // The student's moves replace whatever the lesson's plan does after the challenge starts. So start the run again,
+    // with its plan cut off there. A run that cannot be changed has no plan, and is used as it is.
     const { plan } = started.record
-    const record = (plan && started.begin?.(until(plan, challenge.at))) ?? started.record
+    const shortenedRecord = plan && started.begin?.(until(plan, challenge.at))
+    const record = shortenedRecord ?? started.record
+
     const origin = { title: listing.title, lesson: name, challenge, omitted: rulesOff(lesson.plan) }
     if (!withSolution) return this.showRun({ ...started, record }, challenge.at, origin, isWanted)
 
     // The solution's moves are made in a hidden player. The resulting run is then played from the challenge's start.
     const solver = new Player({ ...started, record })
-    this.opening = solver
+    this.beingLoaded = solver
     const solution = await playSolution(challenge, solver)
 
     await this.showRun({ ...started, record: solver.record }, challenge.at, { ...origin, solution }, isWanted)
@@ -199,11 +215,14 @@ export class Session {
 
   private async showFile(started: StartedRun, isWanted: () => boolean): Promise<void> {
     await this.showRun(started, 'end', { title: 'Replay file' }, isWanted)
+
+    // A trace is the hash of all events of a run. `started.trace` comes from the file, and the other from the replay.
     const hasDiverged = started.trace !== undefined && started.trace !== started.record.trace
     if (isWanted() && hasDiverged)
       this.notice = 'This replay differs from the recorded run. The file was edited, or written by another version.'
   }
 
+  /** Simulates a run up to a moment, and then shows it in free play. */
   private async showRun(
     started: StartedRun,
     at: number | 'end',
@@ -212,8 +231,9 @@ export class Session {
   ): Promise<void> {
     if (!isWanted()) return
 
-    const player = new Player(started, (record) => origin.challenge && goalTime(origin.challenge, record))
-    this.opening = player
+    const findGoal = (record: Recorded): number | undefined => origin.challenge && goalTime(origin.challenge, record)
+    const player = new Player(started, findGoal)
+    this.beingLoaded = player
     await (at === 'end' ? player.goToEnd() : player.goTo(at))
     if (!isWanted()) return
 
@@ -225,7 +245,7 @@ export class Session {
 
   /** Set while a run is being simulated up to the requested moment. */
   get seek(): Seek | undefined {
-    return (this.opening ?? this.player)?.seek
+    return (this.beingLoaded ?? this.player)?.seek
   }
 
   /** Says why the challenge forbids an edit. Undefined if it is allowed. */
@@ -246,10 +266,11 @@ export class Session {
     if (this.notice !== '') return
 
     this.versions.push({ plan, at: player.at })
-    // After a request, move ahead by a third of a message's latency. Its first messages are then visibly on their way,
-    // and can still be dropped.
-    const wait = edit.isRequest === true ? player.record.typicalLatency / 3 : 0
-    await this.replay(player, edit.apply(plan), player.editTime + wait)
+
+    // If the move sends a client's request, also go ahead by a third of a message's latency. The first messages are
+    // then visibly on their way, and can still be dropped.
+    const skippedMs = edit.isRequest === true ? player.record.typicalLatency / 3 : 0
+    await this.replay(player, edit.apply(plan), player.editTime + skippedMs)
   }
 
   async undo(): Promise<void> {
@@ -258,11 +279,14 @@ export class Session {
     if (version !== undefined && this.player !== undefined) await this.replay(this.player, version.plan, version.at)
   }
 
+  /** Replaces the run with that of another plan, and shows the moment `at`. */
   private async replay(player: Player, plan: SwitchedPlan, at: number): Promise<void> {
     await player.replay(plan, at)
-    if (player !== this.player) return
 
-    if (!this.isLoading) this.keep?.(this.work)
+    // The student may have navigated away meanwhile. If another page is still loading, the current entry of the
+    // browser's history already belongs to that page, and must not get these moves.
+    if (player !== this.player) return
+    if (!this.isLoading) this.saveWork?.(this.work)
 
     // The replay has made a new record, so find the opened message and the selected member in it.
     const { members, messages } = player.record
@@ -292,14 +316,17 @@ export class Session {
     const { player } = this
     if (player === undefined) return undefined
 
+    // A lesson's unchanged run needs only a short link, with the lesson's name.
     const { lesson, variant, challenge } = this.origin
     if (lesson !== undefined && challenge === undefined && this.moves === 0)
       return scenarioLink(lesson, player.at, variant)
 
-    // The plan alone reproduces a simulated run. A run without one is shared as its whole replay file.
+    // The plan alone reproduces a simulated run, so its link omits the results. Any other run is shared as its whole
+    // replay file (its artefact).
     const { plan } = player.record
-    const run = plan === undefined ? await player.artefact() : writeArtefact({ plan, violation: undefined, trace: '' })
-    const link = await runLink(run, player.at)
+    const replayFile =
+      plan === undefined ? await player.artefact() : writeArtefact({ plan, violation: undefined, trace: '' })
+    const link = await runLink(replayFile, player.at)
     return link.length > linkMax ? undefined : link
   }
 
@@ -314,8 +341,12 @@ export class Session {
 /** Turns an error into a notice for the student. */
 export function messageOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error)
-  // Only its message identifies a failed import. The browser may not fetch that module again until a reload.
-  if (/dynamically imported module|Importing a module script/.test(text))
+
+  // A dynamic import that fails has no error class of its own, so it is recognized by the browsers' messages. The
+  // browser may not fetch that module again until a reload.
+  const isFailedImport = /dynamically imported module|Importing a module script/.test(text)
+  if (isFailedImport)
     return 'Part of the playground could not be loaded. Check that its server is reachable, and reload the page.'
+
   return error instanceof ArtefactUnreadable ? `This run cannot be opened: ${text}` : text
 }

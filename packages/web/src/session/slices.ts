@@ -1,7 +1,10 @@
+// The playground computes on the browser's main thread. To keep the page responsive, long work is cut into short
+// slices, and the browser gets to draw and handle input between them.
+
 import type { Recorded } from '../recording/recording.ts'
 
 /** The longest time for which one slice of work blocks the page, in milliseconds. */
-const sliceTime = 16
+const sliceMs = 16
 
 /** A run that is being simulated up to the time `to`. */
 export interface Seek {
@@ -12,8 +15,10 @@ export interface Seek {
 }
 
 /**
- * Simulates a run in slices, so that the page stays responsive. Stops at the target time, at the end of the run, or when
- * `isFound` returns true or `isWanted` returns false after a slice. The first slice runs synchronously.
+ * Simulates a run in slices, until it reaches the time `to` or ends. The first slice runs synchronously.
+ *
+ * The caller can stop it sooner, between two slices: `isWanted` returns false once the result is no longer needed, and
+ * `isFound` returns true once the run contains what the caller is looking for.
  */
 export async function simulateInSlices(
   { record, to }: Seek,
@@ -23,34 +28,39 @@ export async function simulateInSlices(
   const isDone = (): boolean => record.isOver || record.now >= to
 
   while (!isDone() && !isFound()) {
-    const end = performance.now() + sliceTime
-    while (!isDone() && performance.now() < end) record.advance(Math.min(to, record.now + record.typicalLatency / 4))
+    // Advance in small steps, a quarter of a message's latency each, so that no step overruns the slice by much.
+    const sliceEnd = performance.now() + sliceMs
+    while (!isDone() && performance.now() < sliceEnd)
+      record.advance(Math.min(to, record.now + record.typicalLatency / 4))
     if (isDone()) return
 
-    await nextTask()
+    await yieldToBrowser()
     if (!isWanted()) return
   }
 }
 
-/** Runs a long computation in slices. Returns undefined if the result is no longer wanted. */
+/**
+ * Runs a long computation in slices. `work` must yield often, because a slice can end only there. Returns its result,
+ * or undefined if `isWanted` returns false between two slices.
+ */
 export async function inSlices<Result>(
   work: Generator<void, Result>,
   isWanted: () => boolean,
 ): Promise<Result | undefined> {
   for (;;) {
-    const end = performance.now() + sliceTime
-    while (performance.now() < end) {
+    const sliceEnd = performance.now() + sliceMs
+    while (performance.now() < sliceEnd) {
       const { done, value } = work.next()
       if (done === true) return value
     }
 
-    await nextTask()
+    await yieldToBrowser()
     if (!isWanted()) return undefined
   }
 }
 
-/** Yields to the browser. It uses a message, because browsers throttle timers in background tabs. */
-async function nextTask(): Promise<void> {
+/** Lets the browser run. It waits for a message to itself, because a timer would be throttled in a background tab. */
+async function yieldToBrowser(): Promise<void> {
   const { port1, port2 } = new MessageChannel()
   await new Promise((resolve) => {
     port1.addEventListener('message', resolve, { once: true })

@@ -1,5 +1,9 @@
-// What the lenses of the three blockchains share: a member's visible state (its look), the labels of blocks and
-// payments, and the sentences about new blocks and switches of branch. A tip is the last block of a member's chain.
+// What the playground's three blockchains share: a member's visible state (its look), the labels of blocks and
+// payments, and the sentences about new blocks and switches of branch.
+//
+// A member's real state (`ChainNodeState`) has a `tree` of all blocks that it knows, by ID. An ID is the block's hash.
+// `applied` lists the blocks of its current chain, from height 1 on, and the last of them is called its tip. `decided`
+// lists those that it has reported as confirmed or final.
 
 import type { ChainBlock, ChainNodeState, ExchangeMessage, Payment, TreeEntry } from 'synod/internal/chain'
 import type { NodeId } from 'synod/internal/core'
@@ -10,8 +14,9 @@ import { phrase, type Phrase } from '../../recording/phrase.ts'
 export type ShownPayment = Pick<Payment, 'from' | 'to' | 'amount' | 'sequence'>
 
 export interface ShownBlock {
-  /** The result of `keyOf`, as is `parent`. */
+  /** Identifies the block: the end of its ID. */
   readonly key: string
+  /** The key of the previous block. */
   readonly parent: string
   readonly height: number
   readonly producer: NodeId
@@ -26,8 +31,8 @@ export interface ChainLook extends Look {
   /** The newest blocks of its chain, oldest first. */
   readonly blocks: readonly ShownBlock[]
   /**
-   * The same blocks in full. The recording compares looks as JSON, which skips functions. So a function saves it from
-   * comparing these large values, which never change.
+   * The same blocks with all their contents. This is a function to save time: the page compares successive looks as
+   * JSON, which skips functions. The blocks are large and never change, so they need no comparison.
    */
   readonly entries: () => readonly TreeEntry<ChainBlock>[]
   /** Looks up an older block, unless the member has deleted it. */
@@ -44,10 +49,12 @@ export interface ChainLook extends Look {
   readonly withheld?: number
 }
 
+/** A look holds at most this many blocks of the member's chain. */
 const blocksMax = 16
+/** It holds at most this many blocks of other branches. */
 const rivalsMax = 4
 
-/** `firm` is the protocol's word for a decided block. */
+/** The labels for the picture. `firm` is the protocol's word for a decided block, such as `confirmed`. */
 export function chainTable(firm: string): Table {
   return { title: 'Height', columns: undefined, firm, open: `not ${firm} yet`, note: 'hash or slot' }
 }
@@ -67,6 +74,7 @@ export function lookAtChain<Block extends ChainBlock>(
     role: 'follows',
     words,
     number: `height ${applied.length}`,
+    // These two describe a row of log entries, which the picture of a blockchain does not have.
     cells: [],
     firstCell: 0,
     height: applied.length,
@@ -77,9 +85,7 @@ export function lookAtChain<Block extends ChainBlock>(
   }
 }
 
-/**
- * The recent blocks that a member knows, but that are not in its chain. `open` lists those after the last final one.
- */
+/** The newest blocks of other branches. `open` lists the IDs of all known blocks after the last final one. */
 export function rivalsOf<Block extends ChainBlock>(
   { applied, tree }: ChainNodeState<Block, unknown>,
   open: readonly string[],
@@ -103,6 +109,7 @@ function shownBlock({ block, height }: TreeEntry<ChainBlock>): ShownBlock {
   }
 }
 
+/** A block of a protocol with time slots is known by its slot, and a mined block by its hash. */
 function detailOf(block: ChainBlock): string {
   return 'slot' in block ? `slot ${String(block.slot)}` : `hash ${nameOf(block.id)}`
 }
@@ -118,7 +125,7 @@ export function keyOf(id: string): string {
   return id.slice(-10)
 }
 
-/** The first digits of a hash, which show the leading zero of a proof of work. */
+/** The first digits of a hash, for the student to read. They show the leading zero of a proof of work. */
 export function nameOf(id: string): string {
   return id.slice(0, 4)
 }
@@ -150,14 +157,17 @@ export function meaningOfExchange(message: ExchangeMessage<ChainBlock>): Meaning
   }
 }
 
-/** The blocks that the member has removed from its chain since the earlier look. */
+/** The blocks that the member has removed from its chain since the earlier look, oldest first. */
 export function lostBlocks(now: ChainLook, before: ChainLook): readonly ShownBlock[] {
-  // Walk back along both chains until they meet.
   const lost: ShownBlock[] = []
-  let kept = now.entries().at(-1)
+
+  // Walk back along the old chain, and keep a second cursor on the current chain, at no greater height. The chains are
+  // identical from the block at which the cursors meet. Every old block after that one is lost.
+  let current = now.entries().at(-1)
   for (let old = before.entries().at(-1); old !== undefined; old = parentOf(old, before)) {
-    while (kept !== undefined && kept.height > old.height) kept = parentOf(kept, now)
-    if (kept?.block.id === old.block.id) break
+    while (current !== undefined && current.height > old.height) current = parentOf(current, now)
+    if (current?.block.id === old.block.id) break
+
     lost.push(shownBlock(old))
   }
 
@@ -168,32 +178,43 @@ function parentOf({ block: { parent } }: TreeEntry<ChainBlock>, look: ChainLook)
   return look.entries().find(({ block }) => block.id === parent) ?? look.find(parent)
 }
 
-/** Reports that a member has switched to another branch, if it has. */
+/**
+ * Reports that a member has switched to another branch, and has `lost` blocks that way. Returns no event if it has lost
+ * none. `branch` describes the new branch, as in "a chain with more work".
+ */
 export function switched(id: NodeId, lost: readonly ShownBlock[], branch: string, why: Phrase): readonly Event[] {
   if (lost.length === 0) return []
 
-  const count = lost.length === 1 ? `block ${lost[0]?.height}` : `blocks ${lost[0]?.height} to ${lost.at(-1)?.height}`
+  const heightsText =
+    lost.length === 1 ? `block ${lost[0]?.height}` : `blocks ${lost[0]?.height} to ${lost.at(-1)?.height}`
   const payments = lost.flatMap((block) => block.payments.map((payment) => `“${paymentText(payment)}”`)).join(', ')
   const including = payments === '' ? '' : `, including ${payments}`
-  const text = phrase`${[id]} switches to ${branch} and discards ${count}${including}`
+  const text = phrase`${[id]} switches to ${branch} and discards ${heightsText}${including}`
   return [{ phrase: text, why, tone: 'broken', isKeyEvent: true }]
 }
 
-/** If the member has just produced its tip, describes it: `block 3: a pays b 10`. Otherwise undefined. */
+/**
+ * If the member has just produced its tip, describes that block: `block 3: a pays b 10`. Otherwise undefined. Each
+ * block is described only once in a run, because `past.isNew` remembers the names that it is given.
+ */
 export function newTip(id: NodeId, { blocks }: ChainLook, before: ChainLook, past: Past): string | undefined {
   const tip = blocks.at(-1)
-  if (tip?.producer !== id || before.rivals?.some(({ key }) => key === tip.key) === true) return undefined
-  if (!past.isNew(`produced ${tip.key}`)) return undefined
+  if (tip?.producer !== id) return undefined
+
+  // The member may only have switched to a branch that ends in an older block of its own.
+  const wasOnOtherBranch = before.rivals?.some(({ key }) => key === tip.key) === true
+  if (wasOnOtherBranch || !past.isNew(`produced ${tip.key}`)) return undefined
 
   const payments = tip.payments.length === 0 ? '' : `: ${tip.payments.map(paymentText).join(', ')}`
   return `block ${tip.height}${payments}`
 }
 
+/** Labels a client's payment, which has the form that `writePayment` returns. */
 export function describePayment(operation: unknown): string {
   return `pay ${(operation as { readonly give: { readonly amount: number } }).give.amount}`
 }
 
-/** The operation for the student's `count`th write: a payment of 10 coins. */
+/** The operation for the student's `count`th write: a payment of 10 coins. The number `to` selects the recipient. */
 export function writePayment(count: number): unknown {
   return { give: { to: count, amount: 10 } }
 }

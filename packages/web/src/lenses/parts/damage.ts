@@ -3,9 +3,14 @@ import type { Cell, Damage, Look, Seen } from '../../recording/lens.ts'
 import { phrase } from '../../recording/phrase.ts'
 import { isMembershipText } from './store-text.ts'
 
-// When a student switches a rule off, the run continues after the violated invariant. These functions find the concrete
-// harm (the damage), such as a lost write, and describe it. Each receives `seen`: all visible states that the honest
-// members have had, oldest first. In a state, `cells` holds the end of the log, and a firm cell is committed.
+// When a student switches a protocol rule off, an invariant fails, and the run continues. These functions find the
+// concrete harm that follows (the damage), such as a lost write, and describe it.
+//
+// Each receives `seen`: all visible states (looks) that the honest members have had, oldest first. A look's `cells` are
+// the last entries of the member's log, and `firstCell` is the number of entries before them. A cell has the entry's
+// `text`, its term (`note`), and whether it is committed (`isFirm`).
+//
+// The functions run again and again as the run grows. The page shows only the first damage with a given `name`.
 
 /** Two members have decided different values. `decided` returns an empty string until a member has decided. */
 export function splitDecision<Shown extends Look>(
@@ -27,8 +32,9 @@ export function splitDecision<Shown extends Look>(
 
 /** A log entry as one member had it. */
 interface Entry extends Cell {
+  /** The member. */
   readonly id: NodeId
-  /** From 1. `id` is the member. */
+  /** The log index, from 1. */
   readonly index: number
 }
 
@@ -63,15 +69,16 @@ export function raftDamage(seen: readonly Seen<TermLook>[]): readonly Damage[] {
   return [...doubleVotes(seen), ...rivalLeaders(seen), ...lostEntries(seen)]
 }
 
+/** A member has voted for two candidates in one term. */
 function doubleVotes(seen: readonly Seen<TermLook>[]): readonly Damage[] {
-  const votes = new Map<string, NodeId>()
+  const firstVotes = new Map<string, NodeId>()
   return seen.flatMap(({ id, look: { term, fields } }) => {
     const vote = String(fields?.['votedFor'] ?? '')
     if (vote === '') return []
 
     const name = `vote ${id} ${term}`
-    const first = votes.get(name) ?? vote
-    votes.set(name, first)
+    const first = firstVotes.get(name) ?? vote
+    firstVotes.set(name, first)
     if (first === vote) return []
 
     return {
@@ -82,13 +89,14 @@ function doubleVotes(seen: readonly Seen<TermLook>[]): readonly Damage[] {
   })
 }
 
+/** Two members have led the same term. */
 function rivalLeaders(seen: readonly Seen<TermLook>[]): readonly Damage[] {
-  const leaders = new Map<number, NodeId>()
+  const firstLeaders = new Map<number, NodeId>()
   return seen.flatMap(({ id, look: { term, role } }) => {
     if (role !== 'leads') return []
 
-    const first = leaders.get(term) ?? id
-    leaders.set(term, first)
+    const first = firstLeaders.get(term) ?? id
+    firstLeaders.set(term, first)
     if (first === id) return []
 
     return {
@@ -104,62 +112,85 @@ function isWrite({ text }: Cell): boolean {
   return text !== 'no-op' && !isMembershipText(text)
 }
 
-/**
- * Whether a member's log lacks an entry, by its text and its term (`note`). An entry before the first cell, which a
- * snapshot may have replaced, counts as present.
- */
+/** Whether a member's log lacks an entry. An entry before the first cell cannot be checked, and counts as present. */
 function lacks({ cells, firstCell }: Look, { index, text, note }: Entry): boolean {
+  if (index <= firstCell) return false
+
   const cell = cells[index - 1 - firstCell]
-  return index > firstCell && (cell?.text !== text || cell.note !== note)
+  return cell?.text !== text || cell.note !== note
+}
+
+/** An entry as the first member that committed it had it. */
+interface CommittedEntry extends Entry {
+  /** That member's term at the time. */
+  readonly commitTerm: number
+}
+
+/** Goes through the run, and reports each state in which a member lacks an entry that was committed. */
+function lostEntries(seen: readonly Seen<TermLook>[]): readonly Damage[] {
+  const committedByIndex = new Map<number, CommittedEntry>()
+  const previousLooks = new Map<NodeId, Look>()
+  const found: Damage[] = []
+
+  for (const member of seen) {
+    const { id, look } = member
+    const previousLook = previousLooks.get(id)
+    previousLooks.set(id, look)
+
+    for (const entry of entriesOf(member))
+      if (entry.isFirm && !committedByIndex.has(entry.index))
+        committedByIndex.set(entry.index, { ...entry, commitTerm: look.term })
+
+    // A member that is still in an earlier term cannot be expected to have the entry.
+    const missing = [...committedByIndex.values()].filter(
+      (entry) => entry.commitTerm <= look.term && lacks(look, entry),
+    )
+    found.push(...describeLoss(member, previousLook, missing))
+  }
+
+  return found
 }
 
 /**
- * Finds three stages in the loss of a committed entry: a later leader lacks it, a member erases it from its log, and a
- * member commits another entry at its index.
+ * Describes what it means that a member lacks committed entries. A follower may only be behind, which is harmless. The
+ * three cases below are the stages of a real loss.
  */
-function lostEntries(seen: readonly Seen<TermLook>[]): readonly Damage[] {
-  const committed = new Map<number, Entry & { readonly term: number }>()
-  const previous = new Map<NodeId, Look>()
+function describeLoss(member: Seen<TermLook>, previousLook: Look | undefined, missing: CommittedEntry[]): Damage[] {
+  // One entry serves as the example, and a client's write makes the best one.
+  const example = missing.find(isWrite) ?? missing[0]
+  if (example === undefined) return []
+
+  const { id, look } = member
+  const { index } = example
+  const entryName = isWrite(example) ? `write ${example.text}` : `entry “${example.text}”`
   const found: Damage[] = []
-  for (const { id, look } of seen) {
-    const before = previous.get(id)
-    previous.set(id, look)
 
-    for (const entry of entriesOf({ id, look }))
-      if (entry.isFirm && !committed.has(entry.index)) committed.set(entry.index, { ...entry, term: look.term })
+  // Stage 1: a leader lacks the entry.
+  if (look.role === 'leads')
+    found.push({
+      name: `missing ${index}`,
+      phrase: phrase`${[id]} leads term ${look.term} without the committed ${entryName}`,
+      why: phrase`${[example.id]} committed it at index ${index}. Followers copy the leader’s log, so this leader will never restore it.`,
+    })
 
-    // A member in an earlier term cannot be expected to have the entry. A lost write is reported before other entries.
-    const missing = [...committed.values()].filter((entry) => entry.term <= look.term && lacks(look, entry))
-    const entry = missing.find(isWrite) ?? missing[0]
-    if (entry === undefined) continue
+  // Stage 2: a member that had the entry erases it in a later term.
+  const hadEntry = previousLook !== undefined && !lacks(previousLook, example)
+  if (hadEntry && look.term > example.commitTerm)
+    found.push({
+      name: `erased ${index}`,
+      phrase: phrase`The committed ${entryName} is erased from ${[id]}’s log`,
+      why: phrase`The new leader’s entries replace it, although a committed entry must stay forever.`,
+    })
 
-    const { index } = entry
-    const entryName = isWrite(entry) ? `write ${entry.text}` : `entry “${entry.text}”`
+  // Stage 3: the member has committed another entry at the index of a missing one.
+  const missingAt = (logIndex: number): CommittedEntry | undefined => missing.find((entry) => entry.index === logIndex)
+  const replacement = entriesOf(member).find((entry) => entry.isFirm && missingAt(entry.index) !== undefined)
+  if (replacement !== undefined)
+    found.push({
+      name: `lost ${index}`,
+      phrase: phrase`The committed ${entryName} is lost`,
+      why: phrase`${[id]} has committed a log without it. Index ${replacement.index} was committed twice: first as “${missingAt(replacement.index)?.text ?? ''}”, and now as “${replacement.text}”.`,
+    })
 
-    if (look.role === 'leads')
-      found.push({
-        name: `missing ${index}`,
-        phrase: phrase`${[id]} leads term ${look.term} without the committed ${entryName}`,
-        why: phrase`${[entry.id]} committed it at index ${index}. Followers copy the leader’s log, so this leader will never restore it.`,
-      })
-
-    const isErased = before !== undefined && !lacks(before, entry) && look.term > entry.term
-    if (isErased)
-      found.push({
-        name: `erased ${index}`,
-        phrase: phrase`The committed ${entryName} is erased from ${[id]}’s log`,
-        why: phrase`The new leader’s entries replace it, although a committed entry must stay forever.`,
-      })
-
-    const rival = entriesOf({ id, look }).find(
-      (held) => held.isFirm && missing.some((lost) => lost.index === held.index),
-    )
-    if (rival !== undefined)
-      found.push({
-        name: `lost ${index}`,
-        phrase: phrase`The committed ${entryName} is lost`,
-        why: phrase`${[id]} has committed a log without it. Index ${rival.index} was committed twice: first as “${committed.get(rival.index)?.text ?? ''}”, and now as “${rival.text}”.`,
-      })
-  }
   return found
 }

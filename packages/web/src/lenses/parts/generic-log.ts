@@ -14,10 +14,16 @@ export interface LogEntry {
 export interface FoundLog {
   /** The name of the state's field that holds it. */
   readonly field: string
+  /** The entries by log index. */
   readonly entries: ReadonlyMap<number, LogEntry>
   /** The commit index, if the state has one. */
   readonly committed: number | undefined
 }
+
+/** The usual names for the field that holds an entry's term. */
+const termNames = /^(term|ballot|view|epoch)$/
+/** The usual names for the field that holds the commit index, such as `commitIndex` or `committed`. */
+const commitIndexNames = /^commit(ted)?(Index|Length)?$/
 
 /**
  * Finds a field called `log` or `entries`, which is either an array or an object whose keys are indexes. Undefined if
@@ -25,26 +31,35 @@ export interface FoundLog {
  */
 export function logIn(state: unknown): FoundLog | undefined {
   const [field, log] = fieldsOf(state).find(([name]) => name === 'log' || name === 'entries') ?? []
+  if (field === undefined || typeof log !== 'object') return undefined
+
   const items = fieldsOf(log)
-  if (field === undefined || typeof log !== 'object' || items.some(([key]) => !/^\d+$/.test(key))) return undefined
+  const hasOnlyIndexKeys = items.every(([key]) => /^\d+$/.test(key))
+  if (!hasOnlyIndexKeys) return undefined
 
-  // Indexes start at 1, so an array's positions are shifted, unless it begins with a placeholder of term 0.
-  const indexOffset = Array.isArray(log) && numberIn(log[0], termNames) !== 0 ? 1 : 0
-  const entries = items.flatMap(([key, item]) =>
-    item === null ? [] : [[Number(key) + indexOffset, entryOf(item)] as const],
-  )
-  return { field, entries: new Map(entries), committed: numberIn(state, /^commit(ted)?(Index|Length)?$/) }
+  // Log indexes start at 1, and an array's positions at 0. Some protocols align the two by keeping a placeholder of
+  // term 0 at position 0. In any other array, an entry's index is its position plus one.
+  const needsShift = Array.isArray(log) && numberIn(log[0], termNames) !== 0
+  const indexOffset = needsShift ? 1 : 0
+
+  const entries = new Map<number, LogEntry>()
+  for (const [key, item] of items) if (item !== null) entries.set(Number(key) + indexOffset, entryOf(item))
+
+  return { field, entries, committed: numberIn(state, commitIndexNames) }
 }
 
-const termNames = /^(term|ballot|view|epoch)$/
-
+/** Everything in an entry except for its term counts as its command. */
 function entryOf(item: unknown): LogEntry {
-  const command =
-    typeof item === 'object' ? Object.fromEntries(fieldsOf(item).filter(([name]) => !termNames.test(name))) : item
-  return { term: numberIn(item, termNames), text: wordsOf(command).join(' ') || 'no-op', detail: JSON.stringify(item) }
+  const otherFields = fieldsOf(item).filter(([name]) => !termNames.test(name))
+  const command = typeof item === 'object' ? Object.fromEntries(otherFields) : item
+  const text = wordsOf(command).join(' ') || 'no-op'
+  return { term: numberIn(item, termNames), text, detail: JSON.stringify(item) }
 }
 
-/** Lists the values without their names, `type` first. A client's request is shown by its operation. */
+/**
+ * Lists the values in an object without their names, and `type` first: `{ key: 'x', type: 'get' }` gives `get` and `x`.
+ * An object with an `operation` is a client's request, of which only that operation is listed.
+ */
 export function wordsOf(value: unknown): string[] {
   if (value === null || value === undefined) return []
   if (typeof value !== 'object') return [typeof value === 'string' ? value : JSON.stringify(value)]
@@ -54,7 +69,7 @@ export function wordsOf(value: unknown): string[] {
   return [type, ...Object.values(others)].flatMap(wordsOf)
 }
 
-/** Returns the first number among the fields with such a name. */
+/** The first number among the fields whose names match. */
 export function numberIn(value: unknown, names: RegExp): number | undefined {
   return fieldsOf(value).flatMap(([name, field]) => (names.test(name) && typeof field === 'number' ? field : []))[0]
 }
@@ -64,26 +79,30 @@ export function fieldsOf(value: unknown): [name: string, value: unknown][] {
 }
 
 /**
- * Chooses the `count` indexes that are closest to the first conflict between the logs, or to the end of a log. Among
- * equally close ones, the later wins. If the logs are short, the result continues past their ends.
+ * Chooses the `count` log indexes that the picture has space for, in ascending order. It prefers the places that matter
+ * most: the first conflict between the logs, and the end of each log.
  */
 export function shownIndexes(logs: readonly FoundLog[], count: number): readonly number[] {
   const indexes = [...new Set(logs.flatMap(({ entries }) => [...entries.keys()]))].toSorted((a, b) => a - b)
-  const last = indexes.at(-1) ?? 0
+  const lastIndex = indexes.at(-1) ?? 0
+
+  // If everything fits, fill the remaining columns with the indexes that come next.
   if (indexes.length <= count) {
-    const padding = Array.from({ length: count - indexes.length }, (_, i) => last + i + 1)
+    const padding = Array.from({ length: count - indexes.length }, (_, i) => lastIndex + i + 1)
     return [...indexes, ...padding]
   }
 
-  const versionsAt = (index: number): Set<string> =>
+  const distinctEntriesAt = (index: number): Set<string> =>
     new Set(logs.flatMap(({ entries }) => entries.get(index)?.detail ?? []))
-  const conflict = indexes.find((index) => versionsAt(index).size > 1)
-  const anchors = [conflict ?? last, ...logs.map(({ entries }) => [...entries.keys()].at(-1) ?? last)]
-  const distance = (index: number): number =>
-    index === conflict ? -1 : Math.min(...anchors.map((anchor) => Math.abs(anchor - index)))
+  const firstConflict = indexes.find((index) => distinctEntriesAt(index).size > 1)
+  const logEnds = logs.map(({ entries }) => [...entries.keys()].at(-1) ?? lastIndex)
+  const importantIndexes = [firstConflict ?? lastIndex, ...logEnds]
 
-  return indexes
-    .toSorted((a, b) => distance(a) - distance(b) || b - a)
-    .slice(0, count)
-    .toSorted((a, b) => a - b)
+  // Rank the indexes by their distance from an important one. The conflict itself comes before all others, and of two
+  // indexes with the same rank, the later one comes first.
+  const rank = (index: number): number =>
+    index === firstConflict ? -1 : Math.min(...importantIndexes.map((important) => Math.abs(important - index)))
+  const bestFirst = indexes.toSorted((a, b) => rank(a) - rank(b) || b - a)
+
+  return bestFirst.slice(0, count).toSorted((a, b) => a - b)
 }

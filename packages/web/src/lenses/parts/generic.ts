@@ -1,5 +1,7 @@
-// Fallback lenses (recording/lens.ts) for protocols and models that the playground has no description of, such as a
-// user's own. They know nothing about a state or a message, and show it field by field.
+// A lens translates a protocol for the playground: `look` turns a member's state into what the picture draws, `read`
+// labels an encoded message, `narrate` describes the change from one look to the next, and `describe` labels a client's
+// operation. This file has the fallbacks for protocols without a lens, such as a user's own. They know nothing about a
+// state or a message, and show it field by field.
 
 import type { SceneNode } from 'synod/internal/explorer'
 import type { ParticipantNode } from 'synod/internal/simulator'
@@ -9,9 +11,10 @@ import type { Fields, Meaning } from '../../recording/message.ts'
 import { phrase } from '../../recording/phrase.ts'
 import { fieldsOf, logIn, numberIn, wordsOf, type FoundLog } from './generic-log.ts'
 
+/** Every lens has labels for a table of log entries. These lenses draw no such table, so most of them are empty. */
 const table = { title: 'State', columns: undefined, firm: '', open: '', note: '' }
 
-/** Shows the runs of a protocol that has no lens: each member's state field by field, and messages without text. */
+/** Shows a simulated run. Its messages cannot be decoded without the protocol's codec, so they get no text. */
 export function genericRunLens(title: string, describe: (operation: unknown) => string = textOf): Lens<unknown> {
   return {
     title,
@@ -23,16 +26,17 @@ export function genericRunLens(title: string, describe: (operation: unknown) => 
       return stateLook(state, decided.length > 0 ? 'has decided' : '')
     },
     read: () => ({ kind: 'gives', text: '' }),
-    narrate: (id, now, before) =>
-      now.words === (before?.words ?? '')
-        ? []
-        : [{ phrase: phrase`${[id]} ${now.words}`, tone: 'leads', isKeyEvent: true }],
+    // The only news is a change of the status text (`words`), such as "has decided".
+    narrate: (id, now, before) => {
+      if (now.words === (before?.words ?? '')) return []
+      return [{ phrase: phrase`${[id]} ${now.words}`, tone: 'leads', isKeyEvent: true }]
+    },
     describe,
     write: undefined,
   }
 }
 
-/** Shows a model that has no lens: each member's state, field by field. */
+/** Shows a path that the model checker has found. */
 export function genericModelLens(title: string): ExploredLens {
   return {
     lens: {
@@ -46,16 +50,20 @@ export function genericModelLens(title: string): ExploredLens {
       },
       // A model keeps no state for a Byzantine member.
       look: ({ state }: SceneNode): Look => stateLook(state, state === null ? 'lies' : ''),
+      // A model has no encoded messages and no clients, and each of its steps comes with a description.
       read: () => ({ kind: 'other', text: '' }),
       narrate: () => [],
       describe: () => '',
       write: undefined,
     },
+    // The lens writes no sentences, so the page makes a headline of every step.
     isPlain: true,
+    // A model's messages are plain values, which this function labels.
     say: genericMeaning,
   }
 }
 
+/** Labels a message that is a plain value. `gives` is the style for messages that carry data. */
 export function genericMeaning(message: unknown): Meaning {
   return {
     kind: 'gives',
@@ -78,18 +86,22 @@ function stateLook(state: unknown, words: string): StateLook {
   const log = logIn(state)
   if (log === undefined) return look
 
-  const role = String(fields['role'] ?? '').toLowerCase()
+  const roleName = String(fields['role'] ?? '').toLowerCase()
   const term = numberIn(state, /^(currentTerm|term)$/)
   const entries = [...log.entries].map(([index, { text }]) => `${index}: ${text}`)
-  const activeRole = role === 'candidate' ? 'asks' : 'follows'
   return {
     ...look,
-    role: role === 'leader' ? 'leads' : activeRole,
-    words: role,
+    role: styleOfRole(roleName),
+    words: roleName,
     number: term === undefined ? '' : `term ${term}`,
     fields: { ...fields, [log.field]: entries.join(', ') },
     log,
   }
+}
+
+function styleOfRole(roleName: string): Look['role'] {
+  if (roleName === 'leader') return 'leads'
+  return roleName === 'candidate' ? 'asks' : 'follows'
 }
 
 /** Each field as text. `false` is kept, because `textOf` would leave it blank. */
@@ -97,23 +109,32 @@ function fieldTexts(value: unknown): Fields {
   return Object.fromEntries(fieldsOf(value).map(([name, field]) => [name, field === false ? field : textOf(field)]))
 }
 
-/** Formats `{ type: 'put', request: 1, value: 'A' }` as `put A (request 1)`. */
+/** Labels a message that is an object. */
 function messageText(message: unknown): string {
   const fields = fieldsOf(message)
   const { type, term, entries } = Object.fromEntries(fields)
 
-  // A log's messages have too many numbers to list without their names. The inspector shows them all.
-  if (typeof type === 'string' && (typeof term === 'number' || Array.isArray(entries))) {
-    const count = Array.isArray(entries) ? entries.length : 0
-    const parts = [type]
-    if (typeof term === 'number') parts.push(`term ${term}`)
-    if (count > 0) parts.push(count === 1 ? '1 entry' : `${count} entries`)
-    for (const [name, value] of fields) if (value === false) parts.push(`${name}: no`)
-    return parts.join(', ')
-  }
+  const isAboutLog = typeof type === 'string' && (typeof term === 'number' || Array.isArray(entries))
+  if (!isAboutLog) return valuesText(fields)
 
-  const isRequestNumber = ([name, value]: (typeof fields)[number]): boolean =>
-    name === 'request' && typeof value === 'number'
+  // The messages of a replicated log have too many numbers to list without their names. So the label has only the
+  // essentials, as in `append, term 2, 3 entries` or `vote, term 2, granted: no`.
+  const entryCount = Array.isArray(entries) ? entries.length : 0
+  const parts = [type]
+  if (typeof term === 'number') parts.push(`term ${term}`)
+  if (entryCount > 0) parts.push(entryCount === 1 ? '1 entry' : `${entryCount} entries`)
+  for (const [name, value] of fields) if (value === false) parts.push(`${name}: no`)
+  return parts.join(', ')
+}
+
+type Field = readonly [name: string, value: unknown]
+
+/**
+ * Lists a message's values, with a request number last: `{ type: 'put', request: 1, value: 'A' }` is `put A (request
+ * 1)`.
+ */
+function valuesText(fields: readonly Field[]): string {
+  const isRequestNumber = ([name, value]: Field): boolean => name === 'request' && typeof value === 'number'
   const values = fields.filter((field) => !isRequestNumber(field)).map(([, value]) => textOf(value))
   const requestNumbers = fields.filter(isRequestNumber).map(([name, value]) => `(${name} ${String(value)})`)
   return [...values, ...requestNumbers].join(' ')
@@ -125,8 +146,11 @@ function textOf(value: unknown): string {
   if (Array.isArray(value)) return value.map(textOf).join(', ')
   if (typeof value === 'string') return value
   if (typeof value !== 'object') return JSON.stringify(value) ?? ''
-  if ('id' in value && 'operation' in value) return `${wordsOf(value).join(' ')} (request ${textOf(value.id)})`
 
+  const isClientRequest = 'id' in value && 'operation' in value
+  if (isClientRequest) return `${wordsOf(value).join(' ')} (request ${textOf(value.id)})`
+
+  // Any other object becomes `name: value, name: value`, without its blank fields.
   return fieldsOf(value)
     .map(([name, field]) => [name, textOf(field)])
     .filter(([, text]) => text !== '')

@@ -1,4 +1,5 @@
-// Labels for the values of the protocols that decide one value. In the simulator, their commands hold JSON.
+// Labels for the values of the protocols that decide one value, such as Paxos. Such a value is a command. In the
+// simulator its bytes hold JSON, and in the model checker it has no content.
 
 import type { Command } from 'synod/internal/core'
 import { jsonOf, type Json } from 'synod/internal/simulator'
@@ -11,14 +12,14 @@ export function valueText(command: Command | undefined): string {
 }
 
 /**
- * Labels a command without content, as `value 2` or `a’s`. The model checker's commands are empty, and differ only in
- * their origin or sequence number.
+ * Labels a command that has no content. Such commands differ only in their origin, which is the member that proposed
+ * them, or in their sequence number. So the label is `a’s`, or `value 2` if there is no origin.
  */
 export function unnamed({ origin, sequence }: Command): string {
   return origin === '' ? `value ${sequence}` : `${origin}’s`
 }
 
-/** The argument of an input, as in `{ "propose": 7 }`. */
+/** Labels a client's operation by its arguments: `{ "propose": 7 }` becomes `7`. */
 export function inputText(operation: unknown): string {
   return Object.values(operation as Readonly<Record<string, Json>>)
     .map(jsonText)

@@ -1,5 +1,7 @@
-// The lens (recording/lens.ts) that the Byzantine generals and Dolev-Strong share. Both run in synchronous rounds, in
-// which members relay the sender's value. The picture `rounds` draws the result.
+// Shows the Byzantine generals and Dolev-Strong in the playground. Both run in synchronous rounds, in which the members
+// relay one sender's value, so they share a lens. A lens translates a protocol for the page: `look` turns a member's
+// state into what the picture draws, `read` labels a message, and `narrate` describes the change from one look to the
+// next. In a `phrase` template, an array such as `${[id]}` is shown as highlighted member names.
 
 import { crc32, openFrame, type Codec, type NodeId } from 'synod/internal/core'
 import type { Joined, LockStepMessage, LockStepState, SignedValue } from 'synod/internal/protocols/lock-step'
@@ -12,7 +14,9 @@ import { recorder, type Record } from '../../recording/recorder.ts'
 import { splitDecision } from './damage.ts'
 import { inputText } from './json-text.ts'
 
+/** A member's visible state. */
 export interface LockStepLook extends Look {
+  /** 0 until the first round begins. */
   readonly round: number
   /** The values that the member has accepted. */
   readonly knows: readonly string[]
@@ -27,40 +31,52 @@ export interface Relayed {
   readonly isSigned: boolean
 }
 
+/** A message's label and style. */
 export interface LockStepMeaning extends Meaning {
   /** What the message claims, and in which round. */
   readonly said?: Relayed & { readonly round: number }
 }
 
-/** What differs between the algorithms that run in rounds of equal length. */
+/** What an algorithm must supply to be shown by the shared lens. */
 export interface RoundsLens<State, Message> {
   readonly title: string
   readonly codec: Codec<LockStepMessage<Message>, Joined>
   /** The values that the student's writes propose, in turn. */
   readonly values: readonly string[]
-  /** The values that a node has accepted. */
+  /** Lists the values that a member has accepted. */
   readonly heard: (state: State) => readonly string[]
+  /** Reads the value in a message, and its chain. */
   readonly relayed: (message: Message) => Relayed
-  /** Why a node decides as it does. */
+  /** Tells the student why a member decides as it does. */
   readonly rule: string
 }
 
+/** Implements `relayed` for the algorithms with signatures. */
 export function signedChain({ value, signatures }: SignedValue): Relayed {
   return { value, chain: signatures.map(({ signer }) => signer), isSigned: true }
 }
 
+/** For the chain a, b, c: `attack, signed a b c` if it is signed, and otherwise `b said that a said: attack`. */
 function relayedText({ value, chain, isSigned }: Relayed): string {
   if (isSigned) return `${value}, signed ${chain.join(' ')}`
-  return chain.length === 1 ? value : `${chain.slice(0, -1).toReversed().join(' said that ')} said: ${value}`
+  if (chain.length === 1) return value
+
+  // The last member of the chain is the one that speaks, so it is not quoted.
+  const quoted = chain.slice(0, -1).toReversed()
+  return `${quoted.join(' said that ')} said: ${value}`
 }
 
+/** Labels a message. The sender's own messages in round 1 get another style (`kind`) than the relayed ones. */
 export function meaningOf(said: NonNullable<LockStepMeaning['said']>): LockStepMeaning {
   const { round, value, chain, isSigned } = said
   const fields = { round, value, [isSigned ? 'signatures' : 'path']: chain.join(', ') }
   return { kind: round === 1 ? 'gives' : 'asks', text: relayedText(said), fields, said }
 }
 
-/** The lens is made for each plan, because a node's state does not include the number of rounds. */
+/**
+ * Returns the function that simulates and records a run. `subject` tells the simulator how to run the algorithm. Each
+ * run gets its own lens, because the number of rounds is only in the run's settings, and not in a member's state.
+ */
 export function lockStepRecorder<Simulated extends SimulatedNode, State, Message>(
   subject: Subject<Simulated, ParticipantNode<LockStepState<State, Message>>>,
   algorithm: RoundsLens<State, Message>,
@@ -85,26 +101,22 @@ function lockStepLens<State, Message>(
       why: phrase`All messages arrive within a known time, so a missing message proves a fault. Write to the sender to begin.`,
       tone: 'calm',
     },
-    look: ({ state: { round, place, decision }, decided }) => {
-      // `place` is the state of the algorithm itself, inside that of the round counter.
-      const knows = place === undefined ? [] : algorithm.heard(place)
-      const isDone = decided.length > 0
-      // A traitor finishes without reporting a decision.
-      const isListening = !isDone && round > 0 && round <= rounds
-      const activity = isListening ? 'listens' : 'finished'
-      const undecided = round === 0 ? 'waits' : activity
-      const roundText = isListening ? `round ${round}` : ''
+    look: ({ state: { round, place: algorithmState, decision }, decided: reportedDecisions }) => {
+      const knows = algorithmState === undefined ? [] : algorithm.heard(algorithmState)
+      // A member that has decided has no `decision` if it has fallen back to the default value.
+      const hasDecided = reportedDecisions.length > 0
+      const status: Status = hasDecided
+        ? { role: 'follows', words: 'decided', number: decision ?? 'default' }
+        : undecidedStatus(round, rounds)
 
       return {
-        role: isListening ? 'asks' : 'follows',
-        words: isDone ? 'decided' : undecided,
-        number: isDone ? (decision ?? 'default') : roundText,
+        ...status,
         cells: knows.map((text) => ({ text, note: '', isFirm: true })),
         firstCell: 0,
         fields: { 'values accepted': knows.join(', ') || 'none' },
         round,
         knows,
-        decision: isDone ? (decision ?? 'the default') : undefined,
+        decision: hasDecided ? (decision ?? 'the default') : undefined,
       }
     },
     read: (frame): LockStepMeaning => {
@@ -114,14 +126,27 @@ function lockStepLens<State, Message>(
     },
     narrate: (id, now, before, past) => {
       if (now.round === 0 || before === undefined) return []
-      const first: readonly Event[] = past.isNew('begin') ? [firstRoundEvent(id)] : []
-      return [...first, ...memberEvents(id, now, before, algorithm.rule)]
+
+      // `past.isNew` returns true only once in a run for each name, so only the first member to begin is reported.
+      const opening: readonly Event[] = past.isNew('begin') ? [firstRoundEvent(id)] : []
+      return [...opening, ...memberEvents(id, now, before, algorithm.rule)]
     },
     damage: (seen) => splitDecision(seen, ({ decision = '' }) => decision),
     describe: inputText,
     write: (count) => ({ propose: algorithm.values[(count - 1) % algorithm.values.length] }),
     liars: ({ settings }) => (settings as Partial<LockStepSettings>).liars ?? [],
   }
+}
+
+/** A member's style, its status text, and the short text beside that. */
+type Status = Pick<Look, 'role' | 'words' | 'number'>
+
+function undecidedStatus(round: number, lastRound: number): Status {
+  if (round === 0) return { role: 'follows', words: 'waits', number: '' }
+  if (round <= lastRound) return { role: 'asks', words: 'listens', number: `round ${round}` }
+
+  // Only a traitor finishes the rounds without reporting a decision.
+  return { role: 'follows', words: 'finished', number: '' }
 }
 
 function firstRoundEvent(id: NodeId): Event {
@@ -133,6 +158,7 @@ function firstRoundEvent(id: NodeId): Event {
   }
 }
 
+/** Reports the values that a member has newly accepted, and its decision. */
 function memberEvents(id: NodeId, now: LockStepLook, before: LockStepLook, rule: string): readonly Event[] {
   const events: Event[] = []
 

@@ -2,8 +2,9 @@ import type { NodeId } from 'synod/internal/core'
 import type { Cell, Event, Past } from '../../recording/lens.ts'
 import { phrase, type Phrase } from '../../recording/phrase.ts'
 
-// Helpers for the lenses of protocols that decide one value. The values that a student proposes are colors.
+// Helpers with which the playground shows the protocols that decide one value, such as Paxos.
 
+/** The values that the student's proposals get, in turn. */
 const colors = ['red', 'green', 'blue', 'yellow']
 
 /** The operation for the student's `count`th proposal. */
@@ -11,7 +12,7 @@ export function askColor(count: number): unknown {
   return { ask: colors[(count - 1) % colors.length] }
 }
 
-/** An entry in the table of a member's state. A firm one is drawn as final. An empty text gives no entry. */
+/** One cell in the table of the members' states, or undefined if there is no text. `isFirm` draws it as final. */
 export function cell(text: string, isFirm: boolean, note = ''): Cell | undefined {
   return text === '' ? undefined : { text, isFirm, note }
 }
@@ -22,8 +23,8 @@ interface Deciding {
 }
 
 /**
- * Reports that a member has decided, if it had not `before`. Only the first decision of a run is a key event, which is
- * marked on the timeline.
+ * Compares two successive states of a member, and returns an event if it has just decided. `why` explains the decision
+ * to the student.
  */
 export function decision(
   id: NodeId,
@@ -33,5 +34,8 @@ export function decision(
   why: Phrase,
 ): readonly Event[] {
   if (now.decided === '' || now.decided === before?.decided) return []
-  return [{ phrase: phrase`${[id]} decides ${now.decided}`, why, tone: 'leads', isKeyEvent: past.isNew('decision') }]
+
+  // Only the first decision of a run gets a headline. `past.isNew` returns true once for each name.
+  const isKeyEvent = past.isNew('decision')
+  return [{ phrase: phrase`${[id]} decides ${now.decided}`, why, tone: 'leads', isKeyEvent }]
 }

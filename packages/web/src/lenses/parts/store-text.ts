@@ -15,20 +15,29 @@ interface Content {
   readonly membership?: Membership
 }
 
-/** Names a membership entry: `config a b c`, `joint config`, `learner d`, or `info d` if only metadata has changed. */
+/**
+ * Labels a membership entry by what it changes, compared with the `previous` membership:
+ * - `joint config`: a change of the voters begins.
+ * - `config a b c`: these are the voters now. This is also the label if nothing more specific applies.
+ * - `learner d`: a learner is added.
+ * - `info d`: only the member's contact information has changed.
+ */
 function membershipText(membership: Membership, previous: Membership | undefined): string {
   const { voters, learners, contacts } = membership
   if (isJoint(membership)) return 'joint config'
 
-  const config = `config ${voters.join(' ')}`
-  if (previous === undefined) return learners.length > 0 ? `learner ${learners.join(' ')}` : config
-  if (isJoint(previous) || voters.join() !== previous.voters.join()) return config
+  // With nothing to compare with, as for an entry in a message, assume that any learners are new.
+  const votersText = `config ${voters.join(' ')}`
+  if (previous === undefined) return learners.length > 0 ? `learner ${learners.join(' ')}` : votersText
 
-  const added = learners.filter((id) => !previous.learners.includes(id))
-  if (added.length > 0) return `learner ${added.join(' ')}`
+  const changesVoters = isJoint(previous) || voters.join() !== previous.voters.join()
+  if (changesVoters) return votersText
 
-  const updated = Object.keys(contacts).filter((id) => contacts[id] !== previous.contacts[id])
-  return updated.length > 0 ? `info ${updated.join(' ')}` : config
+  const addedLearners = learners.filter((id) => !previous.learners.includes(id))
+  if (addedLearners.length > 0) return `learner ${addedLearners.join(' ')}`
+
+  const updatedMembers = Object.keys(contacts).filter((id) => contacts[id] !== previous.contacts[id])
+  return updatedMembers.length > 0 ? `info ${updatedMembers.join(' ')}` : votersText
 }
 
 /**
@@ -38,7 +47,7 @@ export function isMembershipText(text: string): boolean {
   return /^(joint config$|(learner|config|info) (?!=))/.test(text)
 }
 
-/** An entry's text for a narrow cell: `x=1`, `abc`, `joint`, `+d` or `info`. */
+/** Shortens a label for a narrow cell: `x = 1` to `x=1`, `config a b c` to `abc`, and `learner d` to `+d`. */
 export function shortText(text: string): string {
   if (!isMembershipText(text)) return text.replaceAll(' ', '')
 
@@ -47,21 +56,21 @@ export function shortText(text: string): string {
   return kind === 'config' ? ids.join('') : kind
 }
 
-/** Caches the labels. Commands never change, and logs and messages share them. */
-const texts = new WeakMap<Command, string>()
+/** Caches the labels of commands. Commands never change, and logs and messages share them. */
+const labelCache = new WeakMap<Command, string>()
 
-/** A log entry's text. `nothing` names an empty entry, and `previous` is the membership before the entry. */
-export function contentText({ command, membership }: Content, nothing: string, previous?: Membership): string {
+/** Labels a log entry. `previous` is the membership before the entry. */
+export function contentText({ command, membership }: Content, noOpText: string, previous?: Membership): string {
   if (command !== undefined) return commandText(command)
-  return membership === undefined ? nothing : membershipText(membership, previous)
+  return membership === undefined ? noOpText : membershipText(membership, previous)
 }
 
 export function commandText(command: Command): string {
-  const cached = texts.get(command)
+  const cached = labelCache.get(command)
   if (cached !== undefined) return cached
 
   const text = describeCommand(command)
-  texts.set(command, text)
+  labelCache.set(command, text)
   return text
 }
 
@@ -70,17 +79,23 @@ function describeCommand(command: Command): string {
   // Only the model checker's commands have no origin. They have no content to decode.
   if (origin === '') return unnamed(command)
 
+  // A command is a batch of encoded operations. One that cannot be decoded has no `type`, and gets no label.
   const labels: string[] = []
-  for (const operations = new Operations(bytes); !operations.done;) {
+  const operations = new Operations(bytes)
+  while (!operations.done) {
     const operation = operations.take()
     if (!('type' in operation)) continue
+
     if (operation.type === 'put') labels.push(`${decodeUtf8(operation.key)} = ${decodeUtf8(operation.value)}`)
     else labels.push(operation.type)
   }
   return labels.join(', ')
 }
 
-/** Reads a frame between members. `meaningOf` reads the messages of the engine itself. */
+/**
+ * Labels an encoded message between members. The protocol's own messages are passed to `meaningOf`. The others either
+ * forward a client's command to the leader, or are housekeeping.
+ */
 export function frameMeaning<Message, Durable>(
   frame: Uint8Array,
   codec: Codec<Message, Durable>,
@@ -91,7 +106,7 @@ export function frameMeaning<Message, Durable>(
   return wire.type === 'protocol' ? meaningOf(wire.message) : { kind: 'other', text: wire.type }
 }
 
-/** A client's operation on the store, in a plan. */
+/** Labels an operation that a simulated client sends. Unlike a command, it is not encoded. */
 export function operationText(operation: unknown): string {
   const request = operation as StoreOperation
   switch (request.type) {
@@ -110,13 +125,13 @@ export function operationText(operation: unknown): string {
 }
 
 /**
- * Tells the page's detector of stale reads which key and revision a response is about. `told` is a read's result.
- * Undefined unless the operation is a put, or a read of one key's latest value.
+ * Extracts what the page needs to detect stale reads: the key, the store's revision and, for a read, the result that
+ * the client was `told`. Undefined unless the operation is a put, or a read of one key's latest value.
  */
 export function accessOf(operation: unknown, response: string): Access | undefined {
   const request = operation as StoreOperation
-  const isLatest = request.type === 'get' && request.end === undefined && request.revision === undefined
-  if (request.type !== 'put' && !isLatest) return undefined
+  const readsLatestOfOneKey = request.type === 'get' && request.end === undefined && request.revision === undefined
+  if (request.type !== 'put' && !readsLatestOfOneKey) return undefined
 
   const result = JSON.parse(response) as StoreResult
   const { key } = request

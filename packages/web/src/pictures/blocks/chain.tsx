@@ -10,8 +10,9 @@ import { across, columnMin, down, rowMin, type Geometry } from './geometry.ts'
 import { hasConflict, heightsToShow, layOut, treeAt, type Placed, type Tree } from './tree.ts'
 import type { Picture, PictureProps } from '../picture.ts'
 
-/** On a phone, the pixels taken by the headings and the legend, and by each member's row. */
+/** On a phone, the pixels taken by the legend and the table's headings. */
 const headingsHeight = 120
+/** On a phone, the pixels taken by each member's row in the table. */
 const memberRow = 20
 /** On a phone, the pixels taken by a panel and the legend. */
 const panelHeight = 330
@@ -19,37 +20,48 @@ const panelHeight = 330
 const networkHeight = 270
 
 interface ChainProps extends PictureProps {
-  /** The panels that a lesson step can show instead of the network and the table, by `view`. */
+  /** The panels that a lesson's step can show instead of the table. The step names one in `scene.view`. */
   readonly panels: Readonly<Record<string, Picture>>
 }
 
 /**
- * The picture that the three blockchains share: the tree of all members' blocks, each member's tip (its last block),
- * and a table of what each member's chain says. A firm block is confirmed or final, and an open one is not yet.
+ * The picture that the playground's three blockchains share, at the moment `at` of a recorded run. It draws the tree of
+ * all members' blocks, with each member's name at its tip, which is the last block of its chain. Below the tree is a
+ * table of what each member's chain says. A block is "firm" once it is confirmed or final, and "open" until then.
  *
- * A lesson can highlight these parts:
- * `block-HEIGHT by-ID STATUS` (`firm`, `open`, `secret` or `discarded`; also `payment`, and `to-ID` for each
- * recipient), `tip ID`, `member ID`, `decided ID`, `tally ID of-ID`, `network`.
+ * The data comes from each member's visible state, called its look. `lookAt` returns undefined for a member that is
+ * down, and `lastLookAt` returns its last look.
+ *
+ * `part(...names)` names an element, and returns a CSS class if the current step of a lesson highlights it:
+ * - A block has the names `block-HEIGHT`, `by-ID` and its status. With payments, it also has `payment` and `to-ID`.
+ * - The other elements are `tip ID`, `member ID`, `decided ID`, `tally ID of-ID` and `network`.
  */
 export function Chain({ panels, ...props }: ChainProps): JSX.Element {
   const { record, at, width, height, scene } = props
   const Panel = scene?.view === 'network' ? Network : panels[scene?.view ?? '']
   const isWide = width >= 600
   const isTall = isWide && height >= 640
-  const space = height - (Panel ? panelHeight : headingsHeight + memberRow * record.members.length)
+  // On a phone, the tree grows downward, and gets the height that the panel or the table leaves.
+  const phoneTreeHeight = height - (Panel ? panelHeight : headingsHeight + memberRow * record.members.length)
 
-  // Only some heights fit. Each shown height is a step along the picture, and each branch has a lane across it.
+  // A long chain does not fit, so only some block heights are shown.
   const tree = treeAt(record, at)
-  const heights = heightsToShow(tree, Math.max(4, Math.floor(isWide ? width / columnMin : space / rowMin)))
-  const placed = layOut(tree, heights)
-  const lanes = Math.max(0, ...placed.map(({ lane }) => lane + 1))
-  const geometry = isWide ? across(width, heights.length, lanes, isTall) : down(width, space, heights.length, lanes)
+  const fittingCount = Math.floor(isWide ? width / columnMin : phoneTreeHeight / rowMin)
+  const blockHeights = heightsToShow(tree, Math.max(4, fittingCount))
+
+  // The blocks are placed on a grid. Each shown block height is a step along it, and each branch is a lane across it.
+  const placed = layOut(tree, blockHeights)
+  const stepCount = blockHeights.length
+  const laneCount = Math.max(0, ...placed.map(({ lane }) => lane + 1))
+  const geometry = isWide
+    ? across(width, stepCount, laneCount, isTall)
+    : down(width, phoneTreeHeight, stepCount, laneCount)
 
   return (
     <div class={`blocks ${isWide ? 'across' : 'downward'}${isTall ? ' tall' : ''}`}>
       <div class="block-tree" style={{ width: geometry.width, height: geometry.height }}>
         <Links placed={placed} geometry={geometry} />
-        {heights.map((blockHeight, step) => {
+        {blockHeights.map((blockHeight, step) => {
           const { x, y } = geometry.corner(step, 0)
           const { block } = geometry
           return (
@@ -80,21 +92,22 @@ export function Chain({ panels, ...props }: ChainProps): JSX.Element {
   )
 }
 
-/** Whether blocks between this one and the ancestor that it is linked to are left out. */
-function skips({ block, after }: Placed): boolean {
-  return after !== undefined && after.block.height < block.height - 1
+/** Whether blocks are left out between this one and its nearest shown ancestor. */
+function skips({ block, ancestor }: Placed): boolean {
+  return ancestor !== undefined && ancestor.block.height < block.height - 1
 }
 
+/** A line from each block to its nearest shown ancestor. */
 function Links({ placed, geometry }: { readonly placed: readonly Placed[]; readonly geometry: Geometry }): JSX.Element {
   const corner = ({ step, lane }: Placed): ReturnType<Geometry['corner']> => geometry.corner(step, lane)
   return (
     <svg width={geometry.width} height={geometry.height} role="img" aria-label="Lines from each block to its parent">
       {placed.map(
         (placedBlock) =>
-          placedBlock.after && (
+          placedBlock.ancestor && (
             <path
               class={skips(placedBlock) ? 'skips' : ''}
-              d={geometry.link(corner(placedBlock), corner(placedBlock.after))}
+              d={geometry.link(corner(placedBlock), corner(placedBlock.ancestor))}
             />
           ),
       )}
@@ -108,17 +121,21 @@ interface BlockProps extends PictureProps {
   readonly geometry: Geometry
 }
 
+/** One block, and beside it the names of the members whose chains end there. */
 function Block({ record, at, part, placed: { block, step, lane }, tree, geometry }: BlockProps): JSX.Element {
   const { height, producer, detail, payments, status, mark, tips } = block
   const { x, y } = geometry.corner(step, lane)
   const [payment] = payments
-  const names = payments.flatMap(({ to }) => ['payment', `to-${to}`])
+  const paymentNames = payments.flatMap(({ to }) => ['payment', `to-${to}`])
+
+  // A screen reader gets the status in words. Each protocol has its own for firm and open, such as "confirmed".
   const { firm, open } = record.lens.table
+  const statusWords = { firm, open, secret: status, discarded: status }[status]
 
   return (
     <div class="block-place" style={{ left: x, top: y, ...geometry.block }}>
       <div
-        class={`block is-${status} ${part(`block-${height}`, `by-${producer}`, status, ...names)}`}
+        class={`block is-${status} ${part(`block-${height}`, `by-${producer}`, status, ...paymentNames)}`}
         title={payments.map(paymentText).join(', ')}
       >
         <b>{height === 0 ? 'genesis' : `by ${producer}`}</b>
@@ -129,7 +146,7 @@ function Block({ record, at, part, placed: { block, step, lane }, tree, geometry
           </span>
         )}
         {mark !== undefined && status === 'open' && <span class="block-mark">{mark}</span>}
-        <span class="unseen">{`block ${height}, ${{ firm, open, secret: status, discarded: status }[status]}`}</span>
+        <span class="unseen">{`block ${height}, ${statusWords}`}</span>
       </div>
       <div class="tips">
         {tips.toSorted().map((id) => (
@@ -143,6 +160,7 @@ function Block({ record, at, part, placed: { block, step, lane }, tree, geometry
 function Legend(props: PictureProps & { readonly placed: readonly Placed[]; readonly tree: Tree }): JSX.Element {
   const { record, at, placed, tree } = props
   const crashed = record.members.find((id) => lookAt(record, id, at) === undefined)
+  // The samples for a tip, by CSS class, show the initial of a real member.
   const letters: Record<string, string | undefined> = { tip: record.members[0]?.[0], 'tip is-down': crashed?.[0] }
   const blocks = placed.map(({ block }) => block)
   const { firm, open } = record.lens.table
@@ -183,7 +201,9 @@ function Network(props: PictureProps): JSX.Element {
 function MemberTable({ record, at, part, select }: PictureProps): JSX.Element {
   const { members, liars, plan } = record
   const looks = members.map((id) => lastLookAt(record, id, at) as ChainLook | undefined)
+  // The sides of a network partition. There is only one if the network is whole.
   const groups = sides(members, latest(record.cuts, at)?.links ?? new Set())
+
   const remark = (id: string): string => {
     if (lookAt(record, id, at) === undefined) return statusText(record, id, at)
     if (isFrozen(plan, id, at)) return 'frozen'

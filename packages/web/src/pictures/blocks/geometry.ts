@@ -17,49 +17,65 @@ export interface Geometry {
   link(child: Point, ancestor: Point): string
 }
 
-/** The least pixels for one step: its width on a wide screen, and its height on a phone. */
+/** The least width of one step on a wide screen, in pixels. */
 export const columnMin = 96
+/** The least height of one step on a phone, in pixels. */
 export const rowMin = 40
-/** The space for the height labels. */
+/**
+ * The pixels for the labels that give the block heights: above the tree on a wide screen, and left of it on a phone.
+ */
 export const axis = { across: 24, down: 42 } as const
 
 /**
- * On a wide screen, the chain grows to the right. Below each block is space for the tips: the names of the members
- * whose chains end there. `steps` and `lanes` are counts, and all other numbers are pixels.
+ * The geometry for a wide screen, on which the chain grows to the right. `steps` and `lanes` are counts. If the screen
+ * is also tall, the blocks are larger.
  */
 export function across(width: number, steps: number, lanes: number, isTall: boolean): Geometry {
-  const column = Math.min(140, Math.floor(width / Math.max(steps, 7)))
-  const block = { width: column - (column > 110 ? 28 : 16), height: isTall ? 82 : 54 }
-  const laneHeight = block.height + (isTall ? 44 : 28)
+  // Divide the width among at least 7 columns, so that the blocks do not shrink while a short chain grows.
+  const columnWidth = Math.min(140, Math.floor(width / Math.max(steps, 7)))
+  const gap = columnWidth > 110 ? 28 : 16
+  const block = { width: columnWidth - gap, height: isTall ? 82 : 54 }
+
+  // Below each block is space for the names of the members whose chains end there.
+  const namesHeight = isTall ? 44 : 28
+  const laneHeight = block.height + namesHeight
+  const lanesMin = isTall ? 2 : 1
 
   return {
     width,
-    height: axis.across + laneHeight * Math.max(lanes, isTall ? 2 : 1),
+    height: axis.across + laneHeight * Math.max(lanes, lanesMin),
     block,
-    corner: (step, lane) => ({ x: 5 + step * column, y: axis.across + 4 + lane * laneHeight }),
+    corner: (step, lane) => ({ x: 5 + step * columnWidth, y: axis.across + 4 + lane * laneHeight }),
+    // From the child's left edge into the gap, up or down to the ancestor's lane, and on to its right edge.
     link: (child, ancestor) => {
-      const bend = child.x - (column - block.width) / 2
+      const bendX = child.x - gap / 2
       const middle = block.height / 2
-      return `M${child.x} ${child.y + middle}H${bend}V${ancestor.y + middle}H${ancestor.x + block.width + 1}`
+      return `M${child.x} ${child.y + middle}H${bendX}V${ancestor.y + middle}H${ancestor.x + block.width + 1}`
     },
   }
 }
 
-/** On a phone, the chain grows downward, with the tips beside the blocks. */
+/** The geometry for a phone, on which the chain grows downward. */
 export function down(width: number, height: number, steps: number, lanes: number): Geometry {
-  const row = Math.max(rowMin, Math.min(52, Math.floor(height / Math.max(1, steps))))
+  const rowHeight = Math.max(rowMin, Math.min(52, Math.floor(height / Math.max(1, steps))))
+  // Leave space for a second lane even if there is no fork.
   const laneWidth = Math.max(136, Math.floor((width - axis.down) / Math.max(2, lanes)))
-  const block = { width: Math.min(104, laneWidth - 44), height: Math.min(38, row - 9) }
+
+  // Beside each block is space for the names of the members whose chains end there.
+  const namesWidth = 44
+  const gap = 9
+  const block = { width: Math.min(104, laneWidth - namesWidth), height: Math.min(38, rowHeight - gap) }
 
   return {
     width: axis.down + laneWidth * Math.max(1, lanes),
-    height: Math.max(height, row * steps),
+    height: Math.max(height, rowHeight * steps),
     block,
-    corner: (step, lane) => ({ x: axis.down + lane * laneWidth, y: 4 + step * row }),
+    corner: (step, lane) => ({ x: axis.down + lane * laneWidth, y: 4 + step * rowHeight }),
+    // From the child's top edge into the gap, sideways to the ancestor's lane, and up to its bottom edge.
     link: (child, ancestor) => {
-      const bend = child.y - 4
+      const bendY = child.y - 4
       const middle = block.width / 2
-      return `M${child.x + middle} ${child.y}V${bend}H${ancestor.x + middle}V${ancestor.y + block.height}`
+      return `M${child.x + middle} ${child.y}V${bendY}H${ancestor.x + middle}V${ancestor.y + block.height}`
     },
   }
 }

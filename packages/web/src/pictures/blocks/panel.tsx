@@ -5,15 +5,21 @@ import type { ChainLook } from '../../lenses/parts/blockchain.ts'
 import { looksAt } from '../../recording/recording.ts'
 import type { PictureProps } from '../picture.ts'
 
-// Parts of the panels that explain a blockchain's rules below its block tree.
+// The playground draws a blockchain as a tree of blocks, with a panel below it that explains one of its rules. These
+// are the parts that those panels share.
 
+/** The number of coins that each holder has staked. */
 type Stakes = Readonly<Record<NodeId, number>>
 
-/** The newest blocks of the longest chain that one of these members has, oldest first. */
+/**
+ * The newest blocks of the longest chain that one of these members has at the moment `at`, oldest first. The caller
+ * supplies its protocol's types: `Block`, and `Branch` for the state that the protocol keeps with each block.
+ */
 export function chainAt<Block, Branch = unknown>(
   { record, at }: Pick<PictureProps, 'record' | 'at'>,
   members: readonly NodeId[] = record.members,
 ): readonly TreeEntry<Block, Branch>[] {
+  // `looksAt` returns the visible state of each member that is up.
   const looks = looksAt(record, at).flatMap(({ id, look }) => (members.includes(id) ? [look as ChainLook] : []))
   const [highest] = looks.toSorted((a, b) => b.height - a.height)
   return (highest?.entries() ?? []) as readonly TreeEntry<Block, Branch>[]
@@ -43,12 +49,13 @@ interface StakeBarProps {
 
 /** The stakes of some holders, end to end. The full width is all stake. */
 export function StakeBar({ stakes, holders, label, children }: StakeBarProps): JSX.Element {
-  const all = Object.keys(stakes).toSorted()
+  // A holder's color depends on its place among all holders, so that it is the same in every bar.
+  const allHolders = Object.keys(stakes).toSorted()
   const segment = (id: NodeId): JSX.Element | false => {
     const percent = percentOf(stakes, [id])
     return (
       percent > 0 && (
-        <span style={{ ...colored(all.indexOf(id)), width: `${percent}%` }}>
+        <span style={{ ...colored(allHolders.indexOf(id)), width: `${percent}%` }}>
           <b>{id}</b> {label?.(id) ?? `${Math.round(percent)}%`}
         </span>
       )

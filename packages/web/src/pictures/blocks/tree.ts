@@ -1,5 +1,8 @@
 // Merges the chains of all members into one tree of blocks, and arranges it for the blockchain picture. `treeAt` builds
 // the tree, `heightsToShow` picks the heights that fit, and `layOut` gives each branch a lane.
+//
+// The blocks come from the members' visible states (looks), which the recording has sampled over time. A look holds
+// the newest `blocks` of the member's chain, and some `rivals` from other branches. A tip is a chain's last block.
 
 import type { NodeId } from 'synod/internal/core'
 import type { ChainLook, ShownBlock } from '../../lenses/parts/blockchain.ts'
@@ -9,8 +12,10 @@ import { firstAfter, timeOf } from '../../recording/sorted.ts'
 /** A block, with its status across all members. */
 export interface TreeBlock extends ShownBlock {
   /**
-   * `firm`: at least one member has decided it. `open`: it is in a chain, but undecided. `secret`: a selfish miner
-   * withholds it. `discarded`: it is in no member's chain.
+   * - `firm`: at least one member has decided it, which means that it is confirmed or final there.
+   * - `open`: it is in a member's chain, but undecided.
+   * - `secret`: a selfish miner withholds it.
+   * - `discarded`: it is in no member's chain.
    */
   status: 'firm' | 'open' | 'secret' | 'discarded'
   /** The members whose chains end here. */
@@ -24,16 +29,18 @@ export interface Placed {
   readonly block: TreeBlock
   /** The position of its height among the heights that are shown. */
   readonly step: number
+  /** Its position across the chain. Each branch has its own lane. */
   readonly lane: number
   /** Its nearest ancestor that is shown. */
-  readonly after: Placed | undefined
+  readonly ancestor: Placed | undefined
 }
 
+/** The blocks by key. A block's `parent` is the key of the previous block. */
 export type Tree = ReadonlyMap<string, TreeBlock>
 
 /** Only this many of each member's latest states are searched, to limit the work per frame in a long run. */
 const samplesMax = 80
-/** Payments deeper than this no longer keep their block in view. */
+/** A block with payments is kept in view only while it is fewer than this many blocks below the top. */
 const paymentDepthMax = 20
 
 /** The recent blocks of all members at a moment, by key, in the order in which they appeared. */
@@ -55,7 +62,8 @@ export function treeAt(record: Recorded, at: number): Tree {
     const look = lastLookAt(record, id, at) as ChainLook | undefined
     return look === undefined ? [] : [{ id, look }]
   })
-  // The member with the highest tip has the latest marks, so it comes last.
+  // Each chain overwrites the marks of the blocks that it shares with others. The longest chain has the latest marks,
+  // so it comes last.
   for (const { id, look } of looks.toSorted((a, b) => a.look.height - b.look.height)) addChain(tree, id, look)
   return tree
 }
@@ -65,70 +73,94 @@ function addChain(tree: Tree, id: NodeId, { blocks, height, decided, marks, with
   const tip = tree.get(blocks.at(-1)?.key ?? '')
   tip?.tips.push(id)
 
+  // The member keeps its last `withheld` blocks secret, and has decided those up to the height `decided`.
   for (let block = tip; block !== undefined; block = tree.get(block.parent)) {
+    const isFirmElsewhere = block.status === 'firm'
     if (block.height > height - withheld) block.status = 'secret'
-    else if (block.height <= decided) block.status = 'firm'
-    else if (block.status !== 'firm') block.status = 'open'
+    else block.status = block.height <= decided || isFirmElsewhere ? 'firm' : 'open'
+
     block.mark = marks?.[block.key]
   }
 }
 
-/** Chooses at most `count` heights, in ascending order: tips, forks, payments and finality first, then the newest. */
+/** Chooses at most `count` heights to draw, in ascending order. The most interesting blocks get their heights first. */
 export function heightsToShow(tree: Tree, count: number): readonly number[] {
-  const blocks = [...tree.values()].toSorted((a, b) => b.height - a.height)
-  const live = blocks.filter(({ status }) => status !== 'discarded')
-  const top = blocks[0]?.height ?? 0
-  const forks = live.filter((block) => live.some((other) => other !== block && other.parent === block.parent))
-  const firm = live.filter(({ status, height }) => status === 'firm' && height > 0)
+  const newestFirst = [...tree.values()].toSorted((a, b) => b.height - a.height)
+  const topHeight = newestFirst[0]?.height ?? 0
+  const inChains = newestFirst.filter(({ status }) => status !== 'discarded')
 
-  // In order of priority.
-  const wanted = [
-    ...live.filter(({ tips }) => tips.length > 0),
-    ...forks.flatMap((block) => [block, tree.get(block.parent) ?? block]),
-    ...blocks.filter(({ payments, height }) => payments.length > 0 && height > top - paymentDepthMax).slice(0, 3),
-    // The newest firm block of each branch.
-    ...firm.filter(({ key }) => !firm.some(({ parent }) => parent === key)),
-    ...live.filter(({ mark }) => mark !== undefined),
-    ...blocks,
+  const tipBlocks = inChains.filter(({ tips }) => tips.length > 0)
+
+  const siblings = inChains.filter((block) =>
+    inChains.some((other) => other !== block && other.parent === block.parent),
+  )
+  const forksWithParents = siblings.flatMap((block) => [block, tree.get(block.parent) ?? block])
+
+  const recentPayments = newestFirst
+    .filter(({ payments, height }) => payments.length > 0 && height > topHeight - paymentDepthMax)
+    .slice(0, 3)
+
+  const firm = inChains.filter(({ status, height }) => status === 'firm' && height > 0)
+  const lastFirmOfEachBranch = firm.filter(({ key }) => !firm.some(({ parent }) => parent === key))
+
+  const marked = inChains.filter(({ mark }) => mark !== undefined)
+
+  const byPriority = [
+    ...tipBlocks,
+    ...forksWithParents,
+    ...recentPayments,
+    ...lastFirmOfEachBranch,
+    ...marked,
+    ...newestFirst,
   ]
-
-  return [...new Set(wanted.map(({ height }) => height))].slice(0, count).toSorted((a, b) => a - b)
+  const distinctHeights = [...new Set(byPriority.map(({ height }) => height))]
+  return distinctHeights.slice(0, count).toSorted((a, b) => a - b)
 }
 
-/** A block continues the lane of its parent if it is the first child. Other branches take the first free lane. */
+/** Places the blocks at the given heights. A block's first child stays in its lane, and any other starts a branch. */
 export function layOut(tree: Tree, heights: readonly number[]): readonly Placed[] {
   const shown = heights.flatMap((height) => [...tree.values()].filter((block) => block.height === height))
-  const ancestorOf = (block: TreeBlock): TreeBlock | undefined => {
+  const shownAncestorOf = (block: TreeBlock): TreeBlock | undefined => {
     const parent = tree.get(block.parent)
-    return parent === undefined || heights.includes(parent.height) ? parent : ancestorOf(parent)
+    return parent === undefined || heights.includes(parent.height) ? parent : shownAncestorOf(parent)
   }
 
-  const placed = new Map<TreeBlock | undefined, Placed>()
-  /** The last step that each lane is used for. */
-  const laneEnds: number[] = []
-  for (const first of shown) {
-    if (placed.has(first)) continue
+  const placed = new Map<TreeBlock, Placed>()
+  const lastStepOfLane: number[] = []
 
-    const free = laneEnds.findIndex((end) => end < heights.indexOf(first.height))
-    const lane = free < 0 ? laneEnds.length : free
-    const extend = (block: TreeBlock | undefined): void => {
-      if (block === undefined) return
-      const step = heights.indexOf(block.height)
-      placed.set(block, { block, step, lane, after: placed.get(ancestorOf(block)) })
-      laneEnds[lane] = step
-      extend(shown.find((child) => ancestorOf(child) === block))
-    }
-    extend(first)
+  // Places a block, its first child, that one's first child, and so on, all in one lane.
+  const placeBranch = (block: TreeBlock, lane: number): void => {
+    const step = heights.indexOf(block.height)
+    const ancestor = shownAncestorOf(block)
+    placed.set(block, { block, step, lane, ancestor: ancestor && placed.get(ancestor) })
+    lastStepOfLane[lane] = step
+
+    const firstChild = shown.find((other) => shownAncestorOf(other) === block)
+    if (firstChild !== undefined) placeBranch(firstChild, lane)
   }
+
+  // Going up from the lowest height, a block that is not placed yet starts a branch. It takes the first lane that has
+  // ended before it, or else a new one.
+  for (const block of shown) {
+    if (placed.has(block)) continue
+
+    const freeLane = lastStepOfLane.findIndex((lastStep) => lastStep < heights.indexOf(block.height))
+    placeBranch(block, freeLane < 0 ? lastStepOfLane.length : freeLane)
+  }
+
   return [...placed.values()]
 }
 
-/** Whether another block spends the same payment number of the same account differently. */
+/**
+ * Whether one of a block's payments is a double spend. Each account numbers its payments (`sequence`), so two payments
+ * conflict if they have the same payer and number, but differ in the recipient or the amount.
+ */
 export function hasConflict({ payments }: TreeBlock, tree: Tree): boolean {
   if (payments.length === 0) return false
-  const all = [...tree.values()].flatMap((block) => block.payments)
+
+  const allPayments = [...tree.values()].flatMap((block) => block.payments)
   return payments.some(({ from, sequence, to, amount }) =>
-    all.some(
+    allPayments.some(
       (other) => other.from === from && other.sequence === sequence && (other.to !== to || other.amount !== amount),
     ),
   )

@@ -1,5 +1,6 @@
-// Reconstructs the history of each Paxos ballot for the picture, from the visible states (looks) that the members have
-// had. A member's own state holds only its latest promise and acceptance.
+// Reconstructs the history of each Paxos ballot for the playground's picture. A member's state holds only its latest
+// promise and acceptance, so this goes through all visible states (looks) that the members have had in a recorded run.
+// In a look, an empty string stands for no ballot or no value.
 
 import type { NodeId } from 'synod/internal/core'
 import type { PaxosLook } from '../../lenses/paxos.ts'
@@ -9,17 +10,19 @@ import type { Recorded } from '../../recording/recording.ts'
 export interface BallotHistory {
   /** `2.a`: the round, and the proposer. */
   readonly name: string
-  /** Empty until phase 2. */
+  /** The proposed value. Empty until phase 2. */
   value: string
   /** The acceptors that have promised, each with the value that it had accepted before, or ''. */
   readonly promised: Map<NodeId, string>
   /** The acceptors whose promises the proposer has counted. */
   readonly counted: Set<NodeId>
+  /** The acceptors that have accepted the value. */
   readonly accepted: Set<NodeId>
 }
 
 /** Orders ballot names by round, then by proposer. */
 export function compareBallots(one: string, other: string): number {
+  // `parseInt` reads the round, and stops at the dot. If the rounds are equal, the names differ only in the proposer.
   const byRound = Number.parseInt(one, 10) - Number.parseInt(other, 10)
   const byProposer = Number(one > other) - Number(one < other)
   return byRound || byProposer
@@ -50,25 +53,35 @@ export function ballotsAt(record: Recorded, at: number): readonly BallotHistory[
     return ballot
   }
 
-  for (const id of record.members)
-    for (const { ballot, proposes, reports, promised, acceptedIn, accepted } of looksUntil(record, id, at)) {
-      // The member as a proposer.
-      if (proposes !== '') historyOf(ballot).value = proposes
-      if (ballot !== '') {
-        const history = historyOf(ballot)
-        for (const [acceptor, report] of Object.entries(reports)) {
-          history.promised.set(acceptor, report)
-          history.counted.add(acceptor)
-        }
-      }
+  // A proposer knows its own `ballot`, the value that it `proposes`, and the promises that it has counted (`reports`).
+  const addProposer = ({ ballot, proposes, reports }: PaxosLook): void => {
+    if (proposes !== '') historyOf(ballot).value = proposes
+    if (ballot === '') return
 
-      // The member as an acceptor. Accepting a ballot also raises `promised` to it, which is not a phase 1 promise.
-      if (promised !== acceptedIn) historyOf(promised).promised.set(id, accepted)
-      if (acceptedIn !== '') {
-        const history = historyOf(acceptedIn)
-        history.value = accepted
-        history.accepted.add(id)
-      }
+    const history = historyOf(ballot)
+    for (const [acceptor, earlierValue] of Object.entries(reports)) {
+      history.promised.set(acceptor, earlierValue)
+      history.counted.add(acceptor)
+    }
+  }
+
+  // An acceptor knows the last ballot that it has promised, and the last ballot in which it has accepted a value.
+  const addAcceptor = (id: NodeId, look: PaxosLook): void => {
+    const { promised: promisedBallot, acceptedIn: acceptedBallot, accepted: acceptedValue } = look
+
+    // Accepting a ballot also raises the promised ballot to it. So only if the two differ was there a phase 1 promise.
+    if (promisedBallot !== acceptedBallot) historyOf(promisedBallot).promised.set(id, acceptedValue)
+    if (acceptedBallot === '') return
+
+    const history = historyOf(acceptedBallot)
+    history.value = acceptedValue
+    history.accepted.add(id)
+  }
+
+  for (const id of record.members)
+    for (const look of looksUntil(record, id, at)) {
+      addProposer(look)
+      addAcceptor(id, look)
     }
 
   return [...ballots.values()].toSorted((a, b) => compareBallots(a.name, b.name))

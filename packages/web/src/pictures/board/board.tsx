@@ -12,9 +12,15 @@ interface BoardProps extends CardsProps {
   readonly children: ComponentChildren
 }
 
-/** The layout of the Paxos and failure detector pictures: the ring, beside a table with one column for each member. */
+/**
+ * The layout of the playground's pictures for Paxos and for failure detectors: the ring of members, beside a table with
+ * one column for each member. The children are the table's rows. `at` is the moment of the recorded run that is drawn.
+ */
 export function Board({ children, phoneHeight, ...props }: BoardProps): JSX.Element {
   const { record, at } = props
+  // A member has no visible state (`lookAt`) while it is down, but also in the moment before it first starts.
+  const isDown = (id: NodeId): boolean => lookAt(record, id, at) === undefined && !isYetToStart(record, id, at)
+
   return (
     <div class="beside-ring">
       <Ring {...props} below={phoneHeight} />
@@ -22,8 +28,7 @@ export function Board({ children, phoneHeight, ...props }: BoardProps): JSX.Elem
         <div class="board-row board-head">
           <span />
           {record.members.map((id) => (
-            // A member without a visible state is down, unless it is only starting.
-            <b class={lookAt(record, id, at) === undefined && !isYetToStart(record, id, at) ? 'is-down' : ''}>{id}</b>
+            <b class={isDown(id) ? 'is-down' : ''}>{id}</b>
           ))}
         </div>
         {children}
@@ -36,9 +41,11 @@ interface RowProps extends Pick<PictureProps, 'record' | 'part'> {
   readonly label: ComponentChildren
   /** A lesson can highlight the row as `row NAME`, and its cells as `cell NAME ID`. */
   readonly name: string
+  /** Draws the cell in a member's column. */
   readonly cell: (id: NodeId) => ComponentChildren
 }
 
+/** One row of the table. `part` returns the CSS class that highlights an element, if the lesson asks for that. */
 export function Row({ record, part, label, name, cell }: RowProps): JSX.Element {
   return (
     <div class={`board-row ${part('row', name)}`}>

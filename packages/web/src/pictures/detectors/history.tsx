@@ -18,10 +18,11 @@ interface Track {
 }
 
 /**
- * The failure detectors' view `history`: for each member, a timeline of when each running member suspected it.
- * Completeness and accuracy are claims about how these timelines end.
+ * A view in the playground's picture for failure detectors. For each member, it draws timelines of when the other
+ * members suspected it, from the start of the run to the moment `at`. A detector's completeness and accuracy are claims
+ * about how these timelines end.
  *
- * A lesson can highlight `about ID`, with `suspected-by-one`, `suspected-by-all` or `trusted-by-all` if that is so now.
+ * A lesson can highlight a member's timelines as `about ID`, or by their current verdict, such as `trusted-by-all`.
  */
 export function History(props: PictureProps): JSX.Element {
   return (
@@ -52,7 +53,7 @@ export function History(props: PictureProps): JSX.Element {
   )
 }
 
-/** The timelines about one member. A suspicion is drawn as a mistake, and painted over where the member was down. */
+/** The timelines about one member: one for each other member that is running. */
 function About({ record, at, part, id }: PictureProps & { readonly id: NodeId }): JSX.Element {
   // A look is a member's visible state, and is undefined while it is down. A period that ends at `at` still lasts.
   const crashes = periodsOf(record, id, at, (look) => look === undefined)
@@ -63,8 +64,9 @@ function About({ record, at, part, id }: PictureProps & { readonly id: NodeId })
   const tracks = record.members
     .filter((observer) => observer !== id && lookAt(record, observer, at) !== undefined)
     .map((observer) => ({ observer, periods: periodsOf(record, observer, at, suspects) }))
-  const [name, verdict] = verdictOf(tracks, at)
+  const { name, words: verdict } = verdictOf(tracks, at)
 
+  // Draws nothing for an empty period.
   const bar = (style: string, { start, end }: Period): JSX.Element | false =>
     start < end && (
       <i class={style} style={{ left: `${(100 * start) / at}%`, width: `${(100 * (end - start)) / at}%` }} />
@@ -90,12 +92,9 @@ function About({ record, at, part, id }: PictureProps & { readonly id: NodeId })
         <p class="history-track">
           <span>{observer}’s view</span>
           <span class="trusting">
-            {periods.map((period) => bar('wrongly', period))}
-            {periods.flatMap(({ start, end }) =>
-              crashes.map((down) =>
-                bar('rightly', { start: Math.max(start, down.start), end: Math.min(end, down.end) }),
-              ),
-            )}
+            {/* Each suspicion is drawn as a mistake, and then painted over as correct where the member was down. */}
+            {periods.map((suspicion) => bar('wrongly', suspicion))}
+            {periods.flatMap((suspicion) => crashes.map((crash) => bar('rightly', overlapOf(suspicion, crash))))}
           </span>
         </p>
       ))}
@@ -103,15 +102,29 @@ function About({ record, at, part, id }: PictureProps & { readonly id: NodeId })
   )
 }
 
-/** Sums up who suspects the member now. `name` is a CSS class, and a name that a lesson can highlight. */
-function verdictOf(tracks: readonly Track[], at: number): readonly [name: string, words: Phrase] {
-  const ends = tracks.map(({ periods }) => periods.at(-1)?.end ?? 0)
-  const suspecting = tracks.filter((_, i) => ends[i] === at && at > 0).map(({ observer }) => observer)
-  const since = Math.round(Math.max(0, ...ends))
+/** If the periods do not overlap, the result ends before it starts. */
+function overlapOf(one: Period, other: Period): Period {
+  return { start: Math.max(one.start, other.start), end: Math.min(one.end, other.end) }
+}
 
-  if (suspecting.length === 0) return ['trusted-by-all', phrase`trusted by all${since > 0 ? ` since ${since} ms` : ''}`]
-  if (suspecting.length === tracks.length) return ['suspected-by-all', phrase`suspected by all`]
-  return [suspecting.length === 1 ? 'suspected-by-one' : '', phrase`suspected by ${suspecting}`]
+/** Who suspects a member now. */
+interface Verdict {
+  /** A CSS class, which is also a name that a lesson can highlight. Empty if several suspect it, but not all. */
+  readonly name: string
+  readonly words: Phrase
+}
+
+function verdictOf(tracks: readonly Track[], at: number): Verdict {
+  // 0 stands for an observer that has never suspected the member. At time 0, that must not look like a suspicion now.
+  const lastSuspectedAt = ({ periods }: Track): number => periods.at(-1)?.end ?? 0
+  const suspecting = tracks.filter((track) => at > 0 && lastSuspectedAt(track) === at).map(({ observer }) => observer)
+
+  if (suspecting.length === 0) {
+    const since = Math.round(Math.max(0, ...tracks.map(lastSuspectedAt)))
+    return { name: 'trusted-by-all', words: phrase`trusted by all${since > 0 ? ` since ${since} ms` : ''}` }
+  }
+  if (suspecting.length === tracks.length) return { name: 'suspected-by-all', words: phrase`suspected by all` }
+  return { name: suspecting.length === 1 ? 'suspected-by-one' : '', words: phrase`suspected by ${suspecting}` }
 }
 
 /** The periods up to `at` in which a member's look meets a condition. */
@@ -119,12 +132,14 @@ function periodsOf(
   record: Recorded,
   id: NodeId,
   at: number,
-  holds: (look: StateSample['look']) => boolean,
+  condition: (look: StateSample['look']) => boolean,
 ): readonly Period[] {
   const states = record
     .samples(id)
     .filter((sample) => sample.at <= at)
-    .map(({ at: start, look }) => ({ start, isOn: holds(look) }))
-  const changes = states.filter(({ isOn }, i) => isOn !== states[i - 1]?.isOn)
-  return changes.flatMap(({ start, isOn }, i) => (isOn ? [{ start, end: changes[i + 1]?.start ?? at }] : []))
+    .map(({ at: start, look }) => ({ start, isMet: condition(look) }))
+
+  // A period starts when the condition becomes true, and ends at the next change.
+  const changes = states.filter(({ isMet }, i) => isMet !== states[i - 1]?.isMet)
+  return changes.flatMap(({ start, isMet }, i) => (isMet ? [{ start, end: changes[i + 1]?.start ?? at }] : []))
 }

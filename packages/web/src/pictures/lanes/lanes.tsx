@@ -4,7 +4,8 @@ import type { Message } from '../../recording/message.ts'
 import { lookAt } from '../../recording/recording.ts'
 import type { PictureProps } from '../picture.ts'
 
-// Parts of the diagrams in which each member is a horizontal line and each phase or round is a column.
+// Parts of the playground's diagrams in which each member is a horizontal line (a lane), and each phase or round is a
+// column. They draw the moment `at` of a recorded run, in which `liars` are the Byzantine members. Sizes are in pixels.
 
 export type Point = readonly [x: number, y: number]
 
@@ -15,7 +16,9 @@ export function clamp(min: number, value: number, max: number): number {
   return Math.max(min, Math.min(max, value))
 }
 
-/** A lost message has no time of arrival, and a missed one found its receiver down. */
+/**
+ * Whether a message has been received. It never is if the network lost it, or if its receiver was down (`isMissed`).
+ */
 export function hasArrived({ arrives = Infinity, isMissed }: Message, at: number): boolean {
   return arrives <= at && !isMissed
 }
@@ -25,6 +28,7 @@ export function Lane(
   props: PictureProps & { readonly id: NodeId; readonly y: number; readonly end: number },
 ): JSX.Element {
   const { record, at, part, select, id, y, end } = props
+  // A member has a visible state, with its role, only while it is up.
   const role = lookAt(record, id, at)?.role ?? 'down'
   return (
     <g class={`lane-of is-${role} ${record.liars.includes(id) ? 'is-faulty' : ''}`} onClick={() => select?.(id)}>
@@ -44,29 +48,33 @@ interface ArrowProps extends Pick<PictureProps, 'record' | 'at' | 'selectMessage
   readonly to: Point
 }
 
-/** How far a lost message is drawn, as a fraction of its way. The directions differ, to keep their crosses apart. */
+/**
+ * A lost message ends in a cross after this fraction of its way. Arrows that point down and up get different fractions,
+ * to keep the crosses of opposite messages apart.
+ */
 const lostAt = { down: 0.72, up: 0.36 }
-/** A message in flight stops short of its receiver, where it would look delivered. */
+/** A message in flight is drawn up to this fraction of its way at most. Any further, it would look delivered. */
 const inFlightMax = 0.85
 
 /** A message, as far as it has traveled. It ends in a dot while in flight, and in a cross if it was lost. */
 export function Arrow({ record, at, message, from, to, selectMessage, selectedMessage }: ArrowProps): JSX.Element {
   const [x1, y1] = from
   const [x2, y2] = to
+  // A message that the network loses has no time of arrival. It is animated as if it had the typical latency.
   const { sent, arrives = sent + record.typicalLatency } = message
-
-  // `end` and `traveled` are shares of the way from the sender to the receiver.
   const isLost = message.arrives === undefined || message.isMissed
-  const end = isLost ? lostAt[y2 > y1 ? 'down' : 'up'] : 1
-  const traveled = at >= arrives ? end : Math.min(end, inFlightMax, (at - sent) / (arrives - sent))
-  const x = x1 + traveled * (x2 - x1)
-  const y = y1 + traveled * (y2 - y1)
+
+  // The arrow grows with time, up to its final length. Both lengths are fractions of the way to the receiver.
+  const finalLength = isLost ? lostAt[y2 > y1 ? 'down' : 'up'] : 1
+  const length = at >= arrives ? finalLength : Math.min(finalLength, inFlightMax, (at - sent) / (arrives - sent))
+  const isOver = length === finalLength
+  const x = x1 + length * (x2 - x1)
+  const y = y1 + length * (y2 - y1)
 
   const states = [
     record.liars.includes(message.from) ? 'is-faulty' : '',
     message === selectedMessage ? 'is-selected' : '',
   ]
-  const isOver = traveled === end
   return (
     <g class={`arrow ${isLost && isOver ? 'is-lost' : ''} ${states.join(' ')}`}>
       <line x1={x1} y1={y1} x2={x} y2={y} />

@@ -9,25 +9,32 @@ import type { PictureProps } from '../picture.ts'
 const centerOf = (i: number, count: number): number => (100 * (i + 0.5)) / count
 
 /**
- * The leader's memory, in which the live store and a snapshot in progress share the unchanged values.
+ * A panel that shows how the leader takes a snapshot without stopping, at the moment `at` of a recorded run.
  *
- * A lesson can highlight `live`, `frozen`, `version KEY=VALUE` and `file`.
+ * A write creates a new version of a key, and never changes an old one. So a snapshot only needs a frozen view that
+ * points to the versions that were current when it began. The panel draws the versions in a row, with arrows from the
+ * live store above them, and from the frozen view below them.
+ *
+ * A lesson can highlight `live`, `frozen`, `version KEY=VALUE` and `file`. `part` returns the CSS class for that.
  */
 export function CopyOnWrite({ record, at, part }: PictureProps): JSX.Element {
+  // A look is a member's visible state, and its `machine` is the member's key-value store.
   const leader = looksAt(record, at).find(({ look }) => look.role === 'leads')
   const live = (leader?.look as LogLook | undefined)?.machine
   if (leader === undefined || live === undefined) return <p>No member leads.</p>
 
-  // `live` is the store now, and `saved` is the store when its last snapshot began. While that snapshot is being
-  // written, it is also `frozen` in memory.
-  const saved = lastSnapshot(record, leader.id, at)
-  const frozen = live.isSaving ? saved : undefined
-  const old = saved?.versions.filter((version) => !has(live, version)) ?? []
-  const versions = [...old, ...live.versions].toSorted((a, b) => a.key.localeCompare(b.key))
+  // The frozen view is in memory only while its snapshot is being written.
+  const snapshot = lastSnapshot(record, leader.id, at)
+  const frozen = live.isSaving ? snapshot : undefined
 
+  const overwritten = snapshot?.versions.filter((version) => !has(live, version)) ?? []
+  const versions = [...overwritten, ...live.versions].toSorted((a, b) => a.key.localeCompare(b.key))
+
+  // Names a version by who points to it: the live store, the frozen view, both or neither.
   const usageOf = (version: Version): string => {
-    if (frozen === undefined) return has(live, version) ? 'current' : 'unused'
-    if (!has(live, version)) return 'old'
+    const isLive = has(live, version)
+    if (frozen === undefined) return isLive ? 'current' : 'unused'
+    if (!isLive) return 'old'
     return has(frozen, version) ? 'shared' : 'new'
   }
 
@@ -56,9 +63,9 @@ export function CopyOnWrite({ record, at, part }: PictureProps): JSX.Element {
       </div>
       <div class={`on-disk ${part('file')}`}>
         <small>{leader.id}’s disk</small>
-        {saved === undefined
+        {snapshot === undefined
           ? 'No snapshot yet'
-          : `Snapshot up to ${saved.lastApplied}: ${live.isSaving ? 'being written…' : storeText(saved)}`}
+          : `Snapshot up to ${snapshot.lastApplied}: ${live.isSaving ? 'being written…' : storeText(snapshot)}`}
       </div>
     </div>
   )
@@ -91,7 +98,7 @@ function has({ versions }: MachineLook, { key, revision }: Version): boolean {
   return versions.some((version) => version.key === key && version.revision === revision)
 }
 
-/** The store as it was when the member last began a snapshot. */
+/** The store as it was when the member last began a snapshot, which is when `isSaving` last became true. */
 function lastSnapshot(record: Recorded, id: NodeId, until: number): MachineLook | undefined {
   const machines = record
     .samples(id)

@@ -2,12 +2,18 @@ import type { JSX } from 'preact'
 import { inFlight } from '../../recording/recording.ts'
 import { matches, type PictureProps } from '../picture.ts'
 
-/** The arguments of the first Raft request that the lesson's step highlights. It can also highlight `field NAME`. */
+/**
+ * A panel with the arguments of the Raft request that the current step of a lesson (`scene`) highlights. It draws
+ * nothing if no such request is in flight at the moment `at`. The step can also highlight one argument, as `field
+ * NAME`.
+ */
 export function MessageFields({ record, at, scene, part }: PictureProps): JSX.Element | null {
+  // A step lists what it highlights in `focus`. It selects a message with an entry such as `message from-a to-b`.
+  const isHighlighted = (from: string, to: string): boolean =>
+    scene?.focus?.some((focus) => matches(focus, ['message', `from-${from}`, `to-${to}`])) === true
+
   const message = inFlight(record, at).find(
-    ({ from, to, isResponse }) =>
-      isResponse !== true &&
-      scene?.focus?.some((focus) => matches(focus, ['message', `from-${from}`, `to-${to}`])) === true,
+    ({ from, to, isResponse }) => isResponse !== true && isHighlighted(from, to),
   )
   if (message?.fields === undefined) return null
 

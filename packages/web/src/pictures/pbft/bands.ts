@@ -1,5 +1,7 @@
-// Chooses what the PBFT picture shows at a moment: one sequence number, and its messages grouped by phase. Each group
-// is drawn as a column, which is called a band.
+// Chooses what the playground's PBFT picture shows at the moment `at` of a recorded run: one sequence number, and its
+// messages grouped by phase. Each group is drawn as a column, which is called a band.
+//
+// A look is a replica's visible state. `lastLookAt` returns the last one up to a moment, even if the replica is down.
 
 import type { PbftLook, PbftMeaning, Phase } from '../../lenses/pbft.ts'
 import type { Message } from '../../recording/message.ts'
@@ -33,41 +35,52 @@ export interface Progress {
 /** How many of the latest messages, and of each replica's latest states, are searched. */
 const searched = 1500
 
-/** Follows the first sequence number that a quorum has not executed yet, or else the last one. */
 export function progressAt(record: Recorded, at: number): Progress {
-  const { members, liars, lens, plan } = record
+  const { members, lens, plan } = record
   const quorum = lens.quorum?.(plan?.nodes.length ?? members.length, plan?.settings) ?? members.length
   const looks = members.flatMap((id) => (lastLookAt(record, id, at) as PbftLook | undefined) ?? [])
 
-  // Choose the sequence number.
-  const honest = members.filter((id) => !liars.includes(id))
-  // What each honest replica had executed one message delay ago. The delay leaves time to see the full certificates.
-  const executed = honest.map(
-    (id) => (lastLookAt(record, id, at - record.typicalLatency) as PbftLook | undefined)?.executed ?? 0,
-  )
-  const numbered = looks.flatMap(({ slots }) => slots.filter(({ accepted }) => accepted).map((slot) => slot.sequence))
-  const last = Math.max(1, ...executed, ...numbered)
-  const executedByQuorum = executed.toSorted((a, b) => b - a)[quorum - 1] ?? last
-  const sequence = Math.min(last, executedByQuorum + 1)
-
-  // Choose the view. A single replica that asks for a later view does not end the current one.
-  const secondHighestView = looks.map(({ view }) => view).toSorted((a, b) => b - a)[1] ?? 0
-  const view = Math.max(secondHighestView, ...looks.filter(({ isChanging }) => !isChanging).map((look) => look.view))
-
-  const end = firstAfter(record.messages, at, ({ sent }) => sent)
-  const messages = record.messages.slice(Math.max(0, end - searched), end)
+  const sequence = sequenceToShow(record, at, looks, quorum)
+  const view = viewToShow(looks)
   const requests = requestsAt(record, at, sequence)
-  const bandsOf = (shown: number): Band[] =>
-    // Only view 0 begins with the client's request.
-    shown === 0
-      ? [requestBand(messages, [...requests.values()]), ...phaseBands(record, messages, at, sequence, shown)]
-      : phaseBands(record, messages, at, sequence, shown)
 
-  const previous = view > 0 ? bandsOf(view - 1) : []
-  const isContinued = previous.some(({ phase, sent }) => phase === 'pre-prepare' && sent.length > 0)
-  return { sequence, quorum, requests, bands: [...(isContinued ? previous : []), ...bandsOf(view)] }
+  const sentCount = firstAfter(record.messages, at, ({ sent }) => sent)
+  const messages = record.messages.slice(Math.max(0, sentCount - searched), sentCount)
+  const bandsOf = (shownView: number): Band[] => {
+    const phases = phaseBands(record, messages, at, sequence, shownView)
+    // Only view 0 begins with the client's request.
+    return shownView === 0 ? [requestBand(messages, [...requests.values()]), ...phases] : phases
+  }
+
+  // The previous view is shown too if its primary had proposed a request for this sequence number.
+  const previousBands = view > 0 ? bandsOf(view - 1) : []
+  const wasProposedBefore = previousBands.some(({ phase, sent }) => phase === 'pre-prepare' && sent.length > 0)
+  return { sequence, quorum, requests, bands: [...(wasProposedBefore ? previousBands : []), ...bandsOf(view)] }
 }
 
+/** The first sequence number that a quorum of honest replicas has not executed yet, or else the last one in use. */
+function sequenceToShow(record: Recorded, at: number, looks: readonly PbftLook[], quorum: number): number {
+  // Judge by a slightly earlier moment, so that the student sees the full certificates before the picture moves on.
+  const earlier = at - record.typicalLatency
+  const honest = record.members.filter((id) => !record.liars.includes(id))
+  const lastExecuted = honest.map((id) => (lastLookAt(record, id, earlier) as PbftLook | undefined)?.executed ?? 0)
+
+  const numbered = looks.flatMap(({ slots }) => slots.filter(({ accepted }) => accepted).map((slot) => slot.sequence))
+  const lastInUse = Math.max(1, ...lastExecuted, ...numbered)
+
+  // With a quorum of 3, the third highest of these numbers is the highest that a whole quorum has executed.
+  const executedByQuorum = lastExecuted.toSorted((a, b) => b - a)[quorum - 1] ?? lastInUse
+  return Math.min(lastInUse, executedByQuorum + 1)
+}
+
+/** The highest view that a replica works in, or that two have asked for. One replica's wish does not end a view. */
+function viewToShow(looks: readonly PbftLook[]): number {
+  const secondHighestView = looks.map(({ view }) => view).toSorted((a, b) => b - a)[1] ?? 0
+  const activeViews = looks.filter(({ isChanging }) => !isChanging).map(({ view }) => view)
+  return Math.max(secondHighestView, ...activeViews)
+}
+
+/** The requests that any replica has accepted for a sequence number, also in earlier views: their texts by digest. */
 function requestsAt(record: Recorded, at: number, sequence: number): ReadonlyMap<string, string> {
   const requests = new Map<string, string>()
   for (const samples of record.members.map((id) => record.samples(id))) {
@@ -80,7 +93,10 @@ function requestsAt(record: Recorded, at: number, sequence: number): ReadonlyMap
   return requests
 }
 
-/** The first broadcast of the request that got the sequence number, or of any request while there is none. */
+/**
+ * The first broadcast of a request that got the sequence number. `texts` names those requests. While there are none,
+ * any request will do.
+ */
 function requestBand(messages: readonly Message[], texts: readonly string[]): Band {
   const requests = messages.filter(
     ({ kind, text }) => kind === 'client' && (texts.length === 0 || texts.includes(text)),
@@ -98,33 +114,46 @@ function phaseBands(
   sequence: number,
   view: number,
 ): Band[] {
-  // Whether a message arrived before its receiver moved on to a later view.
-  const isInTime = (message: Message): boolean =>
-    hasArrived(message, at) &&
-    ((lastLookAt(record, message.to, message.arrives ?? at) as PbftLook | undefined)?.view ?? 0) <= view
+  // Whether a message has arrived and was still of use. A commit is usable in any view, and any other message only
+  // until its receiver moves on to a later view.
+  const wasUsable = (message: Message, phase: Phase): boolean => {
+    if (!hasArrived(message, at)) return false
+    if (phase === 'commit') return true
+
+    const receiver = lastLookAt(record, message.to, message.arrives ?? at) as PbftLook | undefined
+    return (receiver?.view ?? 0) <= view
+  }
 
   const band = (phase: Phase): Band => {
-    const links = new Map<string, Sent>()
+    const isViewChangePhase = phase === 'view-change' || phase === 'new-view'
+    const arrows = new Map<string, Sent>()
+
+    // A message on the network may bundle several of the paper's messages, which are its statements.
     for (const message of messages)
       for (const statement of message.statements ?? []) {
         if (statement.phase !== phase || statement.view !== view) continue
-        const digest = statement.proposals.find((proposal) => proposal.sequence === sequence)?.digest
-        if (digest === undefined && phase !== 'view-change' && phase !== 'new-view') continue
 
-        // A retransmission replaces a lost message if the receiver can still use it. A commit is usable in any view.
-        const isUsed = phase === 'commit' ? hasArrived(message, at) : isInTime(message)
-        // Backups relay the new-view message, which matters only to a replica that missed the primary's.
-        const link = phase === 'new-view' ? message.to : `${message.from}>${message.to}`
-        const earlier = links.get(link)?.message
-        if (earlier === undefined || (!hasArrived(earlier, at) && isUsed)) links.set(link, { message, digest })
+        // The messages of a view change are shown even if they do not mention this sequence number.
+        const digest = statement.proposals.find((proposal) => proposal.sequence === sequence)?.digest
+        if (digest === undefined && !isViewChangePhase) continue
+
+        // Each link gets one arrow. Backups relay the new-view message, so there each receiver gets only one.
+        const key = phase === 'new-view' ? message.to : `${message.from}>${message.to}`
+
+        // The arrow shows the first message. If that has not arrived, a usable retransmission replaces it.
+        const earlier = arrows.get(key)?.message
+        if (earlier === undefined || (!hasArrived(earlier, at) && wasUsable(message, phase)))
+          arrows.set(key, { message, digest })
       }
-    return { phase, view, sent: [...links.values()] }
+
+    return { phase, view, sent: [...arrows.values()] }
   }
 
   const votes = [band('prepare'), band('commit')]
   if (view === 0) return [band('pre-prepare'), ...votes]
 
-  // A new-view message takes the place of the pre-prepare for the requests that it carries over.
+  // If the new-view message carries a request over for this sequence number, it takes the place of the pre-prepare.
+  // Otherwise the new primary sends an ordinary pre-prepare.
   const newView = band('new-view')
   const needsPrePrepare = newView.sent.length > 0 && newView.sent.every(({ digest }) => digest === undefined)
   return [band('view-change'), newView, ...(needsPrePrepare ? [band('pre-prepare')] : []), ...votes]

@@ -8,10 +8,12 @@ import type { PictureProps } from '../picture.ts'
 import type { Progress } from './bands.ts'
 
 /**
- * The client of the paper's §4.1. In these runs replicas send no replies, because each is the client of its own requests.
- * The picture draws a reply where the paper has one: when a replica executes the request.
+ * The client in the playground's PBFT picture, as in §4.1 of the paper. The simulated runs have no separate client and
+ * no replies, because each replica submits its own requests. So the picture adds a reply where the paper has one:
+ * whenever a replica executes the request.
  */
 export interface Client {
+  /** The request's text, such as `x = 1`. */
   readonly request: string
   /** The honest replicas that have executed the request. */
   readonly replies: readonly NodeId[]
@@ -19,33 +21,48 @@ export interface Client {
   readonly needed: number
 }
 
-/** The client whose request is furthest along for the sequence number shown, or else the one that has waited longest. */
+/**
+ * The client to draw at the moment `at` of a recorded run. The picture follows one `sequence` number, and `requests`
+ * has the requests that replicas have accepted for it. Undefined if there is no client to draw.
+ */
 export function clientAt(record: Recorded, at: number, { sequence, requests }: Progress): Client | undefined {
   const { members, liars, plan } = record
-  const executedBy = (id: NodeId): string | undefined =>
-    (lastLookAt(record, id, at) as PbftLook | undefined)?.slots.find((slot) => slot.sequence === sequence)?.executed
+  const faultsTolerated = Math.floor(((plan?.nodes ?? members).length - 1) / 3)
+
+  const requestExecutedBy = (id: NodeId): string | undefined => {
+    const state = lastLookAt(record, id, at) as PbftLook | undefined
+    return state?.slots.find((slot) => slot.sequence === sequence)?.executed
+  }
   const clientOf = (request: string): Client => ({
     request,
-    replies: members.filter((id) => !liars.includes(id) && executedBy(id) === request),
-    needed: Math.floor(((plan?.nodes ?? members).length - 1) / 3) + 1,
+    replies: members.filter((id) => !liars.includes(id) && requestExecutedBy(id) === request),
+    needed: faultsTolerated + 1,
   })
 
+  // Prefer a client whose request has got the sequence number. A faulty primary may have given that number to several
+  // requests, so take the one with the most replies. Not every request comes from a client's call.
   const calls = record.calls.filter((call) => call.at <= at)
-  const numbered = [...requests.values()].filter((request) => calls.some(({ text }) => text === request))
-  const waiting = calls.find(({ ended }) => ended === undefined || ended.at > at)
-  const furthest = numbered
+  const numberedRequests = [...requests.values()].filter((request) => calls.some(({ text }) => text === request))
+  const mostAnswered = numberedRequests
     .map(clientOf)
     .toSorted((a, b) => a.replies.length - b.replies.length)
     .at(-1)
-  return furthest ?? (waiting && clientOf(waiting.text))
+  if (mostAnswered !== undefined) return mostAnswered
+
+  // Otherwise, take the client that has waited longest.
+  const oldestWaiting = calls.find(({ ended }) => ended === undefined || ended.at > at)
+  return oldestWaiting && clientOf(oldestWaiting.text)
 }
 
 interface ClientLaneProps extends Pick<PictureProps, 'part' | 'record'> {
   readonly client: Client | undefined
+  /** The vertical position of the client's line. */
   readonly y: number
-  /** The edges of the reply band. */
+  /** The left edge of the column in which the replies are drawn. */
   readonly left: number
+  /** Its right edge. */
   readonly right: number
+  /** The vertical position of a replica's line. */
   readonly yOf: (id: NodeId) => number
   /** Whether the diagram is wide enough for the larger font. */
   readonly isRoomy: boolean
@@ -63,8 +80,12 @@ export function ClientLane({
   isRoomy,
 }: ClientLaneProps): JSX.Element {
   const status = client && statusOf(client)
-  // The width is estimated from the number of characters. The replies' arrows end side by side, in the members' order.
-  const width = 12 + (status?.length ?? 0) * (isRoomy ? 8 : 6.4)
+
+  // The width of the status box is estimated from the number of characters.
+  const characterWidth = isRoomy ? 8 : 6.4
+  const width = 12 + (status?.length ?? 0) * characterWidth
+
+  // The replies' arrows end side by side just below the status box, in the members' order.
   const endOf = (id: NodeId): Point => [
     left + ((right - left) * (members.indexOf(id) + 1.3)) / (members.length + 1),
     y + 12,
