@@ -387,7 +387,7 @@ test('a directory that hangs is reported, gets one operation at a time, and does
   const fixture = new BackupFixture(await startedNode())
   // The check of the mount never returns.
   using device = vi.spyOn(BackupMount.prototype, 'deviceOf').mockReturnValue(new Promise(() => {}))
-  using listing = vi.spyOn(BackupDirectory.prototype, 'staged')
+  using listing = vi.spyOn(BackupDirectory.prototype, 'listPending')
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
 

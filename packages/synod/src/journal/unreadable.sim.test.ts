@@ -299,8 +299,8 @@ test('a journal never loses records silently, whichever three of its blocks are 
   for (const badBlocks of triplesOf(allBlocks)) {
     // One case is exempt. If segment 1 loses its head and the copy, the journal just seems to begin at segment 2. That
     // loss is detected by the consensus engine, not by the journal.
-    const badInSegment1 = badBlocks.filter(({ segment }) => segment === 1).map(({ block }) => block)
-    if (badInSegment1.includes(headBlock) && badInSegment1.includes(smallHeadCopyBlock)) continue
+    const badInSegment1 = new Set(badBlocks.filter(({ segment }) => segment === 1).map(({ block }) => block))
+    if (badInSegment1.has(headBlock) && badInSegment1.has(smallHeadCopyBlock)) continue
 
     const bench = new Bench()
     for (const [name, bytes] of files) bench.disk.write(name, 0, bytes)

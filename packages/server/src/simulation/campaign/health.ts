@@ -80,11 +80,11 @@ export class Health {
 
   /** Whether both hosts were running for the whole period, and able to talk to each other. */
   areConnected(host: string, otherHost: string, since: number): boolean {
-    const pair = [host, otherHost]
+    const pair = new Set([host, otherHost])
     const separatesPair = ({ type, target, peer }: FaultRecord): boolean => {
-      if (!pair.includes(target.name) || faultKinds[type].affects === 'disk') return false
+      if (!pair.has(target.name) || faultKinds[type].affects === 'disk') return false
 
-      const isOnLinkToThirdHost = peer !== undefined && !pair.includes(peer.name)
+      const isOnLinkToThirdHost = peer !== undefined && !pair.has(peer.name)
       return !isOnLinkToThirdHost
     }
     return !this.faultsSince(since).some(separatesPair)

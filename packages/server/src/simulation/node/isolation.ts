@@ -70,17 +70,17 @@ function isolatePromises(): void {
 /** Wraps an argument of `then`, so that it runs only when its process can. */
 function tieToProcess(process: Process, argument: unknown): unknown {
   if (typeof argument !== 'function') return argument
-  const callback = argument as Original
+  const handler = argument as Original
 
   return (value: unknown) => {
-    if (process.canRun) return callback(value)
+    if (process.canRun) return handler(value)
 
     // If no simulation is executing an event, real I/O has settled the promise. That happens when a test runner's
     // module loader reads a file on behalf of a process. The loader would hang if its callback were dropped.
-    if (EventLoop.current === undefined) return callback(value)
+    if (EventLoop.current === undefined) return handler(value)
 
     // `enter` calls `resolve` when the process resumes, and never if the process has ended.
     const resumed = new NativePromise<void>((resolve) => process.enter(resolve))
-    return resumed.then(() => callback(value))
+    return resumed.then(() => handler(value))
   }
 }

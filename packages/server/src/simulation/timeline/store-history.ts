@@ -104,11 +104,10 @@ export class StoreHistory {
       const after = keysAt(store, revision) ?? []
       const keysAfter = new Set(after.map(({ key }) => keyText(key)))
       const written = after.filter(({ modRevision }) => modRevision === revision)
+      const deleted = before.filter(({ key }) => !keysAfter.has(keyText(key)))
       // As in a watch event, version 0 marks a deletion.
-      const deleted = before
-        .filter(({ key }) => !keysAfter.has(keyText(key)))
-        .map((kv) => ({ ...kv, value: noBytes, version: 0, lease: 0n }))
-      this.changed(revision, [...written, ...deleted])
+      const tombstones = Array.from(deleted, (kv) => ({ ...kv, value: noBytes, version: 0, lease: 0n }))
+      this.changed(revision, [...written, ...tombstones])
     }
   }
 

@@ -129,12 +129,13 @@ function stakesAfterInactivityLeak(
   leakQuotient: number,
 ): ReferenceBranch['stakes'] {
   const { epoch, votes } = branch
-  const activeValidators = votes.filter(({ target }) => target.epoch === epoch - 1).map(({ validator }) => validator)
+  const votesOfLastEpoch = votes.filter(({ target }) => target.epoch === epoch - 1)
+  const activeValidators = new Set(votesOfLastEpoch.map(({ validator }) => validator))
   const lostFraction = Math.max(0, epoch - finalized - epochsBeforeLeak) / leakQuotient
 
   const stakes = { ...branch.stakes }
   for (const [id, stake] of Object.entries(stakes))
-    if (!activeValidators.includes(id)) stakes[id] = Math.max(0, Math.ceil(stake * (1 - lostFraction)))
+    if (!activeValidators.has(id)) stakes[id] = Math.max(0, Math.ceil(stake * (1 - lostFraction)))
   return stakes
 }
 
