@@ -20,11 +20,11 @@ export function etcdFlagsSection(): string {
 function rowOf([name, treatment]: readonly [string, Treatment | undefined]): string[] {
   if (treatment === undefined) throw new Error(`${name} has no treatment`)
   const code = `\`${name}\``
-  if ('alias' in treatment) return [code, `Works as \`${treatment.alias}\``, '']
+  if ('sameAs' in treatment) return [code, `Works as \`${treatment.sameAs}\``, '']
   if ('gates' in treatment) return [code, 'See the next table', '']
   const accepted = treatment.accepted?.filter((value) => value !== '') ?? []
   const unless = accepted.length === 0 ? '' : ` unless \`${accepted.join('`, `')}\``
-  return 'why' in treatment
-    ? [code, `Refused${unless}`, fromHelp(treatment.why)]
+  return 'refused' in treatment
+    ? [code, `Refused${unless}`, fromHelp(treatment.refused)]
     : [code, `Ignored${unless}`, fromHelp(treatment.ignored)]
 }

@@ -32,8 +32,9 @@ export function bytesOf(value: Bytes): Uint8Array {
 /** As a range_end, this means no upper bound. As a key, it is the smallest possible key. */
 const zeroByte = Uint8Array.of(0)
 
-// The fields that each form of range may have, for the checks of unknown fields. `anyValue` leaves the field's value
-// unchecked, because `bytesOf` checks it later.
+// The fields that each form of range may have. `checkOptions` throws for any other field. `checkReleasedOptions` only
+// warns of it, because earlier releases ignored unknown fields. `anyValue` leaves the field's value unchecked, because
+// `bytesOf` checks it later.
 const byPrefix = { prefix: anyValue }
 const byBounds = { from: anyValue, to: anyValue }
 /**
@@ -49,7 +50,6 @@ export function keyRangeOf(keys: Keys): KeyRange {
   checkValue('the keys', keys, { ...anObject, expected: forms })
 
   if ('prefix' in keys) {
-    // `checkReleasedOptions` only warns of unknown fields, because earlier releases ignored them.
     checkReleasedOptions('a range with `prefix`', keys, byPrefix)
     const prefix = bytesOf(keys.prefix)
     return { key: prefix.length === 0 ? zeroByte : prefix, rangeEnd: prefixEnd(prefix) }

@@ -97,7 +97,7 @@ export function generationIn({ raftTerm }: ResponseHeader): number | undefined {
   return raftTerm === 0 ? undefined : generationOf(raftTerm)
 }
 
-/** Whether the cluster has recovered from reverted volumes since it was in this generation. */
+/** Whether the response shows that the members' disks were reverted since the cluster was in `generation`. */
 export function isFromLaterGeneration(header: ResponseHeader, generation: number | undefined): boolean {
   return generation !== undefined && generationOf(header.raftTerm) > generation
 }

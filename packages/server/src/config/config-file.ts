@@ -16,14 +16,14 @@ import { closest } from '../base/suggestions.ts'
  * In etcd's configuration files, the TLS settings are nested in two sections. For each section, this converts a key to
  * the name of its flag. For example, `cert-file` in `peer-transport-security` sets `--peer-cert-file`.
  */
-const tlsSections: Readonly<Record<string, (name: string) => string>> = {
-  'client-transport-security': (name) => (name.startsWith('allowed-') ? `client-cert-${name}` : name),
-  'peer-transport-security': (name) => (name.startsWith('allowed-') ? `peer-cert-${name}` : `peer-${name}`),
+const tlsSections: Readonly<Record<string, (key: string) => string>> = {
+  'client-transport-security': (key) => (key.startsWith('allowed-') ? `client-cert-${key}` : key),
+  'peer-transport-security': (key) => (key.startsWith('allowed-') ? `peer-cert-${key}` : `peer-${key}`),
 }
 
 /** Whether a TLS section may contain this key. The keys of other settings, such as `name`, are errors there. */
-function isTlsKey(name: string): boolean {
-  return /cert|key-file|trusted-ca-file|auto-tls|crl-file|skip-client-san/.test(name) || name.startsWith('allowed-')
+function isTlsKey(key: string): boolean {
+  return /cert|key-file|trusted-ca-file|auto-tls|crl-file|skip-client-san/.test(key) || key.startsWith('allowed-')
 }
 
 /** The candidates to suggest for an unknown key. */
@@ -54,10 +54,10 @@ export function applyConfigFile(command: Command, file: string): SettingLines & 
   // commander records the source of each option's value. The file replaces only a default, or no value at all.
   const overridden: string[] = []
   for (const [option, value] of settings.values) {
-    const key = option.attributeName()
-    const source = command.getOptionValueSource(key)
-    if (source === undefined || source === 'default') command.setOptionValueWithSource(key, value, 'config')
-    else if (source === 'env' && command.getOptionValue(key) !== value)
+    const attribute = option.attributeName()
+    const source = command.getOptionValueSource(attribute)
+    if (source === undefined || source === 'default') command.setOptionValueWithSource(attribute, value, 'config')
+    else if (source === 'env' && command.getOptionValue(attribute) !== value)
       overridden.push(`the environment variable ${option.envVar} overrides ${option.name()} in ${file}`)
   }
 
@@ -66,8 +66,8 @@ export function applyConfigFile(command: Command, file: string): SettingLines & 
 
 /** A key in the file that is meant to set a flag. */
 interface SettingKey {
-  /** The flag's name without the dashes, such as `peer-cert-file`. */
-  readonly name: string
+  /** The name of that flag without the dashes, such as `peer-cert-file`. */
+  readonly flagName: string
   /** How error messages refer to the key, such as `peer-transport-security.cert-file`. */
   readonly label: string
   /** Where the key begins in the file's text. */
@@ -86,7 +86,7 @@ class SettingsFile {
   readonly isBlank: boolean
   /** False after a syntax error. No settings are read then. */
   readonly isValidYaml: boolean
-  /** The options that a file may set, by their key in the file. */
+  /** The options that a file may set, by their flag's name without the dashes. */
   private readonly options: ReadonlyMap<string, Option>
   private readonly text: string
   private readonly document: Document
@@ -97,8 +97,8 @@ class SettingsFile {
     this.isBlank = text.trim() === ''
 
     // commander marks the `--no-…` form of a boolean flag with `negate`. A file writes `false` instead.
-    const settable = command.options.filter((option) => !option.negate && !neverInFiles.has(keyOf(option)))
-    this.options = new Map(settable.map((option) => [keyOf(option), option]))
+    const settable = command.options.filter((option) => !option.negate && !neverInFiles.has(flagNameOf(option)))
+    this.options = new Map(settable.map((option) => [flagNameOf(option), option]))
 
     // YAML also allows a line to end with a lone \r (YAML 1.2, §5.4), which the parser does not support.
     this.text = text.replaceAll(/\r\n?/g, '\n')
@@ -123,15 +123,15 @@ class SettingsFile {
 
   /** Reads the top level of the file: settings, and the sections in which etcd groups some of them. */
   private readTopLevel(map: YAMLMap): void {
-    for (const { key, value } of map.items) {
-      const offset = offsetOf(key)
-      const name = nameOf(key)
-      const node = this.resolveAlias(value)
+    for (const item of map.items) {
+      const offset = offsetOf(item.key)
+      const key = keyTextOf(item.key)
+      const node = this.resolveAlias(item.value)
 
-      if (Object.hasOwn(tlsSections, name)) this.readTlsSection(name, node, offset)
-      else if (name === 'socket-options') this.readSocketOptions(node, offset)
-      else if (name === 'discovery-config') this.readDiscovery(node)
-      else this.readSetting({ name, label: name, offset }, node)
+      if (Object.hasOwn(tlsSections, key)) this.readTlsSection(key, node, offset)
+      else if (key === 'socket-options') this.readSocketOptions(node, offset)
+      else if (key === 'discovery-config') this.readDiscovery(node)
+      else this.readSetting({ flagName: key, label: key, offset }, node)
     }
   }
 
@@ -147,15 +147,15 @@ class SettingsFile {
       return
     }
 
-    for (const { key, value } of node.items) {
-      const name = nameOf(key)
-      const label = `${section}.${name}`
-      if (isTlsKey(name)) {
-        const flagName = tlsSections[section]?.(name) ?? name
-        this.readSetting({ name: flagName, label, offset: offsetOf(key) }, this.resolveAlias(value))
+    for (const item of node.items) {
+      const key = keyTextOf(item.key)
+      const label = `${section}.${key}`
+      if (isTlsKey(key)) {
+        const flagName = tlsSections[section]?.(key) ?? key
+        this.readSetting({ flagName, label, offset: offsetOf(item.key) }, this.resolveAlias(item.value))
       } else {
         const expected = 'cert-file, key-file, trusted-ca-file or client-cert-auth'
-        this.addFault(offsetOf(key), `${label} is unknown: expected ${expected}`)
+        this.addFault(offsetOf(item.key), `${label} is unknown: expected ${expected}`)
       }
     }
   }
@@ -168,9 +168,10 @@ class SettingsFile {
       return
     }
 
-    for (const { key, value } of node.items) {
-      const name = String(key)
-      this.readSetting({ name: `socket-${name}`, label: `socket-options.${name}`, offset: offsetOf(key) }, value)
+    for (const item of node.items) {
+      const key = String(item.key)
+      const label = `socket-options.${key}`
+      this.readSetting({ flagName: `socket-${key}`, label, offset: offsetOf(item.key) }, item.value)
     }
   }
 
@@ -181,18 +182,21 @@ class SettingsFile {
   private readDiscovery(node: Node | null | undefined): void {
     if (!isMap<Node, Node | null>(node)) return
 
-    for (const { key, value } of node.items) {
-      const name = String(key)
-      if (name === 'token' || name === 'endpoints')
-        this.readSetting({ name: `discovery-${name}`, label: `discovery-config.${name}`, offset: offsetOf(key) }, value)
-      else this.readDiscovery(value)
+    for (const item of node.items) {
+      const key = String(item.key)
+      if (key === 'token' || key === 'endpoints') {
+        const label = `discovery-config.${key}`
+        this.readSetting({ flagName: `discovery-${key}`, label, offset: offsetOf(item.key) }, item.value)
+      } else {
+        this.readDiscovery(item.value)
+      }
     }
   }
 
   /** Records the value of one key, or what is wrong with it. */
   private readSetting(key: SettingKey, node: Node | null | undefined): void {
-    const { name, label, offset } = key
-    const option = this.options.get(name)
+    const { flagName, label, offset } = key
+    const option = this.options.get(flagName)
     if (option === undefined) {
       this.reportUnknown(key)
       return
@@ -200,10 +204,10 @@ class SettingsFile {
 
     // Some of etcd's flags are other names for one of Synod's. Lines are recorded under Synod's name, so that a setting
     // which the file has under both names counts as set twice.
-    const flag = ownFlagOf(`--${name}`)
+    const flag = ownFlagOf(`--${flagName}`)
     const earlierLine = this.lines.get(flag)
     try {
-      const text = textOf(node)
+      const text = valueTextOf(node)
       // A key without a value is treated as absent.
       if (text === undefined) return
       if (earlierLine !== undefined) {
@@ -243,8 +247,8 @@ class SettingsFile {
     return stray === undefined ? '' : `; the line has ${describeCharacter(stray)}`
   }
 
-  private reportUnknown({ name, label, offset }: SettingKey): void {
-    const suggestion = closest(name, settingNames)
+  private reportUnknown({ flagName, label, offset }: SettingKey): void {
+    const suggestion = closest(flagName, settingNames)
     if (suggestion === undefined)
       this.addFault(offset, `${label} is unknown: keys must be flag names, see \`synod start --help\``)
     else this.addFault(offset, `${label} is unknown: did you mean ${suggestion}?`, `--${suggestion}`)
@@ -255,17 +259,18 @@ class SettingsFile {
  * Throws if a setting that holds URLs has an invalid one. The URLs are parsed again when the member starts, but only an
  * error that is found now can be reported with its line.
  */
-function checkUrls({ name, label }: SettingKey, text: string): void {
-  if (/client(-http)?-urls$/.test(name)) parseClientAddresses(text, label)
-  else if (name.endsWith('-urls')) parseAddresses(text, label)
+function checkUrls({ flagName, label }: SettingKey, text: string): void {
+  if (/client(-http)?-urls$/.test(flagName)) parseClientAddresses(text, label)
+  else if (flagName.endsWith('-urls')) parseAddresses(text, label)
 }
 
-/** The key that sets an option: its flag without the dashes. */
-function keyOf({ long = '' }: Option): string {
+/** An option's flag without the dashes, which is also the key that sets it. */
+function flagNameOf({ long = '' }: Option): string {
   return long.slice('--'.length)
 }
 
-function nameOf(key: unknown): string {
+/** The text of a key in a YAML map. A key that is itself a list or a map gives '', which matches no setting. */
+function keyTextOf(key: unknown): string {
   return isScalar(key) ? String(key.value) : ''
 }
 
@@ -283,11 +288,11 @@ function isNothing(node: Node | null | undefined): boolean {
  * The text that a value would have on the command line, where a list is written with commas. Returns undefined if there
  * is no value.
  */
-function textOf(node: Node | null | undefined): string | undefined {
+function valueTextOf(node: Node | null | undefined): string | undefined {
   if (isNothing(node)) return undefined
   if (isSeq(node)) {
     // An item that is empty, or is itself a list, gives undefined and is refused.
-    const parts = node.items.map((item) => (isSeq(item) ? undefined : textOf(item as Node | null)))
+    const parts = node.items.map((item) => (isSeq(item) ? undefined : valueTextOf(item as Node | null)))
     if (parts.includes(undefined)) throw new UsageError('expected a value, or a list of values')
     return parts.length === 0 ? undefined : parts.join(',')
   }

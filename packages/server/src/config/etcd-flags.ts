@@ -11,8 +11,8 @@ export type Treatment = Alias | GateList | Unsupported
 
 /** Synod has the same setting under another name. */
 interface Alias {
-  /** Synod's flag. */
-  readonly alias: string
+  /** The name of Synod's flag. */
+  readonly sameAs: string
   /** Converts etcd's value, if Synod's flag takes another form or unit. */
   readonly convert?: (text: string) => string | number | boolean
 }
@@ -22,14 +22,13 @@ type GateList = { readonly gates: true }
 
 /**
  * Synod has no such setting. The values in `accepted`, etcd's defaults among them, describe what Synod does anyway, so
- * they pass silently. What happens to any other value depends on the second field:
+ * they pass silently. What happens to any other value depends on the second field, whose text gives the reason:
  *
- * - With `why`, the value is refused for that reason. A member that only looks configured is worse than one that does
- *   not start.
- * - With `ignored`, it is harmless to ignore the value. The member starts, and logs that explanation as a warning.
+ * - `refused`: the member does not start. That is better than a member that only looks configured.
+ * - `ignored`: the value is harmless. The member starts, and logs a warning.
  */
 type Unsupported =
-  | { readonly accepted?: readonly string[]; readonly why: string }
+  | { readonly accepted?: readonly string[]; readonly refused: string }
   | { readonly accepted?: readonly string[]; readonly ignored: string }
 
 // Reasons that several flags share.
@@ -92,12 +91,12 @@ export const sharedEtcdFlags: readonly string[] = `
  * of its spellings, such as '5s' and, in nanoseconds, '5000000000'.
  */
 export const etcdFlags: Readonly<Record<string, Treatment>> = {
-  '--experimental-max-learners': { alias: '--max-learners' },
-  '--experimental-watch-progress-notify-interval': { alias: '--watch-progress-notify-interval' },
-  '--experimental-corrupt-check-time': { alias: '--corrupt-check-time' },
-  '--experimental-initial-corrupt-check': { alias: '--initial-corrupt-check', convert: parseBoolean },
+  '--experimental-max-learners': { sameAs: '--max-learners' },
+  '--experimental-watch-progress-notify-interval': { sameAs: '--watch-progress-notify-interval' },
+  '--experimental-corrupt-check-time': { sameAs: '--corrupt-check-time' },
+  '--experimental-initial-corrupt-check': { sameAs: '--initial-corrupt-check', convert: parseBoolean },
   ...withExperimentalNames({
-    '--warning-unary-request-duration': { alias: '--slow-request-threshold', convert: toMilliseconds },
+    '--warning-unary-request-duration': { sameAs: '--slow-request-threshold', convert: toMilliseconds },
     '--warning-apply-duration': {
       ignored: 'the log entry for a slow request includes its apply time: see --slow-request-threshold',
     },
@@ -108,7 +107,7 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
       accepted: ['5s', '5000000000'],
       ignored: 'members of two releases can run side by side',
     },
-    '--memory-mlock': { accepted: ['false'], why: 'pages are not locked in memory: turn swapping off' },
+    '--memory-mlock': { accepted: ['false'], refused: 'pages are not locked in memory: turn swapping off' },
     '--bootstrap-defrag-threshold-megabytes': { accepted: ['0'], ignored: noDatabase },
     '--compact-hash-check-enabled': { accepted: ['false'], ignored: oneCheck },
     '--compact-hash-check-time': { accepted: ['1m', '1m0s', '60000000000'], ignored: oneCheck },
@@ -119,12 +118,13 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
     ),
     '--peer-skip-client-san-verification': {
       accepted: ['false'],
-      why: 'a peer certificate must name its member or its host, or any client could act as a member: see docs/operate/tls.md',
+      refused:
+        'a peer certificate must name its member or its host, or any client could act as a member: see docs/operate/tls.md',
     },
   }),
   ...eachTreatedAs(['--experimental-enable-lease-checkpoint', '--experimental-enable-lease-checkpoint-persist'], {
     accepted: ['true', 'false'],
-    why: 'lease checkpoints are always on: expected true or false',
+    refused: 'lease checkpoints are always on: expected true or false',
   }),
   '--experimental-stop-grpc-service-on-defrag': { accepted: ['false'], ignored: noDatabase },
   '--experimental-txn-mode-write-with-shared-buffer': { accepted: ['true'], ignored: noDatabase },
@@ -136,11 +136,11 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
   '--skip-client-san-verification': { accepted: ['false'], ignored: 'client certificates need no address in them' },
   // etcd has these two only as keys in its configuration file.
   '--experimental-snapshot-catch-up-entries': { ignored: keptEntries },
-  '--grpc-additional-server-options': { why: 'it is only for Go programs that embed etcd' },
+  '--grpc-additional-server-options': { refused: 'it is only for Go programs that embed etcd' },
   // These three exist only in etcd 3.4.
   '--debug': { accepted: ['false'], ignored: 'use --log-level debug' },
   '--log-package-levels': { ignored: 'use --log-level' },
-  '--log-output': { alias: '--log-outputs' },
+  '--log-output': { sameAs: '--log-outputs' },
   '--feature-gates': { gates: true },
   '--strict-reconfig-check': {
     accepted: ['true'],
@@ -149,15 +149,18 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
   '--pre-vote': { accepted: ['true'], ignored: 'candidates always ask for pre-votes' },
   '--initial-election-tick-advance': {
     accepted: ['true', 'false'],
-    why: 'the first election waits for a randomized election timeout',
+    refused: 'the first election waits for a randomized election timeout',
   },
-  '--logger': { accepted: ['zap', 'capnslog'], why: 'there is one logger: see --log-format' },
-  '--enable-log-rotation': { accepted: ['false'], why: 'log files are not rotated: use logrotate with copytruncate' },
+  '--logger': { accepted: ['zap', 'capnslog'], refused: 'there is one logger: see --log-format' },
+  '--enable-log-rotation': {
+    accepted: ['false'],
+    refused: 'log files are not rotated: use logrotate with copytruncate',
+  },
   '--log-rotation-config-json': { ignored: 'log files are not rotated' },
   '--disable-log-sampling': { ignored: 'every line is logged' },
-  '--metrics': { accepted: ['basic', 'extensive'], why: 'there is one set of metrics' },
-  '--enable-grpc-gateway': { accepted: ['true'], why: 'the JSON gateway cannot be disabled' },
-  '--enable-v2': { accepted: ['false'], why: noVersion2 },
+  '--metrics': { accepted: ['basic', 'extensive'], refused: 'there is one set of metrics' },
+  '--enable-grpc-gateway': { accepted: ['true'], refused: 'the JSON gateway cannot be disabled' },
+  '--enable-v2': { accepted: ['false'], refused: noVersion2 },
   '--unsafe-no-fsync': {
     accepted: ['false'],
     ignored: 'writes are always synced on a quorum before they are acknowledged',
@@ -167,7 +170,7 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
   // and the member would then forget its votes.
   '--wal-dir': { ignored: 'the journal stays in --data-dir: put that on the fast disk' },
   ...eachTreatedAs(['--discovery', '--discovery-srv', '--discovery-endpoints', '--discovery-token'], {
-    why: noDiscovery,
+    refused: noDiscovery,
   }),
   ...eachTreatedAs(
     `proxy srv-name dial-timeout request-timeout keepalive-time keepalive-timeout insecure-transport
@@ -180,11 +183,11 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
     ignored: 'the JSON gateway does not connect to the client port, so it needs no certificate',
   }),
   '--v2-deprecation': { accepted: ['write-only'], ignored: noVersion2 },
-  '--experimental-enable-v2v3': { why: noVersion2 },
+  '--experimental-enable-v2v3': { refused: noVersion2 },
   '--next-cluster-version-compatible': { ignored: 'members of two releases can run side by side' },
   '--experimental-wait-cluster-ready-timeout': { ignored: 'a member listens for clients before it has a leader' },
-  '--discovery-fallback': { accepted: ['proxy', 'exit'], why: noDiscovery },
-  '--proxy': { accepted: ['off'], why: noProxy },
+  '--discovery-fallback': { accepted: ['proxy', 'exit'], refused: noDiscovery },
+  '--proxy': { accepted: ['off'], refused: noProxy },
   ...eachTreatedAs(
     ['failure-wait', 'refresh-interval', 'dial-timeout', 'write-timeout', 'read-timeout'].map(
       (part) => `--proxy-${part}`,
@@ -192,7 +195,7 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
     { accepted: ['5000', '30000', '1000', '0'], ignored: noProxy },
   ),
   '--self-signed-cert-validity': { accepted: ['1'], ignored: 'see `synod certificates create --help`' },
-  '--host-whitelist': { accepted: ['*'], why: 'requests are not filtered by host name' },
+  '--host-whitelist': { accepted: ['*'], refused: 'requests are not filtered by host name' },
   '--grpc-keepalive-min-time': { accepted: ['5s', '5000000000'], ignored: ownKeepAlive },
   '--grpc-keepalive-interval': { accepted: ['2h', '2h0m0s', '7200000000000'], ignored: ownKeepAlive },
   '--grpc-keepalive-timeout': { accepted: ['20s', '20000000000'], ignored: ownKeepAlive },
@@ -260,8 +263,8 @@ export function takeEtcdFlags(command: Command): string[] {
     // A flag without a value stands for true.
     const text = typeof given === 'string' ? given : 'true'
     for (const setting of settingsIn(flag, treatment, text)) {
-      if ('alias' in setting.treatment)
-        copyAlias(command, option, setting.treatment.alias, convertedValue(setting.treatment, setting))
+      if ('sameAs' in setting.treatment)
+        copyAlias(command, option, setting.treatment.sameAs, convertedValue(setting.treatment, setting))
       else warnings.push(...checkUnsupported(setting.treatment, setting))
     }
   }
@@ -300,7 +303,7 @@ function convertedValue({ convert }: Alias, { label, text }: GivenSetting): stri
 function checkUnsupported(treatment: Unsupported, { label, text }: GivenSetting): string[] {
   if (isAccepted(treatment.accepted, text)) return []
   if ('ignored' in treatment) return [`${label} has no effect: ${treatment.ignored}`]
-  throw new UsageError(`${label} ${text}: ${treatment.why}`)
+  throw new UsageError(`${label} ${text}: ${treatment.refused}`)
 }
 
 function isAccepted(accepted: readonly string[] = [], text: string): boolean {
@@ -316,12 +319,12 @@ function isAccepted(accepted: readonly string[] = [], text: string): boolean {
 export function refusalOfEtcdFlag(flag: string, text: string): string | undefined {
   const treatment = treatmentOf(flag)
   if (treatment === undefined || 'ignored' in treatment) return undefined
-  if ('why' in treatment) return isAccepted(treatment.accepted, text) ? undefined : treatment.why
+  if ('refused' in treatment) return isAccepted(treatment.accepted, text) ? undefined : treatment.refused
 
   // What remains is an alias or a list of gates. Run their parsers and checks only to see whether one of them throws.
   try {
     for (const setting of settingsIn(flag, treatment, text)) {
-      if ('alias' in setting.treatment) setting.treatment.convert?.(setting.text)
+      if ('sameAs' in setting.treatment) setting.treatment.convert?.(setting.text)
       else checkUnsupported(setting.treatment, setting)
     }
     return undefined
@@ -343,28 +346,28 @@ export function isWithoutEffect(flag: string, text: string): boolean {
 /** Synod's name for an etcd flag that is an alias. Returns any other flag unchanged. */
 export function ownFlagOf(flag: string): string {
   const treatment = treatmentOf(flag)
-  return treatment !== undefined && 'alias' in treatment ? treatment.alias : flag
+  return treatment !== undefined && 'sameAs' in treatment ? treatment.sameAs : flag
 }
 
 /** commander's names for the sources of a value, from the lowest precedence to the highest. Undefined means not set. */
 const precedence: readonly (string | undefined)[] = [undefined, 'default', 'config', 'env', 'cli']
 
-/** Gives Synod's `flag` the value of its etcd `alias`, unless the flag was set by a source of higher precedence. */
-function copyAlias(command: Command, alias: Option, flag: string, value: string | number | boolean): void {
-  const option = command.options.find(({ long }) => long === flag)
-  // Every `alias` in the table names one of the command's options, so this error would be a bug in the table.
-  if (option === undefined) throw new TypeError(`${flag} is a setting of ${command.name()}`)
+/** Gives Synod's `flag` the value of etcd's alias for it, unless the flag was set by a source of higher precedence. */
+function copyAlias(command: Command, aliasOption: Option, flag: string, value: string | number | boolean): void {
+  const ownOption = command.options.find(({ long }) => long === flag)
+  // Every `sameAs` in the table names one of the command's options, so this error would be a bug in the table.
+  if (ownOption === undefined) throw new TypeError(`${flag} is a setting of ${command.name()}`)
 
-  const key = option.attributeName()
-  const aliasSource = command.getOptionValueSource(alias.attributeName())
-  const flagSource = command.getOptionValueSource(key)
+  const key = ownOption.attributeName()
+  const aliasSource = command.getOptionValueSource(aliasOption.attributeName())
+  const ownSource = command.getOptionValueSource(key)
   // Two different values from the same source are a conflict. Equal ones are accepted, as in etcd.
-  if (aliasSource === flagSource && command.getOptionValue(key) !== value)
-    throw new UsageError(`${alias.long} and ${flag} are the same setting: give one of them`)
+  if (aliasSource === ownSource && command.getOptionValue(key) !== value)
+    throw new UsageError(`${aliasOption.long} and ${flag} are the same setting: give one of them`)
 
-  if (precedence.indexOf(aliasSource) < precedence.indexOf(flagSource)) return
+  if (precedence.indexOf(aliasSource) < precedence.indexOf(ownSource)) return
 
   // Parse the value as if it had been given to Synod's flag. The parser's second argument would be a previous value.
-  const parsed: unknown = option.parseArg === undefined ? value : option.parseArg(String(value), undefined)
+  const parsed: unknown = ownOption.parseArg === undefined ? value : ownOption.parseArg(String(value), undefined)
   command.setOptionValueWithSource(key, parsed, aliasSource ?? 'cli')
 }

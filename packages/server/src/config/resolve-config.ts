@@ -40,11 +40,12 @@ type Options = StartOptions & StartValues
 export function resolveConfig(given: StartOptions): ServerConfig {
   const options = withDefaults<Options>(startSettings, given)
 
-  // Parsing the command line has already found some problems with settings that were meant for etcd. `ignored` has
-  // warnings about flags without effect, and `unread` has errors about `ETCD_*` variables, which Synod does not read.
-  const warnings = [...(options.ignored ?? [])]
+  // Parsing the command line has already found two kinds of problems with settings that were meant for etcd. A flag
+  // without effect is worth a warning. An `ETCD_*` variable that would be unsafe to ignore is an error.
+  const { ignored: ignoredFlagWarnings, unread: etcdVariableErrors } = options
+  const warnings = [...(ignoredFlagWarnings ?? [])]
   const checks = new SettingChecks(options.settingLines)
-  for (const error of options.unread ?? []) checks.add(error)
+  for (const error of etcdVariableErrors ?? []) checks.add(error)
 
   // If a check throws, `checks.run` records the error and returns undefined, so that one start reports all errors.
   checks.run(() => checkDirectoryAndName(options))
@@ -104,30 +105,31 @@ type Network = ReturnType<typeof resolveClients> &
 function resolveNetwork(options: Options, checks: SettingChecks, warnings: string[]): Network | undefined {
   // The TLS settings are wrapped in an object to tell two cases apart: a port without a certificate gives
   // `{ tls: undefined }`, whereas a failed check gives undefined.
-  const clientSide = checks.run(() => ({ tls: clientTls(options, checks) }))
-  const peerSide = checks.run(() => ({ tls: peerTls(options, checks) }))
+  const clientPort = checks.run(() => ({ tls: clientTls(options, checks) }))
+  const peerPort = checks.run(() => ({ tls: peerTls(options, checks) }))
   const autoTls = autoTlsOf(options, checks, warnings)
   const clients = checks.run(() => resolveClients(options, warnings))
-  const peers = checks.run(() => resolvePeers(options, peerSide, warnings, checks))
-  if (clientSide === undefined || peerSide === undefined || clients === undefined || peers === undefined)
+  const peers = checks.run(() => resolvePeers(options, peerPort, warnings, checks))
+  if (clientPort === undefined || peerPort === undefined || clients === undefined || peers === undefined)
     return undefined
 
+  // `httpAddresses` are those of `--listen-client-http-urls`.
   const { clientAddresses, httpAddresses, advertisedClientUrls } = clients
   const peerAddresses = peerAddressesOf(peers)
   const publishedUrls = advertisedClientUrls ?? clientAddresses.map(({ url }) => url)
   checks.run(() => checkMetadataLength(peers.self, publishedUrls))
   checks.run(() => checkPortsDiffer(clientAddresses, peerAddresses))
 
-  const tls = { clients: clientSide.tls, peers: peerSide.tls }
+  const tls = { clients: clientPort.tls, peers: peerPort.tls }
   const hasCertificate = (tls.clients ?? autoTls.clients) !== undefined
   const otherAddresses = [...clientAddresses, ...httpAddresses, ...peerAddresses]
   const metrics = metricsAddresses(options.listenMetricsUrls, hasCertificate, otherAddresses, warnings)
 
-  // All of these addresses use the client certificate files. Unless `--auto-tls` supplies a certificate instead, check
-  // that the two fit together: an https:// URL needs a certificate, and a certificate needs an https:// URL.
-  const clientPortAddresses = [...clientAddresses, ...httpAddresses, ...metrics]
+  // These addresses all use the client port's certificate. An https:// URL needs a certificate, and a certificate must
+  // be used by some https:// URL. The check is skipped if `--auto-tls` generates the certificate.
+  const certificateAddresses = [...clientAddresses, ...httpAddresses, ...metrics]
   if (autoTls.clients === undefined)
-    checks.run(() => mustBeUsed(tls.clients, clientPortAddresses, '--listen-client-urls'))
+    checks.run(() => mustBeUsed(tls.clients, certificateAddresses, '--listen-client-urls'))
 
   return { ...clients, ...peers, metricsAddresses: metrics, tls, autoTls }
 }

@@ -25,8 +25,8 @@ export function errorInFile(
   faults: readonly Pick<SettingFault, 'line' | 'says'>[],
   others: readonly string[] = [],
 ): UsageError {
-  const lines = faults.toSorted((a, b) => a.line - b.line).map(({ line, says }) => `line ${line}: ${says}`)
-  const all = [...lines, ...others]
+  const inLines = faults.toSorted((a, b) => a.line - b.line).map(({ line, says }) => `line ${line}: ${says}`)
+  const all = [...inLines, ...others]
   if (all.length === 1) return new UsageError(`--config-file ${file}, ${all.join('')}`)
   return new UsageError(listErrors(`--config-file ${file} has`, all))
 }
@@ -88,14 +88,14 @@ export class SettingChecks {
   /** Appends to a message the line numbers at which the configuration file sets the flags that the message names. */
   private withLines(message: string): string {
     const { settingLines } = this
-    const lines = flagsIn(message).flatMap((flag) => {
+    const places = flagsIn(message).flatMap((flag) => {
       const line = settingLines?.lines.get(flag)
       return line === undefined ? [] : [`${flag} in line ${line}`]
     })
 
-    return settingLines === undefined || lines.length === 0
+    return settingLines === undefined || places.length === 0
       ? message
-      : `${message} (${settingLines.file} sets ${lines.join(', ')})`
+      : `${message} (${settingLines.file} sets ${places.join(', ')})`
   }
 }
 

@@ -26,6 +26,9 @@ const messagesPerTick = 1024
  * The request body has already arrived in full. It is a sequence of JSON values, and each is passed to the handler as
  * one protobuf message. The response has one line per message that the handler sends, `{"result":…}`, and a last line
  * `{"error":…}` if the call fails.
+ *
+ * The base class has the method's message types (`route`) and its metrics (`counts`). It also sets `hasEnded` when the
+ * call ends or the client disconnects.
  */
 export class GatewayStream extends GatewayExchange implements Streaming {
   private readonly requestJson: JsonReader
@@ -53,11 +56,12 @@ export class GatewayStream extends GatewayExchange implements Streaming {
   }
 
   /**
-   * `exchange.isOver` may turn true as soon as a response begins, so it indicates a disconnected client only until
-   * then. A later disconnection sets `hasEnded`.
+   * Whether the call has ended or the client has disconnected. `exchange.isOver` also shows a disconnection, but only
+   * before the response has begun, because from then on it may be true for a client that is still reading.
    */
   get isOver(): boolean {
-    return this.hasEnded || (this.writer === undefined && this.exchange.isOver)
+    const hasBegunResponse = this.writer !== undefined
+    return this.hasEnded || (!hasBegunResponse && this.exchange.isOver)
   }
 
   get unsentBytes(): number {
@@ -103,24 +107,29 @@ export class GatewayStream extends GatewayExchange implements Streaming {
     }
   }
 
-  /** Sends `message` followed by `tail` as one line. Returns false if the handler should wait for `writable`. */
+  /**
+   * Sends one protobuf message, whose bytes are `message` followed by `tail`, as one line of JSON. Returns false if the
+   * handler should wait for `writable`.
+   *
+   * The writer queues the protobuf bytes, and converts them only as fast as the client reads. `holdMessages` tells the
+   * server's memory budget how many bytes are in that queue.
+   */
   send(message: Uint8Array, tail: Uint8Array | readonly Uint8Array[] = []): boolean {
     if (this.isOver) return false
 
     const { exchange } = this
     const parts = isInstance(tail, Uint8Array) ? [tail] : tail
-    const bytes = parts.reduce((sum, part) => sum + part.length, message.length)
+    const messageBytes = parts.reduce((sum, part) => sum + part.length, message.length)
     this.counts.messagesSent++
 
-    // The writer calls back when it has caught up with its queue.
+    // The writer calls back when its queue is empty again.
     this.writer ??= new JsonWriter(exchange, () => {
       exchange.memory.holdMessages(0)
       this.notifyWritable()
     })
 
     const line = lineOf(joinedJson(this.route.response, message, parts))
-    const isWritable = this.writer.write(line, bytes)
-    // Tell the memory budget how much is queued now.
+    const isWritable = this.writer.write(line, messageBytes)
     exchange.memory.holdMessages(this.unsentBytes)
     return isWritable
   }
@@ -165,7 +174,8 @@ export class GatewayStream extends GatewayExchange implements Streaming {
     const error = { error: { code, message } }
     if (this.writer === undefined) return answerJson(this.exchange, statusOf(code), error, trailers)
 
-    // The HTTP status has already been sent, so the error becomes the last line. No protobuf message is held for it.
+    // The HTTP status has already been sent, so the error becomes the last line. That line is plain text, and adds no
+    // protobuf bytes to the writer's queue.
     const messageBytes = 0
     this.writer.write([`${JSON.stringify(error)}\n`], messageBytes)
     this.writer.end()

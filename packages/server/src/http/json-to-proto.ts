@@ -94,22 +94,22 @@ class Converter {
    */
   private writeSingle(field: Field, value: JsonValue, writesDefault: boolean): void {
     const { out } = this
-    const { type, number } = field
+    const { type, number: fieldNumber } = field
     switch (type.kind) {
       case 'message': {
         const mark = out.begin()
         this.writeMessage(type.message(), value)
-        return out.end(number, mark)
+        return out.end(fieldNumber, mark)
       }
       case 'bool':
         if (value.kind !== 'boolean') throw this.invalid(field, value)
         // The literal is `true` or `false`, so its first letter decides.
-        return out.flag(number, this.source[value.at] === 't')
+        return out.flag(fieldNumber, this.source[value.at] === 't')
       case 'bytes':
       case 'string': {
         const bytes = value.kind === 'string' ? bytesOf(type, value.text) : undefined
         if (bytes === undefined) throw this.invalid(field, value)
-        return writesDefault ? out.element(number, bytes) : out.bytes(number, bytes)
+        return writesDefault ? out.element(fieldNumber, bytes) : out.bytes(fieldNumber, bytes)
       }
       case 'enum':
       case 'int32':
@@ -121,10 +121,10 @@ class Converter {
   }
 
   private writeNumber(field: Field, value: JsonValue, writesDefault: boolean): void {
-    const number = this.parseNumber(field, value)
-    if (number === undefined) return
-    if (writesDefault) this.out.chosen(field.number, number)
-    else this.out.bigint(field.number, number)
+    const integer = this.parseNumber(field, value)
+    if (integer === undefined) return
+    if (writesDefault) this.out.chosen(field.number, integer)
+    else this.out.bigint(field.number, integer)
   }
 
   /** Returns undefined for an unknown enum name, which is ignored like an unknown field. */

@@ -36,21 +36,20 @@ export interface WebOptions {
 
 /** The allowance for JSON syntax in a body, on top of the base64-encoded values. */
 const bodyAllowance = 64 * 1024
-/** Indexes into `Web.ports`. */
-const clientPort = 0
-const metricsPort = 1
 
 /**
- * Everything that a member serves over plain HTTP. Its client ports offer all of it. Its metrics ports offer the health
- * endpoints and the metrics, but neither the JSON gateway nor the console.
+ * Everything that a member serves over plain HTTP. It has two kinds of ports, and may have several of each. The client
+ * ports offer everything. The metrics ports offer the health endpoints and the metrics, but neither the JSON gateway
+ * nor the console.
  *
  * Every port is opened by a gRPC server, which passes on what is not gRPC: HTTP/1.1 connections go to an `HttpPort`,
- * and HTTP/2 requests go to an `Http2Pages` handler. Both end up in `servePage`.
+ * and HTTP/2 requests go to an `Http2Pages` handler. Both end up in `servePage`. The servers of the client ports are
+ * created elsewhere, and are given `take` and `http2`. Those of the metrics ports are created here, in `listen`.
  */
 export class Web {
   readonly health: Health
   readonly gateway: Gateway
-  /** The HTTP/1.1 servers: one for all client ports, and one for all metrics ports. */
+  /** The HTTP/1.1 handlers. Despite its name, one `HttpPort` serves all ports of its kind. */
   readonly ports: readonly [clients: HttpPort, metrics: HttpPort]
   /** The HTTP/2 handler for the client ports. */
   readonly http2: Http2Pages
@@ -58,7 +57,7 @@ export class Web {
   private readonly http2Metrics: Http2Pages
   private readonly console: ConsolePages | undefined
   /** The gRPC servers that `listen` has opened for the metrics ports. */
-  private readonly listeners: GrpcServer[] = []
+  private readonly metricsServers: GrpcServer[] = []
   private readonly log: Logger
   private readonly metricsQuota: ConnectionQuota | undefined
 
@@ -98,9 +97,10 @@ export class Web {
     this.http2Metrics = overHttp2(metricsPages, metricsHttp1)
   }
 
-  /** Takes a connection at the client port that does not speak HTTP/2. */
+  /** Takes a connection to a client port that does not speak HTTP/2. */
   take(socket: Socket, firstBytes: Uint8Array): void {
-    this.ports[clientPort].take(socket, firstBytes)
+    const [clientHttp1] = this.ports
+    clientHttp1.take(socket, firstBytes)
   }
 
   /**
@@ -108,9 +108,11 @@ export class Web {
    * port, and the same limits for clients that have not identified themselves. Rejects if the address cannot be used.
    */
   async listen(host: string, port: number, tls?: ServerTls): Promise<{ port: number }> {
-    // The listener hands over the connections that do not speak HTTP/2.
-    const other = (socket: Socket, firstBytes: Uint8Array): void => this.ports[metricsPort].take(socket, firstBytes)
-    const listener = serve({
+    // The server calls `other` with each connection that does not speak HTTP/2.
+    const [, metricsHttp1] = this.ports
+    const other = (socket: Socket, firstBytes: Uint8Array): void => metricsHttp1.take(socket, firstBytes)
+
+    const server = serve({
       routes: new Map(),
       log: this.log,
       tls,
@@ -118,18 +120,18 @@ export class Web {
       pages: this.http2Metrics,
       quota: this.metricsQuota,
     })
-    this.listeners.push(listener)
-    return listener.listen(host, port)
+    this.metricsServers.push(server)
+    return server.listen(host, port)
   }
 
-  /** The metrics listeners' counters, which cover connections that failed before their first request. */
+  /** The counters of the metrics ports' gRPC servers. They cover connections that failed before their first request. */
   get listenersCounters(): readonly ServerCounters[] {
-    return this.listeners.map(({ counters }) => counters)
+    return this.metricsServers.map(({ counters }) => counters)
   }
 
   /** Lets requests in flight finish for at most `graceMs`, then closes all connections. */
   async drain(graceMs: number): Promise<void> {
     this.console?.close()
-    await Promise.all([...this.listeners, ...this.ports].map(async (port) => port.drain(graceMs)))
+    await Promise.all([...this.metricsServers, ...this.ports].map(async (server) => server.drain(graceMs)))
   }
 }

@@ -67,6 +67,7 @@ export const methods = {
   '/etcdserverpb.Maintenance/Snapshot': ['SnapshotRequest', 'stream SnapshotResponse'],
   '/etcdserverpb.Maintenance/MoveLeader': ['MoveLeaderRequest', 'MoveLeaderResponse'],
   '/etcdserverpb.Maintenance/Downgrade': ['DowngradeRequest', 'DowngradeResponse'],
+  // Load is Synod's own. etcd does not have it.
   '/etcdserverpb.Maintenance/Load': ['LoadRequest', 'LoadResponse'],
   '/etcdserverpb.Auth/AuthEnable': ['AuthEnableRequest', 'AuthEnableResponse'],
   '/etcdserverpb.Auth/AuthDisable': ['AuthDisableRequest', 'AuthDisableResponse'],

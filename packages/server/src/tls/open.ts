@@ -33,13 +33,18 @@ export interface MemberCredentials {
 
 /** The loaded certificates for connections between members, and the rules for accepting another member's. */
 interface PeerCredentials {
-  /** Undefined if the peer port has no certificate file. */
+  /**
+   * The certificate of the peer port, which also serves for outgoing connections unless `outgoing` is set. Undefined if
+   * the peer port has no certificate file.
+   */
   readonly peers: Credentials | undefined
   /** The separate certificate for outgoing connections, if `--peer-client-cert-file` is given. */
   readonly outgoing: Credentials | undefined
   /** Whether a certificate must contain its member's name. Otherwise, the member's host is enough. */
   readonly needsName: boolean
-  /** Whether a certificate without a name may be valid only for servers or only for clients, instead of for both. */
+  /**
+   * Whether a certificate without a name may be valid only for servers or only for clients. Otherwise it needs both.
+   */
   readonly acceptsOneUsage: boolean
 }
 
@@ -100,22 +105,23 @@ function openPeerCredentials(
   const settings = config.tls.peers
 
   // A peer certificate identifies its member either by name or by host. A Byzantine engine always requires names. Other
-  // engines require them if the certificate that this member starts with has one, which is known only once it is read.
-  // `checkCertificate` runs again at each reload, and then sees the final value of `needsName`.
+  // engines require them if this member's own certificate has a name at startup. That is known only once it is read, so
+  // `needsName` may turn true below. `checkCertificate` reads the variable each time it runs, also at later reloads.
   let needsName = faultModels[config.engine].isByzantine
   const checkCertificate: CertificateCheck = (certificate) => peerCertificateCheck(config, needsName)(certificate)
 
-  // A certificate lists what it may be used for: the extended key usages `server` and `client`. A member is both to its
-  // peers, so its certificate needs both, unless there is a separate one for outgoing connections.
+  // A certificate lists its _usages_: whether it is valid for a TLS server, a TLS client, or both. A member acts as
+  // both toward its peers, so its certificate needs both usages, unless there is a separate one for outgoing
+  // connections.
   const outgoingSettings = settings?.outgoing && { ...settings, ...settings.outgoing }
-  const peers =
-    settings &&
-    new Credentials(settings, outgoingSettings ? ['server'] : ['server', 'client'], checkCertificate, log, isRestart)
+  const usages = outgoingSettings ? (['server'] as const) : (['server', 'client'] as const)
+  const peers = settings && new Credentials(settings, usages, checkCertificate, log, isRestart)
   needsName ||= peers !== undefined && memberNamesIn(peers.certificate).length > 0
   const outgoing = outgoingSettings && new Credentials(outgoingSettings, ['client'], checkCertificate, log, isRestart)
 
-  // Without member names, the only sign that a certificate belongs to a member and not to a client is that it has both
-  // usages. So even separate certificates need both, unless the peer port keeps clients out in another way.
+  // An application's certificate must not let it connect as a member. If certificates have no member names, the only
+  // difference is that a member's has both usages. So even separate certificates then need both, unless the peer port
+  // keeps applications out in another way. `outgoing` has the same CA and allowed names as that port.
   const acceptsOneUsage = !needsName && outgoing !== undefined && keepsClientsOut(outgoing, clients)
   if (!needsName && !acceptsOneUsage) {
     mustHaveBothUsages(peers)
@@ -129,7 +135,7 @@ function openPeerCredentials(
  * Whether the peer port refuses clients' certificates whatever their extended key usage: because clients have a
  * separate CA, or because the port accepts only certain common names.
  */
-function keepsClientsOut(peers: Credentials, clients: Credentials | undefined): boolean {
+function keepsClientsOut(peerSide: Credentials, clients: Credentials | undefined): boolean {
   const clientCas = clients?.authorities ?? []
 
   // Whether a certificate from `clientCa` might also be trusted through `peerCa`.
@@ -137,20 +143,22 @@ function keepsClientsOut(peers: Credentials, clients: Credentials | undefined): 
     const isSameOrIssuedByPeerCa = clientCa.publicKey.equals(peerCa.publicKey) || isOf(clientCa, peerCa)
     if (isSameOrIssuedByPeerCa) return true
 
-    // If the issuer of the clients' CA is not in their CA file, we cannot see where its chain leads, and it may lead to
-    // the peers' CA. That is ruled out only if both CAs have the same issuer.
-    return clientCa.issuer !== peerCa.issuer && !clientCas.some(({ subject }) => subject === clientCa.issuer)
+    // The clients' CA could still descend from the peers' CA through other CAs. It does not if the two are siblings
+    // with the same issuer. Otherwise look for its issuer in the clients' CA file. An issuer in the file gets this same
+    // check, but one that is missing could lead anywhere.
+    const isIssuerInFile = clientCas.some(({ subject }) => subject === clientCa.issuer)
+    return clientCa.issuer !== peerCa.issuer && !isIssuerInFile
   }
 
-  const isShared = peers.authorities.some((peerCa) => clientCas.some((clientCa) => mayOverlap(peerCa, clientCa)))
-  return !isShared || peers.settings.allowedNames !== undefined
+  const isShared = peerSide.authorities.some((peerCa) => clientCas.some((clientCa) => mayOverlap(peerCa, clientCa)))
+  return !isShared || peerSide.settings.allowedNames !== undefined
 }
 
 /** Throws unless the certificate is valid for servers and clients. One that lists no usages is valid for both. */
 function mustHaveBothUsages(credentials: Credentials | undefined): void {
-  const purposes = credentials && purposesOf(credentials.certificate)
-  if (credentials === undefined || purposes === undefined) return
-  if (purposes.includes('server') && purposes.includes('client')) return
+  const usages = credentials && purposesOf(credentials.certificate)
+  if (credentials === undefined || usages === undefined) return
+  if (usages.includes('server') && usages.includes('client')) return
   const { flag, path } = credentials.settings.certificate
   throw new CommandError(
     `${flag} ${path} lacks serverAuth or clientAuth, and clients may have the same CA as peers, so a client could pass for ` +

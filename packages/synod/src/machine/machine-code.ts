@@ -25,7 +25,7 @@ export class MachineCode {
   readonly versions: readonly number[]
   /** The kind of each of those versions. */
   readonly kinds: Map<number, string> = new Map()
-  /** A checksum of the source of each version. */
+  /** A checksum of the source text of each version, from which members notice changed or differing code. */
   readonly sums: Record<number, number> = {}
   /** A checksum of the migration to each version that has one. */
   readonly migrations: Map<number, number> = new Map()
@@ -49,16 +49,22 @@ export class MachineCode {
     }
   }
 
-  /** Throws a `StorageFailure` unless this code can continue from a stored state, which `head` describes. */
+  /**
+   * Throws a `StorageFailure` unless this code can continue from a stored state. `head` has the state's version and
+   * kind, and the number of commands that it contains.
+   */
   checkUsable(head: Head): void {
     const { version = 0, commands, kind } = head
     const hasData = commands > 0
 
-    // A state of version 0 does not name its kind.
-    this.checkKind('the snapshot', version, version === 0 && hasData ? plainKind : kind)
+    // A state of version 0 does not name its kind. If it has data, a plain machine wrote it. Otherwise it is the empty
+    // state of a new cluster, which any kind of machine can start from.
+    const storedKind = version === 0 && hasData ? plainKind : kind
+    this.checkKind('the snapshot', version, storedKind)
     if (this.canMigrate(version)) return
 
-    // Code must support the version of a state that has data. Without data, any code will do that is not older.
+    // Code must support the version of a state that has data. A state without data can be replaced with the initial
+    // state of a later version, so it is a problem only if this code has no such version.
     const isUnsupported = hasData ? !this.versions.includes(version) : this.isOlderThan(version)
     if (isUnsupported) throw this.unsupported(version)
   }
@@ -124,7 +130,8 @@ export class MachineCode {
   }
 
   /**
-   * The message for a member whose code can only migrate `version`, while these other members still run that version.
+   * Returns the message for a rolling deployment that cannot work: the other `members` still run commands of `version`,
+   * which this code can migrate but cannot run.
    */
   besideOldCode(version: number, members: readonly string[]): string {
     const running = `version ${version} of the state machine still runs on ${members.join(', ')}`

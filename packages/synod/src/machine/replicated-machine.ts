@@ -4,11 +4,14 @@
  * _steps_, so that the member can serve its peers in between, or wait for the storage or for a vote.
  *
  * Terms:
- * - The _storage_ holds the user's data. It may keep its own files, from which the member then restarts.
- * - The _head_ is Synod's own part of the state: counters, each member's session, and pending effects.
+ * - The _storage_ holds the user's data. It may keep its own files, from which the member then restarts. To _save_ is
+ *   to write the current state to those files.
+ * - The _head_ is Synod's own part of the state: counters, each member's session, and pending effects. A storage with
+ *   files keeps it for Synod, as texts called _records_.
  * - The _system state_ holds timers, idempotency keys, events and clients. It is stored in texts called _pages_.
  * - The _guard_ ensures that all members apply and reject the same commands, even after the code has changed. It may
- *   make the machine wait while the members vote on a command, and it may halt the member.
+ *   make the machine wait while the members vote on a command, and it may halt the member. It must be told how many
+ *   commands are applied (`applied`), and how many are in each state that is written to disk (`snapshotAt`).
  *
  * @module
  */
@@ -42,7 +45,7 @@ import { SystemState } from './system/system-state.ts'
 
 /** Represents an operation or a read on the member that accepted it. Exactly one of the methods is called, once. */
 export interface MachineContext {
-  /** Who waits for a command. An operation without a caller is internal, and is proposed first. */
+  /** Who waits for a command. Synod's own operations have no caller, and are proposed ahead of the commands. */
   readonly caller?: Caller
   /**
    * Called when the operation is applied. `outcome` is a command's outcome, or undefined if its session has expired.
@@ -95,15 +98,15 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   readonly state: MachineState
   /** Computes the checksums with which members compare their states. */
   readonly digests: OwnDigests
-  /** Set if the storage keeps its own files. */
+  /** Lets the member save the state. Undefined if the storage keeps no files. */
   readonly stored: StoredState | undefined
-  /** Whether a state that this process has computed may be on disk. */
+  /** Whether a state that this process has computed may be on disk, through a save or a snapshot. */
   hasSaved = false
   /** The last entry in which this process has run a command or a migration. */
   lastCommandIndex: Index = 0
   private readonly parts: MachineParts
-  /** What the storage's own files contain: the last log index, and the records that hold the head. */
-  private readonly saved = { index: 0, records: new HeadRecords() }
+  /** What the storage's files contain: the index of the last entry, and the records of the head. */
+  private readonly inFiles = { index: 0, records: new HeadRecords() }
   private readonly backups = new OpenBackups()
   private stage: Stage = { type: 'idle' }
   /** Set while saved timers and keys are still being indexed. */
@@ -128,50 +131,62 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     }
   }
 
-  /** Continues from the state in the storage's files. */
+  /** Continues from the state in the storage's files, if there is one. */
   private resume(files: StorageFiles): StoredState {
+    const progress = files.saved()
+    if (progress !== undefined) this.loadSaved(progress)
+    return this.storedStateFor(files)
+  }
+
+  /** Loads the head and the system state from the storage's records. The storage loads the user's data by itself. */
+  private loadSaved(progress: StorageProgress): void {
     const { state, parts } = this
 
-    const progress = files.saved()
-    if (progress !== undefined) {
-      const head = this.readSaved(progress)
-      parts.code.checkUsable(head)
-      state.replace(head, state.system)
-      this.loading = state.system.loadRecords(progress.records)
-      let hasMoreToLoad = parts.loadsInSteps !== true
-      while (hasMoreToLoad) hasMoreToLoad = this.loadMore()
+    const head = this.trackFiles(progress)
+    parts.code.checkUsable(head)
+    state.replace(head, state.system)
 
-      // A migration's text had different line endings when it ran, so a new member that replayed it would end up with a
-      // different database. Replace the log with a snapshot, so that new members get a copy of this state instead. A
-      // snapshot can be taken only after one more entry.
-      if (databaseStorageOf(state.storage)?.hasOtherLineEnds === true) this.requestSnapshot(progress.index + 1)
-    }
+    this.loading = state.system.loadRecords(progress.records)
+    let hasMoreToLoad = parts.loadsInSteps !== true
+    while (hasMoreToLoad) hasMoreToLoad = this.loadMore()
 
-    return this.storedStateFor(files)
+    // A migration may have run with CRLF line endings, and have LF in this code, or the reverse. SQLite stores the text
+    // of its schema, so a new member that replayed the migration would end up with a different database. Replace the
+    // log with a snapshot, so that new members get a copy of this state instead. The member can take a snapshot only
+    // after it has applied one more entry.
+    if (databaseStorageOf(state.storage)?.hasOtherLineEnds === true) this.requestSnapshot(progress.index + 1)
   }
 
   /** The interface through which the member saves the state to the storage's files, and makes them durable. */
   private storedStateFor(files: StorageFiles): StoredState {
-    const { saved, state, parts } = this
+    const { inFiles, state, parts } = this
     return {
       get index() {
-        return saved.index
+        return inFiles.index
       },
       save: (index) =>
         this.haltOnFailure(() => {
-          parts.guard?.snapshotAt(state.commands)
-          this.hasSaved = true
-          files.save(index, saved.records.changes(state))
-          saved.index = index
+          this.beforeWritingState()
+          files.save(index, inFiles.records.changes(state))
+          inFiles.index = index
         }),
       sync: (done) => files.sync((error) => parts.enter(() => done(error))),
     }
   }
 
-  /** Notes what the storage's files contain, and returns the head that is in their records. */
-  private readSaved({ index, records }: StorageProgress): Head {
-    this.saved.index = index
-    return treatMalformedAsCorrupt(() => this.saved.records.read(records))
+  /** Notes that the current state is about to be saved, or written to a snapshot. */
+  private beforeWritingState(): void {
+    this.parts.guard?.snapshotAt(this.state.commands)
+    this.hasSaved = true
+  }
+
+  /**
+   * Sets `inFiles` to what the storage's files contain, so that the next save writes only the difference. Returns the
+   * head that is in the records.
+   */
+  private trackFiles({ index, records }: StorageProgress): Head {
+    this.inFiles.index = index
+    return treatMalformedAsCorrupt(() => this.inFiles.records.read(records))
   }
 
   /** Indexes some of the saved timers and keys. Returns true if more are left. */
@@ -203,6 +218,9 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     this.snapshotRequest = Math.max(this.snapshotRequest, index)
   }
 
+  // Applying entries
+
+  /** Applies a whole entry at once. */
   apply(index: Index, operations: Uint8Array, contexts: readonly MachineContext[] | undefined): void {
     let isUnfinished = this.applyInSteps(index, operations, contexts)
     while (isUnfinished) isUnfinished = this.proceed()
@@ -210,9 +228,10 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
   /**
    * Begins an entry, and performs its first step. Returns true if `proceed` must be called for more. `control` says
-   * when a step must end, and lets the machine block the member's calls until it can continue.
+   * when a step must end. Through `control.block`, the machine can also tell the member not to call `proceed` until the
+   * machine calls the function that `block` has returned.
    */
-  applyInSteps(index: Index, entry: Uint8Array, contexts: InEntry['contexts'], control?: ApplyControl): boolean {
+  applyInSteps(index: Index, bytes: Uint8Array, contexts: InEntry['contexts'], control?: ApplyControl): boolean {
     assert(this.stage.type !== 'inEntry', 'an entry begins only when the previous one is complete')
     if (this.hasHalted) return failAll(contexts, stoppedError)
 
@@ -223,7 +242,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     }
 
     const { filter } = this.parts
-    const operations = filter === undefined ? readTrustedEntry(entry) : filter.admit(index, entry, this.state)
+    const operations = filter === undefined ? readTrustedEntry(bytes) : filter.admit(index, bytes, this.state)
     if (operations === undefined) return failAll(contexts, refusedError)
 
     this.stage = { type: 'inEntry', index, operations, contexts, done: 0, inputs: undefined }
@@ -236,21 +255,20 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     assert(entry.type === 'inEntry', 'an entry is being applied')
 
     const { aroundStep } = this.parts
-    // A step returns whether the entry is unfinished, which it also is while the storage is busy.
-    const step = (): boolean => this.checkStorageBusy(control) || this.step(entry, control)
+    // A step returns whether the entry is unfinished. While the storage is busy, the step performs nothing.
+    const step = (): boolean => this.checkStorageBusy(control) || this.performOperations(entry, control)
     const wrappedStep = aroundStep === undefined ? step : () => aroundStep(step)
     const isUnfinished = this.haltOnFailure(wrappedStep) === true
     this.parts.observer?.applied?.()
 
     if (isUnfinished && !this.hasHalted) {
       const { guard } = this.parts
-      // If the members are voting on a command, pause until the verdict. `block` returns the function that resumes.
+      // If the members are voting on a command, pause until they have decided.
       if (guard?.isWaiting === true && control !== undefined) guard.whenDecided(control.block('verdict'))
       return true
     }
 
-    // The entry is finished, or the machine has halted. A failure has already changed the stage, which must stay as it
-    // is.
+    // The entry is finished, or the machine has halted. If the stage has become `failed` meanwhile, it must stay so.
     if (this.stage === entry) this.stage = { type: 'idle' }
     if (this.hasHalted) failAll(entry.contexts?.slice(entry.done), stoppedError)
     return false
@@ -268,8 +286,11 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     return true
   }
 
-  /** Performs operations until the time slice ends or one is postponed. Returns true if some are left, or after a halt. */
-  private step(entry: InEntry, control: ApplyControl | undefined): boolean {
+  /**
+   * Performs the entry's operations until the time slice ends, one of them is postponed, or the machine halts. Returns
+   * true if the entry is unfinished, which it always is after a halt.
+   */
+  private performOperations(entry: InEntry, control: ApplyControl | undefined): boolean {
     const { state } = this
     const { index, operations } = entry
     const commandsBefore = state.commands
@@ -284,15 +305,18 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       if (!(error instanceof Postponed)) throw error
     }
 
-    if (state.commands > commandsBefore || index === state.lastMigrationIndex) this.lastCommandIndex = index
+    const hasMigrated = index === state.lastMigrationIndex
+    if (state.commands > commandsBefore || hasMigrated) this.lastCommandIndex = index
+
+    // Tell the guard even in the middle of an entry. The callers of the commands so far get their responses before the
+    // next step, and the guard must know of those commands by then.
     const isUnfinished = entry.done < operations.length
-    // The callers of the operations so far get their responses before the next step, so the guard must record their
-    // outcomes now. An unfinished entry does not count as applied.
-    this.parts.guard?.applied(isUnfinished ? index - 1 : index, state.commands)
+    const lastFinishedIndex = isUnfinished ? index - 1 : index
+    this.parts.guard?.applied(lastFinishedIndex, state.commands)
     if (isUnfinished || this.hasHalted) return true
 
     this.appliedIndex = index
-    if (index === state.lastMigrationIndex) this.requestSnapshot(index)
+    if (hasMigrated) this.requestSnapshot(index)
     this.digests.applied(index)
     return false
   }
@@ -302,12 +326,13 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     const operation = entry.operations[entry.done] as Operation
     // A `performed` operation reports that an effect is done, so the next save must delete that effect's record.
     if (operation.type === 'performed' && state.effects.has(operation.effect))
-      this.saved.records.effectPerformed(operation.effect)
+      this.inFiles.records.effectPerformed(operation.effect)
 
     const outcome = state.perform(operation, entry)
 
     const context = entry.contexts?.[entry.done]
-    // With a Byzantine engine, a stored outcome may belong to a forged call. The caller is then told that it is
+    // A repeated call gets the outcome that is stored under its client's ID. But a Byzantine member can forge a call
+    // with any client's ID. If the stored outcome may belong to such a call, the caller is told that its own is
     // unknown.
     if (state.deduplicator.mayReport(operation, outcome)) context?.applied(outcome, state.sessions.newest)
     else context?.failed(unverifiedError())
@@ -341,8 +366,10 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     context.failed(error)
   }
 
+  // Snapshots and backups
+
   snapshot(): SnapshotSource {
-    const source = this.snapshotWith()
+    const source = this.openSnapshot()
     return {
       next: (isBorrowed) => {
         const chunk = this.haltOnFailure(() => source.next(isBorrowed))
@@ -371,18 +398,17 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       // Only a machine with a version has a clock.
       ...(this.state.version > 0 && { clock: 0 }),
     }
-    return this.backups.add(this.snapshotWith(overrides, scratch))
+    return this.backups.add(this.openSnapshot(overrides, scratch))
   }
 
-  /** `backupOverrides` is set for a backup, and replaces these fields of the head. */
-  private snapshotWith(backupOverrides?: Partial<Head>, scratch?: string): SnapshotSource {
+  /** Both arguments are only for a backup. `backupOverrides` replaces fields of the head. */
+  private openSnapshot(backupOverrides?: Partial<Head>, scratch?: string): SnapshotSource {
     const { state } = this
-    // A storage with files takes a snapshot only directly after a save.
+    // A storage with files takes a snapshot only directly after a save. Just after a restart, this process has applied
+    // nothing yet, and the files have the higher index.
     this.stored?.save(Math.max(this.appliedIndex, this.stored.index))
     assert(!this.hasHalted, 'a machine that has halted takes no snapshot')
-
-    this.parts.guard?.snapshotAt(state.commands)
-    this.hasSaved = true
+    this.beforeWritingState()
 
     const head = { ...state.headWith(state.sessions.write(), [...state.effects]), ...backupOverrides }
     const isBackup = backupOverrides !== undefined
@@ -408,16 +434,18 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       system.load(name, text)
       if (this.stored !== undefined) records.set(name, text)
     }
+    // A snapshot has the head and the pages first, and then the storage's part.
     const sink = new MachineSink((head) => this.sinkFor(head, system, index, records), onPage)
 
-    // The member expects errors about a damaged snapshot only from `finish`.
+    // The member expects errors about a damaged snapshot only from `finish`, so earlier ones are kept until then.
     return deferringErrors(sink, (step) => this.haltOnFailure(step))
   }
 
   /**
-   * Returns the sink for the storage's part of a snapshot, once the head and the pages have arrived. If this code
-   * cannot use the snapshot, it throws a `StorageFailure`. With `Malformed`, the member would discard a good snapshot
-   * as damaged.
+   * Returns the sink for the storage's part of a snapshot, once the head and the pages have arrived.
+   *
+   * If this code cannot use the snapshot's version, that is a `StorageFailure`, which halts the member. It must not be
+   * reported as `Malformed`, because the member would then discard a good snapshot as damaged.
    */
   private sinkFor(head: Head, system: SystemState, index: Index, records: Map<string, string>): SnapshotSink {
     const { code, guard, observer } = this.parts
@@ -438,7 +466,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
         this.backups.interrupt('this member had fallen behind, and received a snapshot during the backup: try again')
 
         sink?.finish()
-        if (sink !== undefined && this.stored !== undefined) this.readSaved({ index, records: headRecords })
+        const hasReplacedFiles = sink !== undefined && this.stored !== undefined
+        if (hasReplacedFiles) this.trackFiles({ index, records: headRecords })
         this.state.replace(head, system)
 
         this.digests.cancel()

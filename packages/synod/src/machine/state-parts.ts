@@ -15,10 +15,11 @@ import type { SystemLimits } from './system/limits.ts'
 
 /**
  * A command must behave the same on all members, so the platform's clock and random functions are replaced while it
- * runs. This is what they use during the command with this number. The time and the seed are undefined if the entry
- * comes from an early release, which did not put them into the log.
+ * runs. The replacements take their values from these inputs. The time and the seed are undefined if the log entry
+ * comes from an early release, which did not record them.
  */
 export interface CommandInputs {
+  /** The command's number. Commands are counted in the order of the log. */
   readonly command: number
   readonly time: number | undefined
   readonly seed: string | undefined

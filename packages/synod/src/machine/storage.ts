@@ -5,8 +5,11 @@ import type { RulesInForce } from './log/levels.ts'
 export interface ApplyContext<Effect = never> {
   /**
    * When the command was proposed, in milliseconds since 1970. With `execution: 'leader'`, it is when the leader ran
-   * the command. It never goes backward. A member whose clock differs from the majority's uses the majority's time.
-   * With `pbft`, however, a faulty member can advance the time for all later commands.
+   * the command.
+   *
+   * The time never goes backward from one command to the next. A member with a wrong clock does no harm, because it
+   * uses the time of the majority instead. With `pbft`, however, a faulty member can propose a time in the future, and
+   * so advance the time for all later commands.
    */
   readonly now: number
   /** Returns a number in [0, 1). The sequence is derived from the log, so do not use it for secrets. */
@@ -47,8 +50,9 @@ export interface StorageMachine<State, Command, Result, Effect = never> {
    */
   readonly versions: readonly number[]
   /**
-   * Returns the source text of a version's `apply`, from which a member notices that its code has changed since its
-   * previous start. The member then takes care not to reject commands that the earlier code may have acknowledged.
+   * Returns the source text of a version's `apply`, so that a member can notice that its code has changed since its
+   * previous start. When the member replays its log, changed code could throw for a command that was acknowledged as
+   * applied. A member that knows of the change does not take such an error as a rejection of the command.
    */
   sourceOf?(version: number): string
   /** Returns the text of the migration to a version. The cluster does not switch while voters have different texts. */
@@ -62,8 +66,8 @@ export interface StorageMachine<State, Command, Result, Effect = never> {
    * The name and version of a library on which the results of `apply` depend, such as `SQLite 3.50.4`. Members report
    * it to each other. If their states diverge, they name a difference in it as a likely cause.
    *
-   * A description of behavior that is known to differ between versions of the library may follow in parentheses.
-   * Migrations wait while that description differs between members.
+   * If some behavior is known to differ between versions of the library, describe it in parentheses, as in
+   * `SQLite 3.50.4 (15-digit floats)`. Migrations wait while the members have different texts in the parentheses.
    */
   readonly library?: string
   /**
@@ -90,12 +94,12 @@ export interface StorageOptions {
   /** The member's log. It is absent while a backup is restored or recovered. */
   readonly log?: Logger
   /**
-   * @internal The behaviors that all members have agreed on. The fields change as the cluster is upgraded, and per
-   * command.
+   * @internal Which of Synod's newer behaviors are enabled. Read the object anew for each command, because Synod
+   * updates its fields. They are the same on all members while a command runs.
    */
   readonly rules?: RulesInForce
   /**
-   * @deprecated Whether the cluster level is at least 1, which means that no member runs release 0.1.0 any more.
+   * @deprecated Whether the upgrade from Synod 0.1.0 is finalized, so that no member can run that release any more.
    * @internal
    */
   readonly isFinalized?: () => boolean
@@ -105,10 +109,10 @@ export interface StorageOptions {
  * One member's copy of the state. All methods are synchronous, and must have the same outcome on every member.
  *
  * `apply` and `migrate` are tentative. Exactly one call of `commit` or `rollback` follows each, even if it threw,
- * before any other call. A success may be rolled back, because other members have rejected the command.
+ * before any other call. Even a command that has succeeded here is rolled back if the other members have rejected it.
  */
 export interface Storage<State, Command, Result, Effect = never> {
-  /** The value that `read` and `changes` see. Writing through it outside `apply` must throw. */
+  /** The value that a member's `read` and `changes` give to callers. Writing through it outside `apply` must throw. */
   readonly state: State
   /**
    * Applies a command as the current version does, and returns the caller's result, which later commands must not
@@ -137,7 +141,8 @@ export interface Storage<State, Command, Result, Effect = never> {
 
 /**
  * The files of a storage. A member restarts from them, and discards old log entries once the files are durable. It
- * therefore needs a snapshot only for a peer or a backup.
+ * therefore needs a snapshot only for a peer or a backup. Beside the user's state, the files must hold a
+ * `StorageProgress`: the index of the last applied log entry, and some text records that belong to Synod.
  *
  * The files may change at only two times: in `save`, and when the sink that `Storage.install` returned is finished.
  * Each change must be atomic, and must include the `StorageProgress` that was passed with it. `Storage.snapshot` is
@@ -147,9 +152,10 @@ export interface StorageFiles {
   /** Returns the progress that the files contain, or undefined if they are empty. Called once, at startup. */
   saved(): StorageProgress | undefined
   /**
-   * Writes all committed changes to the state, together with the new progress: the log `index`, and the records that
-   * have changed. An undefined value deletes a record. It is called up to 20 times a second, and need not wait for the
-   * disk.
+   * Writes everything that was committed since the last save, together with the new progress. `index` is the last
+   * applied log entry. `changes` has those of Synod's records that have changed, with undefined for a record to delete.
+   *
+   * It is called up to 20 times a second, and need not wait for the disk.
    */
   save(index: number, changes: ReadonlyMap<string, string | undefined>): void
   /** While this returns true, the member applies no commands, but keeps serving its peers and local reads. */

@@ -89,7 +89,8 @@ export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>,
   readonly goOn?: () => void
 }
 
-// The participant has two timers of its own. The names of the protocol's timers get a prefix, to keep them apart.
+// The participant has two timers of its own: one to retry a full disk, and one to retry messages whose link has not
+// opened yet. The names of the protocol's timers get a prefix, so that they cannot clash with these.
 const fullDiskTimer = 'room'
 const earlySendsTimer = 'links'
 const protocolTimerPrefix = 'protocol:'
@@ -97,8 +98,8 @@ const protocolTimerPrefix = 'protocol:'
 /** How long to wait before a full disk is tried again, in milliseconds. */
 const fullDiskRetryAfter = 1000
 /**
- * How long to wait before a message is tried again whose link has not opened yet. This needs a timer, because
- * `connected` reports the opening of only one of a peer's channels.
+ * How long to wait before a message is tried again whose link has not opened yet. There are several links to each peer,
+ * one per channel. The method `connected` is called for only one of them, so the others need this timer.
  */
 const linkRetryAfter = 50
 
@@ -110,8 +111,9 @@ const linkRetryAfter = 50
  * into the protocol. The protocol acts through `effects`, which appends its records to the journal, and holds back each
  * message until the records that were persisted before it are durable.
  *
- * The journal also writes records of its own, one at each start and checkpoints for its segments. A participant has
- * nothing to put into those, so they are `undefined`. The journal is never shortened, because there are no snapshots.
+ * The journal is a series of files, called segments. It begins each segment, and each run of the process, with a
+ * _checkpoint_: a record in which a `Member` sums up its state. A participant has nothing to put there, so its
+ * checkpoints are `undefined`. The journal is never shortened, because there are no snapshots.
  */
 export class Participant<P extends Protocol<unknown, Message, Durable>, Message, Durable> implements Host {
   /** Only for the simulator, which expects every node that it runs to name its cluster. */
@@ -136,7 +138,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   /** The switches to another chain that the protocol has reported during the current call into it. */
   private adopted: { readonly kept: Index; readonly commands: readonly Command[] }[] = []
   private isDiskFull = false
-  /** Called after the journal's first sync. */
+  /** The rest of `open`, which waits for the journal's first sync. */
   private afterFirstSync: (() => void) | undefined
 
   constructor(parts: ParticipantParts<P, Message, Durable>) {
@@ -153,7 +155,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
       withOptionalRecords(codec),
       { segmentBytes, checksum: ports.checksum, random: () => ports.random() },
       {
-        // A new segment starts with a checkpoint and the last log index. A participant has neither.
+        // The contents of a checkpoint, and the index of the last log entry. A participant has neither.
         checkpoint: () => ({ record: undefined, index: 0 }),
         durable: (count) => this.onSynced(count),
         failed: (error) => this.halt(diskHalt(error)),
@@ -199,8 +201,8 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
       for (const record of records) this.protocol.restore(record)
 
       // After a crash, some of the records that were just read may exist only in the page cache, and peers must not
-      // learn of them yet. `journal.begin` writes this run's first record. Once that is synced, so are all earlier
-      // ones.
+      // learn of them yet. `journal.begin` writes this run's checkpoint. Once that is synced, so are all earlier
+      // records.
       this.afterFirstSync = () => {
         this.phase = 'joining'
         this.diskId = admission.diskId
@@ -208,13 +210,14 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
         ports.links.reconfigure(contacts)
         admission.onceAdmitted(() => this.start(records))
       }
+      // The journal's epoch is the number of this run.
       this.journal.begin(this.journal.epoch)
     })
   }
 
   /**
-   * Returns the protocol's records, or the reason why the participant must halt. Each `yield*` waits for the disk, like
-   * `await`. `waitOrThrow` throws if the operation fails, while `waitFor` returns whatever its callback receives.
+   * Returns the protocol's records, or the reason why the participant must halt. Each `yield*` waits for the callback
+   * `done`, like `await`. `waitOrThrow` throws if `done` gets an error, while `waitFor` returns the error.
    */
   private *readJournal(): Task<Durable[] | Halt> {
     const { ports, admission } = this.parts
@@ -224,9 +227,9 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     const refused = yield* waitFor<Halt | undefined>((done) => admission.open(hasJournal, done))
     if (refused !== undefined) return refused
 
-    // A new journal consists of its first segment, which begins with an empty record.
-    const emptyRecord = undefined
-    if (!hasJournal) yield* waitOrThrow((done) => this.journal.format(emptyRecord, done))
+    // A new journal consists of its first segment, which begins with a checkpoint.
+    const emptyCheckpoint = undefined
+    if (!hasJournal) yield* waitOrThrow((done) => this.journal.format(emptyCheckpoint, done))
     const files = hasJournal ? names : [segmentFileName(1)]
 
     // A `DiskError` means that the disk has failed, which `runOpening` reports. Any other error is about the contents.
@@ -256,7 +259,9 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     else answer({ code: 'busy', message: `${this.parts.id} is not ready` })
   }
 
-  /** A new node that asks who the members are gets no answer: a joiner learns that from its operator. */
+  /**
+   * Called when a new node asks who the members are. It gets no answer, because its operator must give it that list.
+   */
   introduce(): undefined {
     return undefined
   }
@@ -281,7 +286,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     if (this.phase !== 'halted') this.parts.admission.disconnected(from)
   }
 
-  /** Called when a joiner has left. */
+  /** Called when a peer that is not one of the fixed members has left. */
   forget(peer: NodeId): void {
     this.earlySends.forget(peer)
   }
@@ -344,7 +349,9 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     if (this.isDiskFull) this.timers.set(fullDiskTimer, fullDiskRetryAfter)
   }
 
-  /** Called when one of the protocol's timers fires, or a proof of work is found. */
+  /**
+   * Called when one of the protocol's timers fires. A blockchain's miner calls it too, when it finds a proof of work.
+   */
   timeout(timer: TimerName): void {
     if (this.phase !== 'running') return
     this.ports.log.debug('times out', { timer })
@@ -389,6 +396,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     this.effects.onceDurable(action)
   }
 
+  /** Writes the records that were persisted in this turn of the event loop. */
   flush(): void {
     if (this.phase !== 'halted') this.journal.flush()
   }
@@ -428,7 +436,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     this.afterFirstSync = undefined
     afterFirstSync?.()
 
-    // The first record after each start belongs to the journal, so the observer does not count it.
+    // The first record after each start is the journal's checkpoint, which the observer does not count.
     this.parts.observer.synced?.(count - 1)
 
     // This releases the messages that were waiting for these records, which may include some to the protocol itself.
@@ -460,7 +468,7 @@ function recordsOf<Durable>({ items }: Scan<Durable | undefined>): Durable[] | u
 
 type RecordCodec<Durable> = Pick<Codec<unknown, Durable>, 'record' | 'readRecord'>
 
-/** Extends a codec with the journal's own empty records. A flag before each record says whether it has contents. */
+/** Extends a codec with the journal's empty checkpoints. A flag before each record says whether it has contents. */
 function withOptionalRecords<Durable>(codec: RecordCodec<Durable>): RecordCodec<Durable | undefined> {
   return {
     record: (record, out) => {

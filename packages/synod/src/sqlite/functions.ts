@@ -12,13 +12,16 @@ import { openDatabase } from './node-sqlite.ts'
 
 /** Where the running statement gets the time and random numbers. */
 export interface Inputs extends Pick<CommandContext, 'now' | 'random'> {
-  /** Set for a read, which may use this machine's time zone. */
+  /** Set for a read, which may use this computer's time zone. */
   readonly isLocal?: boolean
-  /** Set for the migrations of a new cluster. */
+  /** Set for the migrations that create a new cluster's database. Nothing can reject them, so some checks are off. */
   readonly isInitial?: boolean
 }
 
-/** For each date function, which of its arguments are time values, counted from 0. Any later ones are modifiers. */
+/**
+ * For each date function, which of its arguments are time values, counted from 0. The arguments after them are
+ * modifiers, such as '+1 day'. `strftime` has its format before the time value.
+ */
 const timeArguments = {
   date: [0],
   time: [0],
@@ -71,8 +74,8 @@ function withoutClock(given: SQLOutputValue[], positions: readonly number[], inp
   return values.flatMap((value, at): SQLInputValue[] => {
     const word = wordOf(value)
 
-    const isModifier = !positions.includes(at)
-    if (isModifier) {
+    const isTimeValue = positions.includes(at)
+    if (!isTimeValue) {
       if ((word === 'localtime' || word === 'utc') && inputs.isLocal !== true)
         throw new Error(
           `the modifier '${word}' is allowed only in a read, because members can be in different time zones`,

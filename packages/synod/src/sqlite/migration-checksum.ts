@@ -57,7 +57,8 @@ export class MigrationChecksum {
     }
 
     // A virtual table, the `owner`, keeps its data in ordinary _shadow_ tables. A full-text table is read through its
-    // shadows. An R*Tree is read directly, because the layout of its shadow (of the kind `node`) may differ.
+    // shadows. An R*Tree, whose shadow has the kind `node`, is read directly instead, because members may arrange the
+    // same rows in different trees.
     for (const { name, owner, kind, columns } of shadowsAmong(tables)) {
       if (!isTouched(owner)) continue
 

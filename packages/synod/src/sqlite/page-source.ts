@@ -13,8 +13,9 @@ import type { Pages } from './pages.ts'
  */
 export class PageSource implements SnapshotSource {
   private readonly files: OpenFiles
+  /** Reads the pages of that state, from the database file or from SQLite's write-ahead log. */
   private readonly pages: Pages
-  private readonly checkSum: (sum: number) => void
+  private readonly verifySum: (sum: number) => void
   /** The connection that holds the read transaction. */
   private readonly reader: DatabaseSync
   /** The number of pages in the snapshot. */
@@ -23,19 +24,19 @@ export class PageSource implements SnapshotSource {
   private readonly sent: PageSum
   private readonly buffer = new Uint8Array(chunkBytes)
 
-  /** `checkSum` gets the checksum of all pages before the source reports its end, and throws if that is wrong. */
-  constructor(files: OpenFiles, pages: Pages, checkSum: (sum: number) => void) {
+  /** `verifySum` gets the checksum of all pages before the source reports its end, and throws if that is wrong. */
+  constructor(files: OpenFiles, pages: Pages, verifySum: (sum: number) => void) {
     this.files = files
     this.pages = pages
-    this.checkSum = checkSum
+    this.verifySum = verifySum
     this.sent = new PageSum(files.pageBytes)
 
     this.reader = openDatabase(files.path)
     this.reader.exec('BEGIN')
     this.pageCount = Number(this.reader.prepare('PRAGMA page_count').get()?.['page_count'])
 
-    // `pages` reads a page from SQLite's write-ahead log until a checkpoint has copied it to the database file. One may
-    // have finished just before the transaction began, so bring that knowledge up to date.
+    // SQLite may have copied pages from its write-ahead log to the database file just before the transaction began.
+    // Let `pages` look again where each page is now.
     pages.advance()
   }
 
@@ -53,7 +54,7 @@ export class PageSource implements SnapshotSource {
       throw new Error('the database was closed or replaced while it was being copied')
 
     if (sent.pages === pageCount) {
-      this.checkSum(sent.sum)
+      this.verifySum(sent.sum)
       return undefined
     }
 

@@ -22,7 +22,8 @@ const waitingMax = 1000
  * handled in rounds: all that arrive during one round form the next. A round confirms the leader in one of two ways:
  *
  * - If this member is a follower that forms a quorum together with the leader, as in a cluster of three, it asks the
- *   leader directly. The two of them together prove that the leader is current.
+ *   leader directly. A new leader would need the vote of one of the two, so none exists while both are in the same
+ *   term.
  * - Otherwise it performs a linearizable read, and then has the leader renew the leases.
  *
  * The transport calls the methods of `StreamHandler`, and a read calls those of `StoreContext`.
@@ -81,26 +82,32 @@ export class KeepAlive implements StreamHandler, StoreContext {
     else if (this.isEnding) this.call.end()
   }
 
+  /** Renews the leases of the round, by asking the leader directly if possible, and otherwise after a read. */
   private renew(): void {
     const { member, lessor } = this.etcd
-    // A read ends with a call of `readable` or `failed` below.
     const onDirectAnswer = (ttls: readonly number[] | undefined): void => {
       if (this.call.isOver) return
       // If the direct query has failed, fall back to a read.
-      if (ttls === undefined) member.replica.read(this)
+      if (ttls === undefined) this.startRead()
       else this.finishRound(ttls)
     }
 
     // The leader's release must support direct queries. The lessor returns false if this member cannot use one.
     const isSent = leaderHas(member, features.leaseQueries) && lessor.renewWithoutRead(this.round, onDirectAnswer)
-    if (!isSent) this.etcd.member.replica.read(this)
+    if (!isSent) this.startRead()
+  }
+
+  /** Starts a linearizable read, which ends with a call of `readable` or `failed`. */
+  private startRead(): void {
+    this.etcd.member.replica.read(this)
   }
 
   /** Called after the read, when the leader is confirmed and this member's store is up to date. */
   readable(): void {
     if (this.call.isOver) return
 
-    const refused = this.etcd.member.store.users.enabled ? this.cutAtRefusal() : undefined
+    const isAuthEnabled = this.etcd.member.store.users.enabled
+    const refused = isAuthEnabled ? this.checkPermissions() : undefined
     if (refused !== undefined) return refuse(this.call, refused)
 
     // `renewHere` renews a lease on this member and returns its TTL. It returns undefined if another member is the
@@ -127,13 +134,14 @@ export class KeepAlive implements StreamHandler, StoreContext {
   }
 
   /**
-   * Looks for the first lease in the round that the user may not renew. Such a request ends the stream with an error,
-   * but the requests before it must get their responses first.
+   * Checks that the user may renew the leases of the round. A forbidden lease ends the stream with an error, but the
+   * requests before it must get their responses first. So there are two cases:
    *
-   * So the error is returned only if that lease is at the front of the round. Otherwise the round is cut short before
-   * the lease, which goes back to the queue, and will be at the front of the next round.
+   * - If the round's first lease is forbidden, this returns the error.
+   * - If a later one is, this shortens the round to the leases before it, and returns undefined. The rest go back to
+   *   the queue, so the forbidden lease will be the first of the next round.
    */
-  private cutAtRefusal(): StoreError | undefined {
+  private checkPermissions(): StoreError | undefined {
     const { etcd, call, round } = this
     for (const id of new Set(round)) {
       const refused = etcd.access.refusal(call, (store, caller) => refuseLeaseChange(store, caller, id))
@@ -159,7 +167,8 @@ export class KeepAlive implements StreamHandler, StoreContext {
 
     for (const [index, id] of round.entries()) {
       const seconds = ttls[index]
-      // The leader may still receive the request and renew the lease, so end the call with an unknown outcome.
+      // The leader may still receive the request and renew the lease. `leaveOpen` fails the call, and tells the client
+      // that the outcome is unknown.
       if (seconds === undefined) return leaveOpen(call, timedOut)
 
       writeKeepAlive(etcd.responses.begin(), id, seconds === lostLease ? 0 : seconds)

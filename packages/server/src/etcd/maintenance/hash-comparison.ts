@@ -53,8 +53,9 @@ export class HashComparison {
   }
 
   /**
-   * Records a report from the log. A report by this member itself is ignored, in favor of the hash computed above. The
-   * log may be replaying a report from before a restart, and the data has been loaded from disk again since then.
+   * Records a hash that a member has reported through the log. This member's own report is ignored, in favor of the
+   * hash computed above. If the log is being replayed after a restart, that report describes the data before the
+   * restart, and would hide any damage in the data that was loaded from disk since.
    */
   add(member: NodeId, result: HashResult): void {
     if (member !== this.self) this.results.set(member, result)

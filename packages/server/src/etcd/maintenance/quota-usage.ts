@@ -34,7 +34,7 @@ export class QuotaUsage {
 
   /**
    * Does one step of measuring the compacted revisions, if a reader keeps them in memory. Returns true if steps remain.
-   * The caller should not free any revisions until then.
+   * The caller should not free any revisions while steps remain.
    */
   measure(): boolean {
     const { log, compacted, isReclaiming } = this.member.store

@@ -77,6 +77,7 @@ export class SnapshotStream implements StreamHandler {
   }
 
   message(message: Uint8Array): void {
+    // The request has no fields. Decoding it only throws if it is malformed.
     decode('SnapshotRequest', message)
     // The method takes a single request, so any further one is ignored.
     if (this.hasRequest) return
@@ -94,10 +95,10 @@ export class SnapshotStream implements StreamHandler {
     if (this.call.isOver) return
 
     this.queue.push(this)
-    if (this.queue.length <= openMax) this.open()
+    if (this.queue.length <= openMax) this.openDatabase()
   }
 
-  private open(): void {
+  private openDatabase(): void {
     const { etcd, call } = this
     if (call.isOver) return this.close()
 
@@ -166,10 +167,12 @@ export class SnapshotStream implements StreamHandler {
   }
 
   private send(blob: Uint8Array, remainingBytes: number): void {
-    // To avoid copying the blob, it is passed to the transport separately, to follow the other fields. So only its tag
-    // and length are encoded here. `out` is filled backwards, and `end` takes the position at which the content began:
-    // in an empty writer, `-blob.length` is that many bytes ago.
+    // To avoid copying the blob, only its tag and length are encoded here. The transport sends its bytes after them.
+    // `out` is filled backwards, so what is written first ends up last, directly before the blob.
     const out = this.etcd.responses.begin()
+
+    // `out.end` writes the tag and length of a field whose content was written since a given position. The writer is
+    // at position 0, so the position `-blob.length` makes it write the blob's length.
     out.end(blobField, -blob.length)
     write(out, 'SnapshotResponse', { remainingBytes, version: etcdClusterVersion })
 
@@ -209,6 +212,6 @@ export class SnapshotStream implements StreamHandler {
 
     // If this call was being served, the first waiting call has just moved up into the last position that is served.
     const next = place < openMax ? queue[openMax - 1] : undefined
-    if (next !== undefined) setImmediate(() => next.open())
+    if (next !== undefined) setImmediate(() => next.openDatabase())
   }
 }

@@ -16,7 +16,7 @@ export interface ClusterSources {
 
 interface ListedMember {
   readonly id: NodeId
-  /** The member's ID, until it has published a name. */
+  /** The name that the member has published. Until it has, its ID stands in. */
   readonly name: string
   readonly clientUrls: readonly string[]
   readonly isLearner: boolean

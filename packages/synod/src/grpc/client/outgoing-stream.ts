@@ -59,10 +59,15 @@ const noTrailers: ReadonlyMap<string, string> = new Map()
  * The client's side of a streaming call, which `GrpcChannel.stream` creates. It sends the caller's messages through the
  * connection (its `owner`), and passes the server's messages to the caller's `handler`.
  *
- * Until the connection can open the stream and calls `begin`, the caller's messages wait in the stream's queue.
+ * The stream may have to wait until the connection can open it and calls `begin`. The caller's messages are queued
+ * until then. After that, each direction closes separately:
  *
- * The base classes provide that queue (`enqueue` adds to it, and `queued` is undefined while it is empty), and split
- * the received bytes into messages. They call `sent` and the `on…` methods below.
+ * - Sending: the caller calls `end`, which sets `isSendingClosed`. When the last frame is written, `isSent` is set.
+ * - Receiving: the connection calls `conclude` with the server's status, or `fail`. The whole call is then over, and
+ *   the handler's `ended` is called, which sets `hasCallEnded`.
+ *
+ * The base classes provide the queue (`enqueue` adds to it, and `queued` is undefined while it is empty), and split the
+ * received bytes into messages. They call the methods that are marked `override`.
  */
 export class OutgoingStream extends MessageStream implements ClientStream {
   private readonly owner: OutgoingStreamOwner
@@ -72,13 +77,13 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   /** Whether the caller has called `end`. */
   private isSendingClosed = false
   /** Whether the handler's `ended` has been called. */
-  private isEndNotified = false
+  private hasCallEnded = false
   /** The error for the handler's `ended`, or undefined for the status OK. It is reported after all earlier messages. */
   private outcome: GrpcError | undefined = undefined
   private trailers: ReadonlyMap<string, string> = noTrailers
   /** Fails the call when its timeout expires. */
   timer: NodeJS.Timeout | undefined = undefined
-  /** Whether this side has written its last frame, which has the flag END_STREAM. */
+  /** Whether the whole request has been written, up to the frame with the flag END_STREAM. */
   isSent = false
   /** The response's HTTP status, which the connection sets when the headers arrive. */
   httpStatus: number | undefined = undefined
@@ -89,7 +94,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     this.handler = handler
   }
 
-  /** Whether the server may have seen this call. */
+  /** Whether the stream was opened, so that the server may have seen some of this call. */
   get mayHaveBeenSent(): boolean {
     return this.id !== notOpenedId
   }
@@ -99,12 +104,13 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     this.id = id
     this.sendWindow = sendWindow
 
+    // The connection's sender takes over the queued messages.
     if (this.queued !== undefined) this.owner.sender.begin(this)
     else if (this.isSendingClosed) this.writeEnd()
   }
 
   send(message: Uint8Array): boolean {
-    if (this.isEndNotified || this.isSendingClosed) return false
+    if (this.hasCallEnded || this.isSendingClosed) return false
 
     if (this.id === notOpenedId) this.enqueue(framed(message))
     else this.owner.sender.message(this, message)
@@ -115,7 +121,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   end(): void {
-    if (this.isEndNotified || this.isSendingClosed) return
+    if (this.hasCallEnded || this.isSendingClosed) return
 
     this.isSendingClosed = true
     // If messages are still queued, `lastFlags` makes the last of their frames end the stream. Otherwise an extra frame
@@ -132,16 +138,17 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   cancel(): void {
-    if (!this.isEndNotified) this.owner.abortCall(this, Code.cancelled, 'the call was cancelled')
+    if (!this.hasCallEnded) this.owner.abortCall(this, Code.cancelled, 'the call was cancelled')
   }
 
   /**
-   * Called after each frame of this stream is written. A caller that waits for `writable` is woken once the unsent
-   * bytes have fallen to half of the limit.
+   * Called after each frame of this stream is written. If the caller has called `end`, this may have been the last one.
+   * Otherwise, a caller that waits for `writable` is woken once the unsent bytes have fallen to half of the limit.
    */
   override sent(): void {
     if (this.isSendingClosed) {
-      if (this.queued === undefined) this.isSent = true
+      const wasLastFrame = this.queued === undefined
+      if (wasLastFrame) this.isSent = true
     } else if (this.awaitsWritable && this.unsentBytes * 2 <= unsentBytesMax) {
       this.awaitsWritable = false
       this.owner.becameWritable(this)
@@ -149,7 +156,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   notifyWritable(): void {
-    if (!this.isEndNotified) this.callHandler(() => this.handler.writable?.())
+    if (!this.hasCallEnded) this.callHandler(() => this.handler.writable?.())
   }
 
   /** Records the server's status, which is reported after the pending messages. */
@@ -168,9 +175,9 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   private notifyEnded(): void {
-    if (this.isEndNotified) return
+    if (this.hasCallEnded) return
 
-    this.isEndNotified = true
+    this.hasCallEnded = true
     // This stops the base class from delivering further messages.
     this.isOver = true
     clearTimeout(this.timer)

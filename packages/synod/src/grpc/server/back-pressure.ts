@@ -27,15 +27,23 @@ const streamsShare = 7 / 8
  * memory of a call changes. A slow client is only delayed. Its calls are ended if it exceeds a hard limit, or if it
  * stalls while other calls need its memory.
  *
- * Three things take memory, and each is counted both for this connection and, in `shared`, for the whole server:
+ * Three things take memory. Each is counted both for this connection and, in `shared`, for the whole server.
  *
- * - Open calls. Above the limit, new calls are refused.
- * - Partial requests, which are buffered until they are complete and handled. Above the limit, the call that has just
- *   grown is ended.
- * - Responses that the client has not read. Above a first limit, complete requests are deferred instead of run. Above
- *   a second one, the stream or the connection is ended.
+ * | Memory | Limit | What happens above the limit |
+ * |---|---|---|
+ * | Open calls | `openCallBytesMax` | New calls are refused. |
+ * | Partial requests | `partialBytesMax` | The call that has just grown is ended. |
+ * | Queued responses | `unsentBytesMax` | Complete requests are deferred instead of run. |
+ * | Queued responses | `unreadBytesMax`, which is far higher | The stream or the connection is ended. |
  *
- * In addition, a large message must reserve its memory in the server's `MemoryBudget`, and waits if there is none.
+ * A request is _partial_ until it has arrived completely and is handled. A response is _queued_ while it cannot be sent
+ * because the client is not reading fast enough. A limit with `InAll` in its name is for all connections together.
+ *
+ * In addition, a large message must reserve its memory in the server's `MemoryBudget`, and waits if there is none. A
+ * call does that through a _claim_, which also lets the budget see whether the call has stalled, and abort it.
+ *
+ * For the metrics, `countLimitHit` counts each such event. Its label 'unsent_answers' stands for any call that has to
+ * wait, and the other labels for a call or a connection that is ended.
  */
 export class BackPressure {
   private readonly connection: CallConnection
@@ -44,7 +52,7 @@ export class BackPressure {
   private readonly account: MemoryAccount
   /** The buffered request bytes that are incomplete or waiting for a handler. */
   private partialBytes = 0
-  /** The estimated memory of the open calls themselves. */
+  /** The estimated memory of the open calls' objects and headers, without their messages. */
   private openCallBytes = 0
   /** Requests that wait until the client has read responses, the oldest first. */
   private deferredCalls: Call[] = []
@@ -55,6 +63,8 @@ export class BackPressure {
     this.calls = calls
     this.account = shared.budget.account()
   }
+
+  // Open calls
 
   /** Counts a new call's memory. Returns false if the call must be refused. In both cases, `release` must follow. */
   admit({ callBytes, route }: RequestHead): boolean {
@@ -78,29 +88,13 @@ export class BackPressure {
     this.countPartialBytes(-bufferedBytes)
   }
 
+  // Partial requests
+
   /** Buffers part of a request's body. Returns false if that exceeded a limit, which ends the call. */
   collect(call: Call, bytes: Buffer, from: number, to: number): boolean {
     const growth = call.collect(bytes, from, to)
     this.countPartialBytes(growth)
     return !this.endIfOverPartialLimit(call)
-  }
-
-  /** Whether a deferred request could run now. */
-  get canRunDeferred(): boolean {
-    return this.deferredCalls.length > 0 && this.hasCapacity
-  }
-
-  /** Takes the oldest deferred request that is still open. Returns undefined if there is none, or none may run yet. */
-  takeDeferred(): Call | undefined {
-    while (this.canRunDeferred) {
-      const call = this.deferredCalls.shift()
-      if (call !== undefined && !call.isOver && !call.isAnswered) return call
-    }
-    return undefined
-  }
-
-  dropDeferred(): void {
-    this.deferredCalls = []
   }
 
   /**
@@ -114,16 +108,15 @@ export class BackPressure {
 
     call.requestClaim = this.claimRequest(call)
 
-    const granted = (): void => {
+    // The connection sends window updates only for the received bytes that exceed `call.held`. Setting that field to
+    // infinity therefore stops the client, and resetting it to 0 lets the client continue.
+    const onGranted = (): void => {
       call.held = 0
       this.connection.replenishWindow(call)
       this.connection.scheduleFlush()
     }
-    const isReserved = call.requestClaim.reserveRequest(expectedBytes, granted)
-
-    // The connection gives no window back for bytes that count as `held`. With infinity, it sends no window update at
-    // all, which stops the client until `granted` resets the field.
-    if (!isReserved) call.held = Number.POSITIVE_INFINITY
+    const isGrantedAtOnce = call.requestClaim.reserveRequest(expectedBytes, onGranted)
+    if (!isGrantedAtOnce) call.held = Number.POSITIVE_INFINITY
   }
 
   /** Creates the claim on the memory budget for a call's request. The budget aborts it if the client stops sending. */
@@ -147,9 +140,10 @@ export class BackPressure {
   /** Counts the change in the size of a stream's receive buffer, after bytes have arrived or been consumed. */
   recountReceiveBuffer(call: StreamCall): void {
     if (call.isOver) return
-    // `reservedBytes` is the buffer's size now, and `countedBytes` is its size when it was last counted.
-    this.countPartialBytes(call.reservedBytes - call.countedBytes)
-    call.countedBytes = call.reservedBytes
+
+    const { reservedBytes: currentSize, countedBytes: lastCountedSize } = call
+    this.countPartialBytes(currentSize - lastCountedSize)
+    call.countedBytes = currentSize
   }
 
   /** Ends the call and returns true if too many request bytes are buffered. */
@@ -165,10 +159,12 @@ export class BackPressure {
     return true
   }
 
-  /** Whether the client has few enough responses outstanding for another request to run. */
-  get hasCapacity(): boolean {
+  // Deferred requests
+
+  /** Whether another request may run now. If not, the client must first read some of its responses. */
+  get mayRunRequest(): boolean {
     const { output, sender } = this.connection
-    // The outstanding bytes are those written in this tick, plus the unary responses that are still queued.
+    // Count what was written in this tick, and the unary responses that are still queued.
     return output.tickBytes + sender.unaryResponseBytes < this.shared.limits.unsentBytesMax
   }
 
@@ -178,6 +174,26 @@ export class BackPressure {
     if (this.deferredCalls.length === 0) this.connection.countLimitHit('unsent_answers')
     this.deferredCalls.push(call)
   }
+
+  /** Whether a deferred request could run now. */
+  get canRunDeferred(): boolean {
+    return this.deferredCalls.length > 0 && this.mayRunRequest
+  }
+
+  /** Takes the oldest deferred request that is still open. Returns undefined if there is none, or none may run yet. */
+  takeDeferred(): Call | undefined {
+    while (this.canRunDeferred) {
+      const call = this.deferredCalls.shift()
+      if (call !== undefined && !call.isOver && !call.isAnswered) return call
+    }
+    return undefined
+  }
+
+  dropDeferred(): void {
+    this.deferredCalls = []
+  }
+
+  // Queued responses
 
   /**
    * Creates the claim on the memory budget for a call's response or outgoing messages. The budget aborts it if the
@@ -211,7 +227,7 @@ export class BackPressure {
    */
   holdResponse(call: Call, bytes: number): boolean {
     if (call.responseClaim === undefined) return true
-    // The budget bounds a large response. The mark keeps the sender from counting it toward its own limits as well.
+    // The budget already limits a large response. `pacedBy` tells the sender to leave it out of the queued bytes.
     if (needsReservation(bytes)) call.pacedBy = 'budget'
     return call.responseClaim.holdResponse(bytes)
   }
@@ -227,8 +243,8 @@ export class BackPressure {
   }
 
   /**
-   * Does the same after a stream's message, or a part of a streamed HTTP response. Here, exceeding the connection's
-   * limit ends only that call, and not the connection.
+   * Enforces the limits on unread bytes after a stream's message, or a part of a streamed HTTP response, and schedules
+   * a flush. Exceeding the connection's limit ends only this call, and not the connection.
    */
   afterStreamOutput(call: AnyCall): void {
     if (this.connection.sender.queuedBytes > this.shared.limits.unreadBytesMax) this.dropUnread(call)

@@ -166,7 +166,7 @@ export class RequestReceiver {
     } else if (refusal !== undefined) {
       this.calls.sendHttpError(call, refusal)
     } else if (call.head.isPage) {
-      if (this.pressure.hasCapacity) this.runPage(call)
+      if (this.pressure.mayRunRequest) this.runPage(call)
       else this.pressure.defer(call)
     } else if (body === undefined) {
       call.fail(Code.internal, 'the request has no message')
@@ -226,7 +226,7 @@ export class RequestReceiver {
 
   /** Runs or defers a complete request. `bytes[from, to)` is the message with its prefix. */
   private runOrDefer(call: Call, bytes: Buffer, from: number, to: number): void {
-    if (this.pressure.hasCapacity) {
+    if (this.pressure.mayRunRequest) {
       this.run(call, viewOf(bytes, from + messagePrefixLength, to))
       return
     }

@@ -5,7 +5,7 @@ import type { IsBefore, Page } from './pages.ts'
 
 /** An inner node of the tree. It has one more child than keys. */
 interface Branch {
-  /** `keys[i]` separates two children: `children[i]` has only smaller keys, and `children[i + 1]` has none of those. */
+  /** `keys[i]` separates two children: all keys in `children[i]` are smaller, and none in `children[i + 1]` is. */
   readonly keys: TableKey[]
   readonly children: Node[]
 }
@@ -34,7 +34,7 @@ export class Tree {
   /** Returns the row with this key, or an empty string. */
   get(key: TableKey): string {
     let node: Node = this.root
-    while (typeof node !== 'string') node = childAt(node, indexFor(node, key))
+    while (typeof node !== 'string') node = childAt(node, indexOfKey(node, key))
 
     const start = findRow(node, key)
     return start < 0 ? '' : node.slice(start, rowEnd(node, start))
@@ -102,7 +102,7 @@ function childAt(branch: Branch, index: number): Node {
 }
 
 /** The index of the child that contains the boundary. */
-function indexAt({ keys }: Branch, isBefore: IsBefore): number {
+function indexOfBoundary({ keys }: Branch, isBefore: IsBefore): number {
   let low = 0
   let high = keys.length
   while (low < high) {
@@ -114,13 +114,13 @@ function indexAt({ keys }: Branch, isBefore: IsBefore): number {
 }
 
 /** The index of the child that has this key, or would get it. */
-function indexFor(branch: Branch, key: TableKey): number {
-  return indexAt(branch, (other) => compareKeys(other, key) <= 0)
+function indexOfKey(branch: Branch, key: TableKey): number {
+  return indexOfBoundary(branch, (other) => compareKeys(other, key) <= 0)
 }
 
 /** Replaces a row below this branch, and returns the previous one. */
 function putIn(branch: Branch, key: TableKey, row: string): string {
-  const index = indexFor(branch, key)
+  const index = indexOfKey(branch, key)
   const child = childAt(branch, index)
 
   let old: string
@@ -216,7 +216,7 @@ function rowsIn(node: Node, isBefore: IsBefore, side: 'before' | 'after'): strin
 
   // The child with the boundary may have no rows on that side, so continue with its neighbors.
   const step = side === 'after' ? 1 : -1
-  for (let i = indexAt(node, isBefore); i >= 0 && i < node.children.length; i += step) {
+  for (let i = indexOfBoundary(node, isBefore); i >= 0 && i < node.children.length; i += step) {
     const rows = rowsIn(childAt(node, i), isBefore, side)
     if (rows !== '') return rows
   }

@@ -15,8 +15,8 @@ import { writtenAnswerMax, type Outcome } from '../sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from '../values.ts'
 
 /**
- * The two ways in which a table of outcomes can finish a call. Either method may throw `Postponed`, which means that
- * nothing has changed, and that the call will be attempted again.
+ * How the tables that store these texts, one for idempotency keys and one for clients, finish a call. Either method may
+ * throw `Postponed`, which means that nothing has changed, and that the call will be attempted again.
  */
 export interface Attempt {
   /** Runs the command of a call that has no outcome yet. */
@@ -30,7 +30,7 @@ export interface Attempt {
 /** The text for a command that was applied, but whose result was not stored. */
 const forgotten = '!{"type":"forgotten"}'
 
-/** A result that is longer than `writtenAnswerMax` is written as `forgotten`. */
+/** Returns the text to store. A result of more than `writtenAnswerMax` characters is stored as `forgotten`. */
 export function outcomeText(outcome: Outcome): string {
   if (outcome.type !== 'answer') return `!${encodeValue(shortened(outcome), 'outcome')}`
 

@@ -18,16 +18,21 @@ type Member = Awaited<ReturnType<typeof memberIn>>
 
 const responseTimeoutMs = 5000
 
-/** The files that a repair moves away: the state, and what was derived from it. The journal stays. */
+/** The files that a repair moves away: the member's copy of the replicated state, and what was derived from it. */
 const movedFiles = /^(?:snapshot-|increment-|state\.sqlite|diverged-|outcomes$|unconfirmed$)/
-/** The files that stay, and are also copied, because `backupFromDirectory` needs them to read the moved ones. */
+/**
+ * The files that stay in the data directory, such as the journal and the member's identity. They are copied to where
+ * the state is moved, so that `backupFromDirectory` can still read the old state there.
+ */
 const copiedFiles = /^(?:journal-|kind-|(?:identity|peers|openings|watermarks|diverged|damaged)$)/
 
 /**
- * Implements `repairFromPeers`. It moves a stopped member's state to a subdirectory, and leaves the marker `repairing`,
- * so that the next start gets the state from a peer. Returns the subdirectory's path.
+ * Implements `repairFromPeers`, for a stopped member whose state is wrong or damaged. It moves that state to a
+ * subdirectory, and returns the subdirectory's path. It also creates the file `repairing`, which tells the member at
+ * its next start to get the state from a peer.
  *
- * If it is interrupted, the member does not start, and the next call continues.
+ * A member does not start while its directory has a _verdict file_, named `diverged` or `damaged`. The repair keeps one
+ * in place until its last step. So after an interruption the member does not start, and another call continues.
  */
 export async function repair<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
@@ -48,7 +53,8 @@ export async function repair<State, Command, Result, Piece, Effect>(
 
     const asideDirectory = await setAside(data)
 
-    // `setAside` knows only the files of the built-in storages, so ask the storage whether it still has a state.
+    // `setAside` moves only the files of Synod's own storages. A custom storage may have others, so open the storage,
+    // and check that it no longer finds a saved state.
     const { isByzantine } = faultModels[member.protocol]
     const storage = code.machine.open({ directory: data, isByzantine, checksum: nativeChecksum })
     try {
@@ -66,12 +72,16 @@ export async function repair<State, Command, Result, Piece, Effect>(
   }
 }
 
-/** Throws unless a quorum of the other voters runs. A member under repair does not vote, so it could never finish. */
+/**
+ * Throws unless enough other voters are running to form a quorum. A member does not vote while it is being repaired, so
+ * without such a quorum its repair could never finish.
+ */
 async function checkQuorum(
   { self, cluster, protocol }: Member,
   urls: Readonly<Record<string, string>>,
   tls: ReturnType<typeof peerTls> | undefined,
 ): Promise<void> {
+  // Ask each other member for its _introduction_: its cluster, its membership, and how much of the log it has decided.
   const others = Object.entries(urls).filter(([name]) => name !== nameIn(self))
   const responses = await Promise.all(
     others.map(async ([name, url]) => {
@@ -91,7 +101,8 @@ async function checkQuorum(
   const voters = mostRecent?.membership.voters.map(nameIn) ?? []
   const runningVoters = running.filter(({ name }) => voters.includes(name))
 
-  // A quorum is a majority, and somewhat more if the engine tolerates Byzantine members. Otherwise `faultyMax` is 0.
+  // With up to f Byzantine voters, a quorum is more than (voters + f) / 2. `witnesses` returns f + 1. For the other
+  // engines f is 0, which gives a plain majority.
   const faultyMax = faultModels[protocol].witnesses(voters.length) - 1
   if (2 * runningVoters.length > voters.length + faultyMax) return
 
@@ -109,8 +120,8 @@ async function setAside(data: string): Promise<string> {
   const names = await readdir(data)
   const asideDirectory = join(data, 'before-repair.partial')
 
-  // If this function is interrupted, the member must not start with half of its state. A verdict file (`diverged` or
-  // `damaged`) prevents any start, so write one unless there is one already.
+  // If this function is interrupted, the member must not start with half of its state. So make sure that there is a
+  // verdict file.
   if (!Object.values(verdictFiles).some((name) => names.includes(name)))
     await writeFile(join(data, verdictFiles.corrupt), 'its repair was interrupted\n', { mode: 0o600 })
   await mkdir(asideDirectory, { recursive: true, mode: 0o700 })
@@ -146,7 +157,8 @@ async function allowStart(data: string, asideDirectory: string): Promise<string>
   const finalDirectory = join(data, `before-repair-${Math.max(...earlierNumbers) + 1}`)
   await rename(asideDirectory, finalDirectory)
 
-  // The marker must be durable before the verdict is removed, or the member could start as if it needed no repair.
+  // `repairing` must be durable before the verdict file is removed, or the member could start as if it needed no
+  // repair.
   await writeFile(join(data, 'repairing'), '', { mode: 0o600 })
   syncDirectory(data)
   for (const name of Object.values(verdictFiles)) await rm(join(data, name), { force: true })

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import { Malformed } from '../../core/index.ts'
 import { headLengthMax, valueLengthMax } from './messages.ts'
 
-/** The owner of a channel, which is told what happens on it. A `Malformed` that it throws leads to `malformed`. */
+/** The owner of a channel, which is told what happens on it. If a method throws `Malformed`, `malformed` is called. */
 export interface Receiver {
   /** A complete message has arrived. `value` is empty if it has none. May throw `Malformed`. */
   message(head: string, value: string): void
@@ -68,6 +68,7 @@ export class Channel<Outgoing> {
     return this.incompleteLine.length
   }
 
+  /** The total length that this channel keeps in memory, in both directions. */
   get buffered(): number {
     return this.unsent + this.partialInput
   }

@@ -58,12 +58,13 @@ export class CallJob implements Job {
     const hasRunBefore = !state.isNew(command) || uncommitted.hasRunOf(command)
     if (hasRunBefore) return { type: 'repeat', command }
 
-    // The command runs in the speculation, a transaction that is rolled back. `run` records its writes and its outcome.
+    // `speculation` is a transaction that is rolled back later. `runCall` runs the command in it, and returns an
+    // operation with the command's writes and its outcome.
     const began = member.now()
-    const run = speculation.runCall(command)
+    const operation = speculation.runCall(command)
     if (member.now() - began >= slowMs) this.wasSlow = true
 
-    return run
+    return operation
   }
 
   applied(): void {

@@ -48,7 +48,9 @@ export class OnEveryMember implements Execution {
     const isAmongDialects = hasDialects(member.status.membership)
     const fields = { time: clock.reading, isAmongDialects }
 
-    // Earlier Synod releases know only `fire`. The rule `keptTimers` is set once no member can run such a release.
+    // `fireInVersion` does nothing if the cluster has switched to another version of the machine meanwhile, which may
+    // lack the timer's command. Earlier Synod releases know only `fire`, so the newer operation must wait for the rule
+    // `keptTimers`, which is set once no member can run such a release.
     const mayUseNewerOperation = machine.rules.keptTimers
     if (!mayUseNewerOperation) return { type: 'fire', ...fields }
     return { type: 'fireInVersion', version: machine.version, ...fields }

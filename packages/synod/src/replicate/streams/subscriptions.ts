@@ -43,15 +43,19 @@ const sliceMs = 25
  *
  * The replicated state keeps the recent events, and each has a _position_, a string that orders it. So nothing is
  * buffered for a subscriber. It only remembers its position, and reads the later events from the state.
+ *
+ * A member shuts down in two steps. First it stops serving calls, and sets `member.refusal` to the error that calls get
+ * from then on. The subscriptions then stop delivering events. Later the member calls `end`, and only then do they
+ * return or throw.
  */
 export class Subscriptions {
   private readonly parts: SubscriptionsParts
   /** One function for each `waitUntil` in progress. It is called after every change, to check the awaited condition. */
   private readonly waits = new Set<() => void>()
-  /** Set by `end`. `why` is undefined after an orderly end. */
+  /** Set by `end`. `why` is undefined if the member was closed normally. */
   private ended: { readonly why: string | undefined } | undefined
-  /** The subscriptions that wait for their first position, as the functions that resolve their promises. */
-  private readonly starting: ((position: string | Failure) => void)[] = []
+  /** For each new subscription that waits for its starting position, the function that resolves its promise. */
+  private readonly awaitingStart: ((position: string | Failure) => void)[] = []
   private readonly alarm: Alarm
 
   constructor(parts: SubscriptionsParts) {
@@ -62,6 +66,7 @@ export class Subscriptions {
     })
 
     const { state, signals } = parts
+    // The position changes when a command emits events, and when a snapshot replaces the state.
     signals.emitted.on(() => this.recheckWaits())
     signals.replaced.on(() => this.recheckWaits())
     signals.opened.on(() => this.stateChanged())
@@ -73,12 +78,12 @@ export class Subscriptions {
   }
 
   /**
-   * Gives the waiting subscriptions their first position, if there is one now. This happens synchronously, before any
-   * command that has also been waiting is sent, so the subscribers miss none of those commands' events.
+   * Gives the waiting subscriptions their starting position, if there is one now. Commands may have been waiting for
+   * the same change of state. This runs synchronously, before those are sent, so the subscribers get their events.
    */
   private stateChanged(): void {
-    const position = this.startingPosition()
-    if (position !== undefined) for (const start of this.starting.splice(0)) start(position)
+    const position = this.startingPositionNow()
+    if (position !== undefined) for (const resolve of this.awaitingStart.splice(0)) resolve(position)
     this.recheckWaits()
   }
 
@@ -86,21 +91,25 @@ export class Subscriptions {
    * Returns the position at which a new subscription begins, or a failure if the member has stopped. Returns undefined
    * if the subscription must wait, because the member is still catching up, or its state may not be read.
    */
-  private startingPosition(): string | Failure | undefined {
+  private startingPositionNow(): string | Failure | undefined {
     const { member, machine, state } = this.parts
+    // A member of a new cluster has no history to catch up with.
     const isCurrent = state.allows.localReads && (state.name !== 'catchingUp' || member.isNewCluster)
     return isCurrent ? machine.position : member.refusal
   }
 
-  /** Ends the streams. If `why` is set, they end with an error. */
+  /** Ends all subscriptions. If `why` is set, they throw an error with that message. */
   end(why: string | undefined): void {
     this.ended ??= { why }
     this.recheckWaits()
   }
 
-  /** Returns the position at which a subscription without `after` begins. Throws `Rejected` if the member stops. */
+  /**
+   * Returns the position at which a subscription without `after` would begin, for a remote client. Throws `Rejected` if
+   * the member stops.
+   */
   async start(): Promise<string> {
-    const position = await this.currentPosition()
+    const position = await this.waitForStartingPosition()
     if (isError(position)) throw position
     return position
   }
@@ -116,12 +125,13 @@ export class Subscriptions {
     if (after !== undefined && !isPosition(after))
       throw new Rejected('`after` must be the position of an event or a read', { code: 'position-unknown' })
 
-    const start = after === undefined ? this.currentPosition() : Promise.resolve(after)
+    const start = after === undefined ? this.waitForStartingPosition() : Promise.resolve(after)
+    // The signal `closed` is aborted when the caller's own signal is, or when the caller closes the generator.
     return closable(signal, (closed) => this.streamEvents(start, closed, decode))
   }
 
-  private async currentPosition(): Promise<string | Failure> {
-    return this.startingPosition() ?? new Promise((resolve) => this.starting.push(resolve))
+  private async waitForStartingPosition(): Promise<string | Failure> {
+    return this.startingPositionNow() ?? new Promise((resolve) => this.awaitingStart.push(resolve))
   }
 
   private async *streamEvents(
@@ -136,9 +146,9 @@ export class Subscriptions {
     let position = typeof first === 'string' ? first : ''
     let sliceBegan = member.now()
 
-    while (!this.isOver(signal)) {
+    while (!this.mustStopDelivering(signal)) {
       for (const next of await this.eventsAfter(position, signal)) {
-        if (this.isOver(signal)) break
+        if (this.mustStopDelivering(signal)) break
         position = next.position
         yield { position, event: decode(next.text) }
       }
@@ -151,17 +161,20 @@ export class Subscriptions {
       sliceBegan = member.now()
     }
 
-    // If the member has stopped, only the call of `end` tells whether the stream ends with an error.
+    // Unless the signal was aborted, the member has stopped. Wait for `end`, which tells whether that is an error.
     await this.waitForEnd(signal)
     if (signal?.aborted !== true && this.ended?.why !== undefined)
       throw new Rejected(this.ended.why, { code: 'stopping' })
   }
 
-  private isOver(signal: AbortSignal | undefined): boolean {
+  private mustStopDelivering(signal: AbortSignal | undefined): boolean {
     return signal?.aborted === true || this.parts.member.refusal !== undefined
   }
 
-  /** Waits for the next few events. Returns none if the subscription is over, or the state is in doubt. */
+  /**
+   * Waits for the next few events. Returns none if delivery must stop, or if the state may not be read at present,
+   * because it is disputed or being repaired. Throws `Rejected` if the events after `position` are not available.
+   */
   private async eventsAfter(position: string, signal: AbortSignal | undefined): Promise<readonly LoggedEvent[]> {
     const { machine, state } = this.parts
     await this.waitUntil(() => machine.position !== position && state.allows.localReads, signal)
@@ -173,22 +186,23 @@ export class Subscriptions {
       events = machine.system.events.after(position)
     }
 
-    if (this.isOver(signal) || !state.allows.localReads) return []
+    if (this.mustStopDelivering(signal) || !state.allows.localReads) return []
     if (events === 'expired') throw expiredPosition(position)
+    // Any other string says that the position is not part of this cluster's history.
     if (typeof events === 'string') throw unknownPosition(position)
     return events
   }
 
   /**
    * Catches up with the cluster through a linearizable read, and returns the position then. Without a quorum, it keeps
-   * trying until the subscription is over.
+   * trying until delivery must stop.
    */
   private async catchUp(signal: AbortSignal | undefined): Promise<string | Failure> {
     const { member, machine } = this.parts
     for (;;) {
       const read = await member.read(() => machine.position)
       if (!isError(read)) return read.state
-      if (this.isOver(signal)) return asRejected(read)
+      if (this.mustStopDelivering(signal)) return asRejected(read)
       await this.sleep(retryMs, signal)
     }
   }
@@ -204,12 +218,12 @@ export class Subscriptions {
     cancel()
   }
 
-  /** Waits until the signal is aborted or the streams end. There is no other condition to wait for. */
+  /** Waits until the signal is aborted or `end` is called. There is no other condition to wait for. */
   private waitForEnd(signal: AbortSignal | undefined): Promise<void> {
     return this.waitUntil(() => false, signal)
   }
 
-  /** Waits until the condition holds, the signal is aborted, or the streams end. */
+  /** Waits until the condition holds, the signal is aborted, or `end` is called. */
   private async waitUntil(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
     const isDone = (): boolean => condition() || signal?.aborted === true || this.ended !== undefined
     if (isDone()) return

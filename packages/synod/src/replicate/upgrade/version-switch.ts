@@ -46,12 +46,13 @@ interface VersionSwitchParts {
   readonly log: Logger
 }
 
+/** Why the cluster has not switched to a newer version: the switch is waiting, or its migration has failed. */
 type Obstacle = Extract<ClusterEvent, { type: 'switch-blocked' | 'migration-failed' }>
 
 /** The minimum interval between two proposals of the same switch. */
 const retryMs = 1000
 /** After this many election timeouts without contact, the switch no longer waits for a non-voting member. */
-const learnerTimeout = 10
+const learnerTimeoutsMax = 10
 
 function notDeployed(version: number, members: readonly string[]): string {
   return `version ${version} is not deployed on ${members.join(', ')}`
@@ -62,24 +63,34 @@ function notDeployed(version: number, members: readonly string[]): string {
  * deployed with a newer version, this class switches the cluster to it, which runs the version's migration. Every
  * member proposes the switch, and only the first proposal has an effect.
  *
- * The class also explains why a switch is waiting, for events, logs and errors. A _blocker_ is a member that prevents
- * the switch because it lacks the version. A _learner_ is a non-voting member.
+ * A switch waits for any of the following. The first half of the class checks these conditions and proposes the switch.
+ * The second half explains why a switch is waiting, for events, logs and errors.
+ *
+ * - A _blocker_, which is normally a voter whose code lacks the version.
+ * - A non-voting member (a _learner_) whose code lacks the version, unless it has long been unreachable.
+ * - Voters whose code has different migrations for the version.
+ * - Members whose versions of the machine's library, such as SQLite, are known to behave differently. Such versions are
+ *   called _dialects_. They could give different results for the migration.
+ * - An upgrade of Synod itself, if the migration needs the newer release.
  */
 export class VersionSwitch {
   private readonly parts: VersionSwitchParts
-  /** If the last attempt was given up because members have different migrations, this describes the difference. */
-  private migrationMismatch: string | undefined
+  /** Calls `advance`. */
   private readonly alarm: Alarm
+  private isProposing = false
   /** The earliest time for the next proposal. */
   private nextAttempt = -Infinity
-  /** The members' differing libraries, as they were last logged. */
-  private loggedLibraries: string | undefined
-  private isProposing = false
-  /** Set once a migration has failed. */
-  private failure: Obstacle | undefined
-  private loggedReason: string | undefined
-  /** When each outdated non-voting member was last reachable, or first found to be outdated. */
+  /** When each learner that lacks the version was last reachable, or was first found to lack it. */
   private readonly learnersSeen = new Map<NodeId, number>()
+
+  /** Set once a migration has failed. */
+  private failedMigration: Obstacle | undefined
+  /** If the last attempt was given up because members have different migrations, this describes the difference. */
+  private migrationMismatch: string | undefined
+
+  // What was last logged, so that the same message is not repeated.
+  private loggedLibraries: string | undefined
+  private loggedReason: string | undefined
 
   constructor(parts: VersionSwitchParts) {
     this.parts = parts
@@ -91,10 +102,137 @@ export class VersionSwitch {
     signals.migrated.on(({ version, failure }) => this.migrated(version, failure))
   }
 
-  /** The newest version to which this member would switch. */
+  /** The newest version to which this member would switch. It is the newest in its code, unless a migration failed. */
   private get newestOffered(): number {
     return this.parts.advertisement.versions.at(-1) ?? 0
   }
+
+  /** Whether no command has been applied yet, so that there is no data to migrate. */
+  private get isNewCluster(): boolean {
+    return this.parts.machine.commands === 0
+  }
+
+  // Switching
+
+  /** Proposes a switch to the newest version that the members support, if there is one. */
+  private advance(): void {
+    const { member, machine, advertisement, levelRaiser } = this.parts
+    this.logDifferingLibraries()
+    this.logObstacle()
+
+    // If the cluster level is about to be raised, that goes first, because the migration may need the newer rules.
+    if (this.isProposing || levelRaiser.isImminent) return
+
+    // A change of the membership may be in progress, so both the newest and the committed one must allow the switch.
+    // `maySwitch` says that there is no blocker, and that a majority of the voters is known to have the version.
+    const { membership, committedMembership } = member.status
+    const version = advertisement.versions.findLast(
+      (candidate) =>
+        candidate > machine.version && maySwitch(membership, candidate) && maySwitch(committedMembership, candidate),
+    )
+    if (version === undefined) return
+
+    if (member.now() >= this.nextAttempt) void this.propose(version)
+    else this.alarm.at(this.nextAttempt)
+  }
+
+  private async propose(version: number): Promise<void> {
+    const { member, machine, code, clock } = this.parts
+    this.isProposing = true
+
+    // Catch up with a linearizable read first. A member that lags has an outdated membership, and may not know that the
+    // switch has happened or failed.
+    const read = await member.read(() => undefined)
+
+    const isStillWanted = version > machine.version && this.parts.advertisement.versions.includes(version)
+    // A version's kind is how it stores its state, such as `sqlite`.
+    const kind = present(code.kinds.get(version), 'each version has a kind')
+    const isAllowed = !isError(read) && isStillWanted && this.isSafeToSwitch(version, kind)
+
+    // The migration needs the time. `clock.read()` sets `clock.reading`, or returns false if this member's clock has to
+    // be verified first.
+    const awaitsClock = isAllowed && !clock.read()
+    if (isAllowed && !awaitsClock) await member.submit({ type: 'upgrade', version, time: clock.reading, kind })
+
+    this.isProposing = false
+    // The signal `clockChecked` calls `advance` again once the clock is verified, so that case needs no alarm.
+    if (awaitsClock) return
+    this.nextAttempt = member.now() + retryMs
+    this.alarm.at(this.nextAttempt)
+  }
+
+  private isSafeToSwitch(version: number, kind: string): boolean {
+    const { membership } = this.parts.member.status
+
+    if (this.whyAwaitsSynodUpgrade(version) !== undefined) return false
+    if (this.awaitedLearners(version).length > 0) return false
+    if (!this.isNewCluster && hasDialects(membership)) return false
+    if (!maySwitch(membership, version)) return false
+    // Members with another kind of machine stop at the switch, so a majority must have the same kind as this member.
+    if (!isMajorityKind(membership, version, kind)) return false
+    return !this.checkForMismatch(version)
+  }
+
+  /**
+   * Until an upgrade of Synod is finalized, members must be able to go back to an earlier release. That release refuses
+   * some SQL in migrations, so such a migration has to wait. Returns the explanation if this one does. It need not wait
+   * in a new or restored cluster, which has nothing to go back to.
+   */
+  private whyAwaitsSynodUpgrade(version: number): string | undefined {
+    const { rules, isSupported, sessions, storage } = this.parts.machine
+    const isFinalized = rules.allMigrations
+    // A backup has no sessions, and members open theirs only once they can run the state's version. So a state without
+    // sessions, in a version that this code cannot run, has just been restored from an old backup.
+    const isRestored = !isSupported && sessions.count === 0
+    if (isFinalized || isRestored || this.isNewCluster) return undefined
+
+    const isRefusedByEarlierRelease = databaseStorageOf(storage)?.needsAllMigrations(version) === true
+    if (!isRefusedByEarlierRelease) return undefined
+    return 'build d088bcb2 of Synod refuses its migration, so it waits until the Synod upgrade is finalized'
+  }
+
+  /**
+   * Returns the learners that lack the version, except those that have long been unreachable. Updates `learnersSeen`.
+   */
+  private awaitedLearners(version: number): NodeId[] {
+    const { member } = this.parts
+    const now = member.now()
+    return outdatedLearners(member.status.membership, version).filter((learner) => {
+      const seen = member.isUnreachable(learner) ? (this.learnersSeen.get(learner) ?? now) : now
+      this.learnersSeen.set(learner, seen)
+      return now - seen < learnerTimeoutsMax * member.electionTimeout
+    })
+  }
+
+  /** Returns whether another voter has a different migration. Remembers the difference, and logs it if it is new. */
+  private checkForMismatch(version: number): boolean {
+    const { member, machine, code, log } = this.parts
+    const migrationMismatch = migrationConflict(member.status.membership, member.self, code, machine.version, version)
+    if (migrationMismatch !== undefined && migrationMismatch !== this.migrationMismatch)
+      log.error(`the cluster cannot switch to version ${version}: ${migrationMismatch}`, { version })
+    this.migrationMismatch = migrationMismatch
+    return migrationMismatch !== undefined
+  }
+
+  /**
+   * Called when a migration has succeeded or failed. After a failure, this process no longer offers the version. The
+   * switch is therefore tried again only when all voters have been restarted, presumably with a fix.
+   */
+  private migrated(version: number, failure: { readonly error: unknown } | undefined): void {
+    const { log, machine, advertisement } = this.parts
+    if (failure === undefined) return log.info('the cluster has switched to a new version', { version })
+
+    advertisement.withdraw(version)
+    const reason = messageOf(failure.error)
+    this.failedMigration = { type: 'migration-failed', version, reason }
+    log.error(
+      `the migration to version ${version} has failed, so the cluster stays on version ${machine.version}: ` +
+        'fix it, and restart every member',
+      { version, ...failure },
+    )
+  }
+
+  // Calls that wait for a switch
 
   /**
    * Whether the cluster's version lets this member serve calls. False if the state has a version that this code cannot
@@ -102,8 +240,7 @@ export class VersionSwitch {
    */
   get isReady(): boolean {
     const { machine, member } = this.parts
-    const isNewCluster = machine.commands === 0
-    if (!isNewCluster) return machine.isSupported
+    if (!this.isNewCluster) return machine.isSupported
 
     // A new cluster should begin at the newest version, so calls wait for that switch. They do not wait if a blocker
     // prevents the switch, provided that this code can run the current version.
@@ -118,11 +255,56 @@ export class VersionSwitch {
     const { member, machine } = this.parts
     while (!allows(machine.version)) {
       const { version } = machine
-      await member.waitFor(() => machine.version > version || this.failure !== undefined, deadline)
+      await member.waitFor(() => machine.version > version || this.failedMigration !== undefined, deadline)
 
       const hasSwitched = machine.version > version
       if (!hasSwitched) throw this.stuckAtVersion(version)
     }
+  }
+
+  // Explanations
+
+  /** Why the cluster does not switch to the newest version in this member's own code, if a reason is known. */
+  private get ownObstacle(): Obstacle | undefined {
+    const { member, machine, code } = this.parts
+    const version = code.versions.at(-1) ?? 0
+    if (machine.version >= version) return undefined
+    if (this.failedMigration !== undefined) return this.failedMigration
+
+    const { membership } = member.status
+    const members = [...blockersOf(membership, version), ...this.awaitedLearners(version)]
+      .filter((candidate) => candidate !== member.self)
+      .map(nameIn)
+
+    const dialects = hasDialects(membership) ? differingLibraries(membership) : undefined
+    const reason =
+      members.length > 0
+        ? notDeployed(version, members)
+        : (this.migrationMismatch ?? dialects ?? this.whyAwaitsSynodUpgrade(version))
+    return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
+  }
+
+  /**
+   * Why the cluster does not switch, for the status and the metrics. Unlike `ownObstacle`, it also has an answer on a
+   * member that still runs the old code, and knows of the newer version only because other members advertise it.
+   */
+  get blockedSwitch(): Obstacle | undefined {
+    const { ownObstacle } = this
+    const { membership } = this.parts.member.status
+    const version = newestVersionOf(membership)
+    if (ownObstacle !== undefined) return ownObstacle
+    if (version <= this.parts.machine.version) return undefined
+
+    const members = [...blockersOf(membership, version), ...outdatedLearners(membership, version)].map(nameIn)
+    if (members.length === 0) return undefined
+    return { type: 'switch-blocked', version, members, reason: notDeployed(version, members) }
+  }
+
+  /** The cluster's version, and what keeps it from the next one. */
+  get events(): ClusterEvent[] {
+    const { ownObstacle } = this
+    const current: ClusterEvent = { type: 'version', version: this.parts.machine.version }
+    return ownObstacle === undefined ? [current] : [current, ownObstacle]
   }
 
   /** Returns the error for a call that has waited in vain for the cluster to leave this version. */
@@ -132,7 +314,8 @@ export class VersionSwitch {
     if (member.refusal !== undefined) return member.refusal
     if (!this.isReady) return new Rejected(this.whyNotReady(), { code: 'no-leader' })
 
-    const reason = this.obstacle?.reason
+    // If nothing is known to prevent the switch, then its proposal has not been committed, for lack of a quorum.
+    const reason = this.ownObstacle?.reason
     return new Rejected(
       `the command needs version ${code.versions.at(-1)} of the machine, but the cluster still runs version ` +
         `${version}: ${reason ?? 'no quorum of the members responds'}`,
@@ -140,119 +323,47 @@ export class VersionSwitch {
     )
   }
 
-  /**
-   * Called when a migration has succeeded or failed. After a failure, this process no longer offers the version. The
-   * switch is therefore tried again only when all voters have been restarted, presumably with a fix.
-   */
-  private migrated(version: number, failure: { readonly error: unknown } | undefined): void {
-    const { log, machine, advertisement } = this.parts
-    if (failure === undefined) return log.info('the cluster has switched to a new version', { version })
+  /** Explains why `isReady` is false. */
+  whyNotReady(): string {
+    const { newestOffered, failedMigration: failure, ownObstacle: obstacle } = this
+    const { machine } = this.parts
+    if (failure !== undefined)
+      return (
+        `the migration to version ${failure.version} has failed, and has changed nothing: ${failure.reason}. Fix it, ` +
+        'or start the members with the previous code'
+      )
 
-    advertisement.withdraw(version)
-    const reason = messageOf(failure.error)
-    this.failure = { type: 'migration-failed', version, reason }
-    log.error(
-      `the migration to version ${version} has failed, so the cluster stays on version ${machine.version}: ` +
-        'fix it, and restart every member',
-      { version, ...failure },
-    )
+    // `awaitsMigration` says that the cluster has data in an old version, which this code can migrate but not run.
+    if (machine.awaitsMigration && obstacle !== undefined)
+      return `this code cannot run version ${machine.version} of the machine, and its migration waits: ${obstacle.reason}`
+
+    return `the cluster cannot start at version ${newestOffered}: ${this.whyCannotStartAt(newestOffered)}`
   }
 
-  /** The cluster's version, and what keeps it from the next one. */
-  get events(): ClusterEvent[] {
-    const { obstacle } = this
-    return [{ type: 'version', version: this.parts.machine.version }, ...(obstacle === undefined ? [] : [obstacle])]
+  private whyCannotStartAt(version: number): string {
+    const membership = this.parts.member.status.committedMembership
+
+    const blockers = blockersOf(membership, version).map(nameIn)
+    if (blockers.length > 0) return `it is not supported by ${blockers.join(', ')}`
+    if (this.migrationMismatch !== undefined) return this.migrationMismatch
+
+    const kind = this.parts.code.kinds.get(version) ?? ''
+    return maySwitch(membership, version) && !isMajorityKind(membership, version, kind)
+      ? `this member has a ${kind} machine, but no majority of the members does`
+      : 'no quorum of the members responds'
   }
 
-  /** Like `obstacle`, but it also reports a waiting switch to a version that only other members have so far. */
-  get blockedSwitch(): Obstacle | undefined {
-    const { obstacle } = this
-    const { membership } = this.parts.member.status
-    const version = newestVersionOf(membership)
-    if (obstacle !== undefined || version <= this.parts.machine.version) return obstacle
-
-    const members = [...blockersOf(membership, version), ...outdatedLearners(membership, version)].map(nameIn)
-    if (members.length === 0) return undefined
-    return { type: 'switch-blocked', version, members, reason: notDeployed(version, members) }
-  }
-
-  /** Why the cluster does not switch to this member's newest version, if a reason is known. */
-  private get obstacle(): Obstacle | undefined {
-    const { member, machine, code } = this.parts
-    const version = code.versions.at(-1) ?? 0
-    if (machine.version >= version) return undefined
-    if (this.failure !== undefined) return this.failure
-
-    const { membership } = member.status
-    const members = [...blockersOf(membership, version), ...this.awaitedLearners(version)]
-      .filter((candidate) => candidate !== member.self)
-      .map(nameIn)
-
-    // `hasDialects`: the members' SQLite versions behave differently, so the migration could give different results.
-    const libraries = hasDialects(membership) ? differingLibraries(membership) : undefined
-    const reason =
-      members.length > 0
-        ? notDeployed(version, members)
-        : (this.migrationMismatch ?? libraries ?? this.whyAwaitsSynodUpgrade(version))
-    return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
-  }
-
-  /**
-   * Until the Synod upgrade is finalized, members must be able to go back to an earlier release, and that release
-   * refuses some migrations. Such a migration has to wait, and this returns the explanation. It need not wait in a new
-   * or restored cluster, which has nothing to go back to.
-   */
-  private whyAwaitsSynodUpgrade(version: number): string | undefined {
-    const { rules, isSupported, sessions, commands, storage } = this.parts.machine
-    // After a restore from a backup with an older version, no member has been able to open a session yet.
-    const isRestored = !isSupported && sessions.count === 0
-    if (rules.allMigrations || isRestored || commands === 0) return undefined
-    if (databaseStorageOf(storage)?.needsAllMigrations(version) !== true) return undefined
-    return 'build d088bcb2 of Synod refuses its migration, so it waits until the Synod upgrade is finalized'
-  }
-
-  /**
-   * Returns the learners that lack the version, except those that have long been unreachable. Updates `learnersSeen`.
-   */
-  private awaitedLearners(version: number): NodeId[] {
-    const { member } = this.parts
-    const now = member.now()
-    return outdatedLearners(member.status.membership, version).filter((learner) => {
-      const seen = member.isUnreachable(learner) ? (this.learnersSeen.get(learner) ?? now) : now
-      this.learnersSeen.set(learner, seen)
-      return now - seen < learnerTimeout * member.electionTimeout
-    })
-  }
-
+  /** Logs why the switch is waiting, whenever the reason changes. `migrated` has already logged a failed migration. */
   private logObstacle(): void {
-    const { obstacle } = this
+    const obstacle = this.ownObstacle
     if (obstacle?.type !== 'switch-blocked' || obstacle.reason === this.loggedReason) return
 
     this.loggedReason = obstacle.reason
     this.parts.log.info(`the cluster stays on version ${this.parts.machine.version} for now: ${obstacle.reason}`)
   }
 
-  /** Proposes a switch to the newest version that the members support, if there is one. */
-  private advance(): void {
-    const { member, machine, advertisement, levelRaiser } = this.parts
-    this.reportLibraries()
-    this.logObstacle()
-    if (this.isProposing || levelRaiser.isImminent) return
-
-    // A change of the membership may be in progress, so both the newest and the committed one must allow the switch.
-    const { membership, committedMembership } = member.status
-    const version = advertisement.versions.findLast(
-      (candidate) =>
-        candidate > machine.version && maySwitch(membership, candidate) && maySwitch(committedMembership, candidate),
-    )
-    if (version === undefined) return
-
-    if (member.now() >= this.nextAttempt) void this.propose(version)
-    else this.alarm.at(this.nextAttempt)
-  }
-
   /** Warns if the members have different versions of the machine's library, once for each such combination. */
-  private reportLibraries(): void {
+  private logDifferingLibraries(): void {
     const membership = this.parts.member.status.committedMembership
     const before = this.loggedLibraries
     const differing = differingLibraries(membership)
@@ -261,80 +372,5 @@ export class VersionSwitch {
 
     const also = hasDialects(membership) ? '. Migrations wait until then' : ''
     this.parts.log.warn(`the members may compute different results until all are updated: ${differing}${also}`)
-  }
-
-  private async propose(version: number): Promise<void> {
-    const { member, machine, code, clock } = this.parts
-    this.isProposing = true
-
-    // Catch up with a linearizable read first. A member that lags has an outdated membership, and may not know that the
-    // switch has happened or failed.
-    const read = await member.read(() => undefined)
-
-    const isStillWanted = version > machine.version && this.parts.advertisement.versions.includes(version)
-    const kind = present(code.kinds.get(version), 'each version has a kind')
-    const isAllowed = !isError(read) && isStillWanted && this.isSafeToSwitch(version, kind)
-
-    // The migration needs the time. `clock.read()` returns false if the clock has to be verified first.
-    const awaitsClock = isAllowed && !clock.read()
-    if (isAllowed && !awaitsClock) await member.submit({ type: 'upgrade', version, time: clock.reading, kind })
-
-    this.isProposing = false
-    // The end of the clock's verification calls `advance` again, so that case needs no alarm.
-    if (awaitsClock) return
-    this.nextAttempt = member.now() + retryMs
-    this.alarm.at(this.nextAttempt)
-  }
-
-  /** `kind` is how the version stores its state, such as `sqlite`. */
-  private isSafeToSwitch(version: number, kind: string): boolean {
-    const { member, machine } = this.parts
-    const { membership } = member.status
-
-    if (this.whyAwaitsSynodUpgrade(version) !== undefined) return false
-    if (this.awaitedLearners(version).length > 0) return false
-    // Different SQLite versions could migrate the data differently. A new cluster has no data yet.
-    if (machine.commands > 0 && hasDialects(membership)) return false
-
-    return (
-      maySwitch(membership, version) && isMajorityKind(membership, version, kind) && !this.checkForMismatch(version)
-    )
-  }
-
-  /** Returns whether another voter has a different migration. Remembers the difference, and logs it if it is new. */
-  private checkForMismatch(version: number): boolean {
-    const { member, machine, code, log } = this.parts
-    const migrationMismatch = migrationConflict(member.status.membership, member.self, code, machine.version, version)
-    if (migrationMismatch !== undefined && migrationMismatch !== this.migrationMismatch)
-      log.error(`the cluster cannot switch to version ${version}: ${migrationMismatch}`, { version })
-    this.migrationMismatch = migrationMismatch
-    return migrationMismatch !== undefined
-  }
-
-  /** Explains why a new cluster does not start at a version, although no member lacks it. */
-  private whyWithoutBlockers(version: number): string {
-    if (this.migrationMismatch !== undefined) return this.migrationMismatch
-    const { committedMembership: membership } = this.parts.member.status
-    const kind = this.parts.code.kinds.get(version) ?? ''
-    return maySwitch(membership, version) && !isMajorityKind(membership, version, kind)
-      ? `this member has a ${kind} machine, but no majority of the members does`
-      : 'no quorum of the members responds'
-  }
-
-  /** Explains why `isReady` is false. */
-  whyNotReady(): string {
-    const { newestOffered: newest, failure, obstacle } = this
-    const { machine } = this.parts
-    if (failure !== undefined)
-      return (
-        `the migration to version ${failure.version} has failed, and has changed nothing: ${failure.reason}. Fix it, ` +
-        'or start the members with the previous code'
-      )
-    if (machine.awaitsMigration && obstacle !== undefined)
-      return `this code cannot run version ${machine.version} of the machine, and its migration waits: ${obstacle.reason}`
-
-    const names = blockersOf(this.parts.member.status.committedMembership, newest).map(nameIn)
-    const why = names.length > 0 ? `it is not supported by ${names.join(', ')}` : this.whyWithoutBlockers(newest)
-    return `the cluster cannot start at version ${newest}: ${why}`
   }
 }

@@ -25,6 +25,7 @@ export interface ForeignData {
 const markers: readonly (readonly [marker: string, kind: ForeignData['kind'], description: string])[] = [
   ['member/snap', 'etcd', "etcd's data"],
   ['member/wal', 'etcd', "etcd's data"],
+  // Every Synod member creates the file `openings`.
   ['openings', 'synod', "another Synod member's data"],
   ['raft/raft.db', 'other', 'the Raft data of Consul, Nomad or Vault'],
   ['version-2', 'other', "ZooKeeper's data"],

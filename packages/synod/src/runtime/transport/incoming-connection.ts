@@ -28,9 +28,9 @@ export interface IncomingEvents {
   lost(from: NodeId): void
   /** Logs a problem with a connection. These warnings are rate-limited. */
   warn(message: string, fields: { readonly from: NodeId | undefined }): void
-  /** Returns the number of the event loop's current iteration, or "turn". */
+  /** Returns the number of the event loop's current iteration, or _turn_. */
   turn(): number
-  /** The connection has paused its socket, and must be resumed in the next iteration. */
+  /** The connection has paused its socket, and must be resumed in the next turn. */
   paused(incoming: IncomingConnection): void
 }
 
@@ -54,8 +54,11 @@ type State = 'greeting' | 'checking' | 'open' | 'ending' | 'closed'
  * The peer begins with a greeting, which passes through `collectGreeting`, `checkGreeting` and `askMember`. Once it is
  * accepted, the peer sends frames, which go to the member (`context.host`).
  *
- * This side then sends only receipts, which say how many bytes it has read. It sends one at once if the peer asks for
- * it with a probe (an empty frame), and otherwise at each tick of the transport's timer.
+ * This side then sends only _receipts_, which say how many bytes it has read. It sends one at once if the peer asks for
+ * it with a _probe_, which is an empty frame. Otherwise it sends one in `tick`, which the transport calls on a timer.
+ *
+ * This side can turn a peer away in two ways. `refuse` answers a valid greeting with the reason why the peer is not
+ * accepted. `reject` closes the socket without any answer.
  */
 export class IncomingConnection {
   /** The peer's ID. Like `channel` and `process`, it is set when the greeting has been read. */
@@ -65,7 +68,7 @@ export class IncomingConnection {
   process: string | undefined
   /** The peer's address, saved because a socket that has failed no longer knows it. */
   readonly address: string
-  /** The format version of the peer's frames. */
+  /** The version of the peer protocol that both sides have agreed on. It determines the format of the frames. */
   private version: number | undefined
   private readonly socket: Socket
   private readonly context: TransportContext
@@ -80,11 +83,11 @@ export class IncomingConnection {
   /** Bytes received since the handshake. */
   received = 0
   /** The value of `received` that the last receipt reported. */
-  private acknowledged = 0
+  private receipted = 0
 
-  // `tick` uses these to see what has happened since the previous tick.
+  // The values of those two fields at the previous `tick`, which show what has happened since.
   private receivedAtTick = 0
-  private acknowledgedAtTick = 0
+  private receiptedAtTick = 0
   /** For how many ticks in a row nothing has arrived. */
   private silentTicks = 0
 
@@ -143,13 +146,13 @@ export class IncomingConnection {
       return
     }
 
-    const hasSentReceipt = this.acknowledged !== this.acknowledgedAtTick
-    if (!hasSentReceipt) this.acknowledge()
-    this.acknowledgedAtTick = this.acknowledged
+    const hasSentReceipt = this.receipted !== this.receiptedAtTick
+    if (!hasSentReceipt) this.sendReceipt()
+    this.receiptedAtTick = this.receipted
   }
 
-  private acknowledge(): void {
-    if (this.received === this.acknowledged) return
+  private sendReceipt(): void {
+    if (this.received === this.receipted) return
     // If the last receipt is still queued, the peer is not reading. More receipts would only use up memory.
     if (this.socket.writableLength > 0) return
 
@@ -157,7 +160,7 @@ export class IncomingConnection {
     receipt.u53(this.received)
     // `control` is the writer's buffer, which holds exactly the receipt.
     this.socket.write(receipt.control)
-    this.acknowledged = this.received
+    this.receipted = this.received
   }
 
   /** Closes the connection with a warning: the peer has violated the protocol, or too many connections are waiting. */
@@ -185,7 +188,8 @@ export class IncomingConnection {
    * to join the cluster sends a question about the membership instead.
    */
   private collectGreeting(bytes: Uint8Array): void {
-    // Memory is limited by keeping just enough of a long chunk to notice below that it is longer than any greeting.
+    // A valid greeting has at most `handshakeMax` bytes. To limit memory, keep only one byte more than that of a longer
+    // chunk, which is enough for the check for extra bytes below.
     const buffered = Buffer.concat([this.buffered, bytes.subarray(0, handshakeMax + 1)])
     this.buffered = buffered
     if (buffered[0] === tlsHandshake) throw new Malformed('it uses TLS, but this member listens on http://')
@@ -198,6 +202,7 @@ export class IncomingConnection {
       return
     }
 
+    // The greeting's head has its total length, and the protocol versions that the peer supports.
     const head = readGreetingHead(buffered)
     if (head === undefined) return
 
@@ -233,6 +238,8 @@ export class IncomingConnection {
     this.process = greeting.process
 
     const { from: id, contact } = greeting.hello
+
+    // Synod's first release is refused once the cluster has begun to use features that it lacks.
     const isFirstRelease = greeting.process === undefined
     const releaseProblem = isFirstRelease ? this.context.refuseFirstRelease() : undefined
     if (releaseProblem !== undefined) {
@@ -296,8 +303,8 @@ export class IncomingConnection {
     const probesBefore = this.frames.probes
     this.frames.push(bytes, (frame) => this.context.host.arrived(from, frame, this.version))
 
-    // A probe is acknowledged at once, because the peer may be measuring the round trip.
-    if (this.frames.probes > probesBefore) this.acknowledge()
+    // A probe gets its receipt at once, because the peer may be measuring the round trip.
+    if (this.frames.probes > probesBefore) this.sendReceipt()
     if (this.received - this.counted >= countingStep) this.pauseIfTurnIsUsedUp()
   }
 

@@ -24,14 +24,21 @@ const markerPattern = /(?:"(?:[^"]|"")*"\.)?"\0(\d+)\0"/g
  * migrates. A column is _pending_ if the code's Drizzle schema has it, but the database does not yet. Drizzle names
  * every column in its statements, so they would all fail.
  *
- * This dialect generates SQL in which a pending column is never written, and reads as its default. For reading, it uses
- * a trick. Drizzle looks up each column's name in its "casing cache", which this class replaces. For a pending column,
- * the replacement returns a numbered marker, and `sqlToQuery` later substitutes the column's default for that marker.
+ * This dialect, which is Drizzle's generator of SQL, handles a statement in two stages:
+ *
+ * 1. Drizzle calls the overridden methods to build SQL in which a pending column is never written, and reads as its
+ *    default. For reading, this class replaces the "casing cache", in which Drizzle looks up each column's name. For a
+ *    pending column, the replacement returns a numbered marker, and `sqlToQuery` substitutes the default for it.
+ * 2. When the statement is prepared, the code that has created this dialect calls `asExpressions`, `untilSwitch` and,
+ *    in a command, `hidingPending`.
+ *
+ * Two fields carry facts about the current statement from the first stage to the second, which resets them: `selection`
+ * and `usesPending`.
  */
 export class RolloutDialect extends SQLiteSyncDialect {
   /**
-   * Returns the pending columns with their defaults, or undefined after the switch. It is called anew for each
-   * statement, because a program may keep its Drizzle database beyond the switch.
+   * Returns the SQL of each pending column's default, by `table.column`. It returns the same map until the switch, and
+   * undefined afterward. It is called for each statement, because a program may keep its Drizzle database that long.
    */
   private readonly pending: () => PendingColumns | undefined
   /** An ordinary casing cache, which gives the real names of columns. */
@@ -43,8 +50,8 @@ export class RolloutDialect extends SQLiteSyncDialect {
    * ends up with the selection of the outermost one.
    */
   private selection: RelationalQuery['selection'] = []
-  /** Whether a pending column was met since the last statement was prepared. */
-  private hasMetPending = false
+  /** Whether the current statement involves a pending column. */
+  private usesPending = false
 
   constructor(pending: () => PendingColumns | undefined, casing: Casing | undefined) {
     super()
@@ -55,7 +62,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
       const defaultSql = this.defaultIfPending(column)
       if (defaultSql === undefined) return this.names.getColumnCasing(column)
 
-      this.hasMetPending = true
+      this.usesPending = true
       this.defaults.push(defaultSql)
       return `\0${this.defaults.length - 1}\0`
     }
@@ -83,7 +90,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
     const columns = all.filter(([, column]) => !this.isPending(column))
     if (columns.length === all.length) return table
 
-    this.hasMetPending = true
+    this.usesPending = true
     // The view inherits everything from the table, except the property in which Drizzle keeps the columns.
     return Object.create(table, { [Symbol.for('drizzle:Columns')]: { value: Object.fromEntries(columns) } })
   }
@@ -119,12 +126,14 @@ export class RolloutDialect extends SQLiteSyncDialect {
     const assignments = super.buildUpdateSet(existing, set)
     const setsPending = Object.keys(set).some((key) => this.isPending(getTableColumns(table)[key]))
 
-    // There is nothing to repair if an assignment is left. Nor is there if the update was empty to begin with: that
-    // must fail, as it does with the old code.
-    if (assignments.queryChunks.length > 0 || !setsPending) return assignments
+    // If only pending columns were set, no assignment is left, which is invalid SQL. An update that was empty to begin
+    // with is invalid too, but that one must fail, as it does with the old code.
+    const hasLostAllAssignments = assignments.queryChunks.length === 0 && setsPending
+    if (!hasLostAllAssignments) return assignments
 
-    // Only pending columns were set. SQL requires an assignment, so assign one existing column to itself.
-    return super.buildUpdateSet(existing, Object.fromEntries(writableColumns(existing).slice(-1)))
+    // Assign one existing column to itself, which changes nothing.
+    const selfAssignment = Object.fromEntries(writableColumns(existing).slice(-1))
+    return super.buildUpdateSet(existing, selfAssignment)
   }
 
   override buildRelationalQuery(config: Parameters<SQLiteSyncDialect['buildRelationalQuery']>[0]): RelationalQuery {
@@ -150,14 +159,14 @@ export class RolloutDialect extends SQLiteSyncDialect {
    * throw if it is run after the switch. Any other statement is returned unchanged.
    */
   untilSwitch<Statement extends Record<'run' | 'all' | 'get' | 'values', Method>>(statement: Statement): Statement {
-    if (!this.hasMetPending) return statement
+    if (!this.usesPending) return statement
 
-    this.hasMetPending = false
-    const pending = this.pending()
+    this.usesPending = false
+    const pendingWhenBuilt = this.pending()
     for (const method of ['run', 'all', 'get', 'values'] as const) {
       const run = statement[method].bind(statement)
       Reflect.set(statement, method, (values?: Record<string, unknown>) => {
-        if (this.pending() === pending) return run(values)
+        if (this.pending() === pendingWhenBuilt) return run(values)
         throw new Error(
           'this statement was prepared before a migration added its columns: prepare it in each command or query',
         )
@@ -174,7 +183,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
     statement: Statement,
     fields: SelectedFieldsOrdered | undefined,
   ): Statement {
-    // A relational query has no `fields`. Its selection was recorded when it was built.
+    // An ordinary query lists what it selects in `fields`. A relational query has none, and uses `selection` instead.
     const pendingFields = fields?.filter(({ field }) => this.isPending(field))
     const paths = pendingFields?.map(({ path }) => path) ?? this.pathsIn(this.selection)
     this.selection = []

@@ -10,29 +10,36 @@ import { fullBatchLength } from './questions.ts'
 import type { Question } from './statements.ts'
 
 export interface LaneParts {
+  /** Which calls this lane carries. */
   readonly about: 'commands' | 'queries'
   /** The connections to all members. */
   readonly panel: Panel
   /** Chooses the member that is asked to propose a batch. */
   readonly proposers: ProposerChoice
-  /** Encodes a batch with these calls. `lowest` is the number of the oldest batch that is not finished. */
+  /**
+   * Encodes a batch of calls as the request, or _question_, that the members get. `sequence` is the batch's number, and
+   * `lowest` is the number of the oldest batch that is still in flight.
+   */
   readonly write: (calls: readonly string[], sequence: number, lowest: number) => Question
   /** Called when a batch has finished, so that the client calls `send` again. */
   readonly changed: () => void
 }
 
 interface Batch {
+  /** The batches of a lane are numbered from 1. */
   readonly sequence: number
   readonly calls: readonly PendingCall[]
+  /** Sends the batch to the members, and collects their signed answers. */
   readonly poll: Poll
   readonly sentAt: number
-  /** The one member that proposes it. Undefined once it is late, and all do. */
+  /** The one member that is asked to propose the batch. Undefined once the batch is late, and all members are asked. */
   proposer: Link | undefined
 }
 
 /**
- * At most `batchWindow` batches can be in flight. This many are sent without a pause. Further ones are spread over a
- * round trip, or a burst of small batches would use up the window and leave the next calls waiting.
+ * The members allow a client only `batchWindow` batches in flight. If each call went out at once in a batch of its own,
+ * a burst of calls would use them all up, and the next calls would wait for a whole round trip. So only this many
+ * batches are sent without a pause. The others are spaced evenly over a round trip, and collect more calls meanwhile.
  */
 const unspacedBatches = 4
 /** Limits the length of the batches in flight. The panel disconnects a member that has far more than this to read. */
@@ -47,10 +54,12 @@ const splitsMax = 3
  * Sends the calls of a `VouchedClient` in batches. That client trusts no single member, because up to f of them may be
  * faulty. It has one lane for commands, and one for queries.
  *
- * Each batch goes to all members, and one of them is asked to propose it. If the batch takes too long, it is _late_,
- * and all are asked to. The batch's `Poll` collects the members' signed answers, and a call is concluded once f + 1
- * members report the same outcome. A query without such an outcome goes into another batch. A command never does,
- * because it could then be applied twice.
+ * Each batch goes to all members, and one of them is asked to propose it to the cluster. If the batch takes too long,
+ * it is _late_, and all members are asked to propose it. Each member signs an answer with the outcomes of the calls. An
+ * outcome is proven once f + 1 members report it, because one of them must be correct. A query without a proven outcome
+ * goes into another batch. A command never does, because it could then be applied twice.
+ *
+ * A call is _settled_ once its caller has a response: an outcome, an error, or the caller's own abort.
  */
 export class Lane {
   /** When the members last agreed on an outcome. */
@@ -82,7 +91,7 @@ export class Lane {
     return this.waiting.length > 0 || this.queriesToRepeat.length > 0
   }
 
-  /** Whether any call but this one still waits for its response. */
+  /** Whether any call other than `other` is not settled yet. */
   hasCallsBeside(other: PendingCall | undefined): boolean {
     const inBatches = Array.from(this.batches, ({ calls }) => calls)
 
@@ -112,27 +121,28 @@ export class Lane {
       // All the calls may have been aborted or have timed out.
       if (calls.length === 0) continue
 
-      const { lowest } = this
+      const { lowestInFlight } = this
       const sequence = ++this.lastSequence
       const texts = calls.map(({ text }) => text)
-      const poll = new Poll(write(texts, sequence, lowest), panel, () => this.onAnswer(batch))
+      const poll = new Poll(write(texts, sequence, lowestInFlight), panel, () => this.onAnswer(batch))
       const batch: Batch = { sequence, calls, poll, sentAt: now, proposer: proposers.choose(links, panel.voters, now) }
 
       this.batches.add(batch)
       this.lengthInFlight += poll.question.text.length
-      this.nextSendAt = now + this.latencyMs / (batchWindow - unspacedBatches)
+      const spacedBatches = batchWindow - unspacedBatches
+      this.nextSendAt = now + this.latencyMs / spacedBatches
       this.ask(batch, links, now)
     }
     return undefined
   }
 
-  /** A batch may be at most `batchWindow` numbers ahead of the oldest unfinished one. */
+  /** Whether the next batch would stay within the window of `batchWindow` numbers, and within the limit on length. */
   private get hasCapacity(): boolean {
-    return this.lastSequence + 1 < this.lowest + batchWindow && this.lengthInFlight < lengthInFlightMax
+    return this.lastSequence + 1 < this.lowestInFlight + batchWindow && this.lengthInFlight < lengthInFlightMax
   }
 
-  /** The number of the oldest unfinished batch. */
-  private get lowest(): number {
+  /** The number of the oldest batch in flight, or of the next batch if there is none. */
+  private get lowestInFlight(): number {
     const [oldest] = this.batches
     return oldest?.sequence ?? this.lastSequence + 1
   }
@@ -147,7 +157,8 @@ export class Lane {
       if (call === undefined) break
       if (call.isSettled) continue
 
-      // A batch of commands is signed right after this, and from then on its commands may be applied.
+      // A batch of commands is signed right after this. From then on a member may apply them, so the call can no longer
+      // fail as "not applied".
       call.isSigned = this.parts.about === 'commands'
       calls.push(call)
       length += call.text.length
@@ -160,7 +171,7 @@ export class Lane {
     poll.ask(links, (link) => proposer === undefined || link === proposer, now)
   }
 
-  /** Called periodically. Repeats questions, and ends the calls whose time is up. */
+  /** Called periodically. Asks again where a batch has failed, and fails the calls whose deadline (`until`) is past. */
   review(links: readonly Link[], now: number, timedOut: () => Failure): void {
     for (const batch of this.batches) this.reviewBatch(batch, links, now, timedOut)
 
@@ -182,8 +193,9 @@ export class Lane {
 
     for (const call of calls) if (now >= call.until) call.fail(timedOut())
 
-    // A member that catches up from a snapshot never runs the queries that the snapshot skips, so the deciding answer
-    // may never come. A late batch of queries is therefore given up, and its queries go into a new one.
+    // Once all but f members have answered (`hasHeardEnough`), the missing answers may never come. Those members may be
+    // faulty, or may have caught up from a snapshot, and so have skipped the queries. A late batch of queries is then
+    // given up, and its queries go into a new one.
     const isStuck = this.parts.about === 'queries' && isLate && poll.hasHeardEnough
     if (isStuck || calls.every(({ isSettled }) => isSettled)) this.finish(batch)
     else this.ask(batch, links, now)
@@ -192,7 +204,8 @@ export class Lane {
   // Answers
 
   /**
-   * Called after each answer. Concludes the calls whose outcomes are proven, and finishes the batch if none is open.
+   * Called after each member's answer. Settles the calls whose outcomes are proven. A call is `open` if further answers
+   * could still prove an outcome. The batch is finished when no call is open.
    */
   private onAnswer(batch: Batch): void {
     const now = performance.now()
@@ -214,8 +227,8 @@ export class Lane {
     }
     if (hasOpen) return
 
-    // Cap the measurement at the timeout of an empty batch, so that one slow batch does not space out the next ones too
-    // far.
+    // `latencyMs` sets the pauses between batches, and one slow batch must not make them too long. So cap it at the
+    // timeout for a batch of length 0.
     this.latencyMs = Math.min(now - batch.sentAt, batchTimeoutMs(this.parts.panel.links, 0))
     this.finish(batch)
   }
