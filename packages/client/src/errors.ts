@@ -90,7 +90,7 @@ export function isFutureRead(error: unknown): boolean {
 }
 
 /** Codes after which a write may have been applied. */
-const uncertain: ReadonlySet<number> = new Set([
+const uncertainCodes: ReadonlySet<number> = new Set([
   Code.cancelled,
   Code.unknown,
   Code.deadlineExceeded,
@@ -104,7 +104,7 @@ const uncertain: ReadonlySet<number> = new Set([
  */
 export function mayBeApplied({ code, message, mayHaveBeenSent, trailers }: GrpcError): boolean {
   if (!mayHaveBeenSent || trailers.get('synod-outcome') === 'rejected') return false
-  return uncertain.has(code) || (code === Code.resourceExhausted && isAboutResponse(message, trailers))
+  return uncertainCodes.has(code) || (code === Code.resourceExhausted && isAboutResponse(message, trailers))
 }
 
 /**

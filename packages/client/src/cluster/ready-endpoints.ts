@@ -10,13 +10,13 @@ const headStartMs = 1000
 const firstPauseMs = 25
 const longestPauseMs = 400
 
-/** The result of connecting to a member. The member is ready if there is neither a failure nor a refusal. */
+/** The result of connecting to a member. The member is ready if there is neither a failure nor a fatal error. */
 interface Outcome {
   readonly endpoint: Endpoint
   /** Why this member cannot be used. The search goes on with the others. */
   readonly failure: string | undefined
   /** An error that any other member would cause too, such as a wrong password. It ends the search. */
-  readonly refusal: Error | undefined
+  readonly fatalError: Error | undefined
 }
 
 /**
@@ -93,7 +93,7 @@ export class ReadyEndpoints {
 
       // One attempt has finished. Either its member is ready, or the search moves on to the next.
       this.connecting.delete(outcome.endpoint)
-      if (outcome.refusal !== undefined) throw outcome.refusal
+      if (outcome.fatalError !== undefined) throw outcome.fatalError
       if (outcome.failure === undefined) return outcome.endpoint
       this.failures.set(outcome.endpoint, outcome.failure)
       this.connectToNext()
@@ -140,11 +140,11 @@ export class ReadyEndpoints {
   private async outcomeOf(endpoint: Endpoint): Promise<Outcome> {
     try {
       await this.connect(endpoint)
-      return { endpoint, failure: undefined, refusal: undefined }
+      return { endpoint, failure: undefined, fatalError: undefined }
     } catch (error) {
-      if (error instanceof GrpcError) return { endpoint, failure: error.message, refusal: undefined }
-      const refusal = isError(error) ? error : new Error(String(error))
-      return { endpoint, failure: undefined, refusal }
+      if (error instanceof GrpcError) return { endpoint, failure: error.message, fatalError: undefined }
+      const fatalError = isError(error) ? error : new Error(String(error))
+      return { endpoint, failure: undefined, fatalError }
     }
   }
 }

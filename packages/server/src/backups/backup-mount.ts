@@ -76,7 +76,7 @@ export class BackupMount {
   }
 }
 
-/** Whether `path` is inside `directory`. The second test tells /mnt/nfs/a from /mnt/nfs2, which has the same prefix. */
+/** Whether `path` is inside `directory`. `startsWith` alone would take /mnt/nfs2 to be inside /mnt/nfs. */
 function isBelow(path: string, directory: string): boolean {
   return path.startsWith(directory) && !relative(directory, path).startsWith('..')
 }

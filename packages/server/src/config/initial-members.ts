@@ -70,7 +70,8 @@ function resolveCluster(
       ? undefined
       : peerAddressesIn(options.initialAdvertisePeerUrls, '--initial-advertise-peer-urls')
 
-  // Without --initial-cluster, this member is the only one. The default URL comes from no flag, hence the empty name.
+  // Without --initial-cluster, this member is the only one. The second argument of `parseAddress` is the flag to name
+  // in an error, and the default URL has none.
   const members =
     initialCluster === undefined
       ? [memberWithAddresses(name, advertised ?? [parseAddress('http://127.0.0.1:2380', '')])]

@@ -28,7 +28,7 @@ import { SettingChecks } from './setting-lines.ts'
 import { withDefaults } from './setting-table.ts'
 import { startSettings, type StartOptions, type StartValues } from './start-settings.ts'
 import { autoTlsOf, clientTls, peerTls } from './tls-settings.ts'
-import { mustBeUsed } from './url-security.ts'
+import { checkSchemesMatchTls } from './url-security.ts'
 
 /** The options of `synod start`, with every default filled in. */
 type Options = StartOptions & StartValues
@@ -129,7 +129,7 @@ function resolveNetwork(options: Options, checks: SettingChecks, warnings: strin
   // be used by some https:// URL. The check is skipped if `--auto-tls` generates the certificate.
   const certificateAddresses = [...clientAddresses, ...httpAddresses, ...metrics]
   if (autoTls.clients === undefined)
-    checks.run(() => mustBeUsed(tls.clients, certificateAddresses, '--listen-client-urls'))
+    checks.run(() => checkSchemesMatchTls(tls.clients, certificateAddresses, '--listen-client-urls'))
 
   return { ...clients, ...peers, metricsAddresses: metrics, tls, autoTls }
 }

@@ -14,13 +14,13 @@ import type { TlsSettings } from './tls-settings.ts'
  * Throws a `UsageError` if a port has an https:// URL but no certificate, or a certificate that none of its URLs uses.
  * `tls` is undefined if the port has no certificate. `flag` is the flag that sets the port's URLs.
  */
-export function mustBeUsed(tls: TlsSettings | undefined, addresses: readonly Address[], flag: string): void {
+export function checkSchemesMatchTls(tls: TlsSettings | undefined, addresses: readonly Address[], flag: string): void {
   const httpsAddress = addresses.find((address) => address.secure)
   if (httpsAddress !== undefined && tls === undefined) {
-    const missingFlags =
-      flag === '--listen-client-urls'
-        ? '--cert-file and --key-file'
-        : '--peer-cert-file, --peer-key-file and --peer-trusted-ca-file'
+    const isClientPort = flag === '--listen-client-urls'
+    const missingFlags = isClientPort
+      ? '--cert-file and --key-file'
+      : '--peer-cert-file, --peer-key-file and --peer-trusted-ca-file'
     throw new UsageError(
       `${flag}: ${httpsAddress.url} needs ${missingFlags}: \`synod certificates create\` creates them`,
     )
@@ -61,7 +61,8 @@ export function checkPeerTls(
   const allowsInsecure = isYes(options.insecurePeers)
   const mayBeMovingToTls = allowsInsecure && tls !== undefined
   if (!mayBeMovingToTls) {
-    mustBeUsed(tls, [mainAddress, ...clusterAddresses], '--listen-peer-urls')
+    // The other members' URLs count too, because this member needs its certificate to connect to an https:// peer.
+    checkSchemesMatchTls(tls, [mainAddress, ...clusterAddresses], '--listen-peer-urls')
     checkOwnUrlUsesCertificate(tls, mainAddress)
   }
 
@@ -117,9 +118,7 @@ function checkAutoTls(
   warnings.push(risk)
 }
 
-/**
- * `mustBeUsed` is satisfied if any member has an https:// URL. A member with a certificate must also have one itself.
- */
+/** A member that has a certificate needs an https:// URL of its own. It is not enough that another member has one. */
 function checkOwnUrlUsesCertificate(tls: TlsSettings | undefined, ownAddress: Address): void {
   if (tls === undefined || ownAddress.secure) return
 

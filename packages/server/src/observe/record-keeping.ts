@@ -38,6 +38,8 @@ export class RecordKeeping {
     const { backups, auditLog } = etcd.config
     this.etcd = etcd
     this.log = log
+
+    // This installs a listener, which logs each request that deletes many keys.
     warnOfLargeDeletions(etcd, log)
     this.events = new EventLog(etcd, connections)
     this.backups = backups && new ScheduledBackups(etcd.member, etcd.config, backups, log)
@@ -68,7 +70,7 @@ export class RecordKeeping {
     this.events.stop()
     // Stop the background work of the load statistics.
     this.etcd.load.stop()
-    // Interrupt a backup in progress. `close` calls `stop` again to wait for it.
+    // Interrupt a backup in progress, without waiting for it to end. `close` does the waiting.
     void this.backups?.stop()
   }
 

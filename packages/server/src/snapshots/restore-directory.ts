@@ -113,10 +113,10 @@ export function writeRestoredFiles(
   disk: Disk,
   done: (error: DiskError | undefined) => void,
 ): void {
-  const { codec, restored: beginningAfterRestore } = engines[engine]
+  const { codec, restored: journalBeginningOf } = engines[engine]
   // Each consensus engine defines how a restored member's journal begins. Only some need the state's digest for that,
   // so it is computed on demand.
-  const beginning = beginningAfterRestore(restoredSnapshot(membership), () => digestOf(state))
+  const beginning = journalBeginningOf(restoredSnapshot(membership), () => digestOf(state))
   const identity = { cluster, self, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
   const journal = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
   writeRestored({ ...beginning, ...journal, disk, checksum: nativeChecksum, identity, state: state.snapshot() }, done)

@@ -8,7 +8,7 @@ import type { KeyValue, Users } from 'synod/internal/store'
 // "parts", each with a kind (u8), the length of its body (u32) and the body.
 
 /** The kinds of parts, in the order in which they must be written. Kind 1 is for alarms, which are not imported. */
-const kinds = { users: 0, lease: 2, revision: 3, end: 4 } as const
+const kinds = { users: 0, lease: 2, change: 3, end: 4 } as const
 
 const partHeadBytes = 5
 const checksumBytes = 4
@@ -48,7 +48,7 @@ export class StateWriter {
   private writeHeader(head: StateHead): void {
     const { out, checksum } = this
     for (const letter of 'SYNODKV\n') out.u8(letter.charCodeAt(0))
-    // The version of the format. This is the first that has lease checkpoints and `hasCompactedRevision`.
+    // The version of the snapshot format. Earlier versions lack `hasCompactedRevision` and the lease checkpoint below.
     out.u32(upgradedFormat)
     out.u53(head.revision)
     out.u53(head.compacted)
@@ -84,7 +84,7 @@ export class StateWriter {
   /** Writes one put or deletion. A revision can have several, and `position` is this one's place among them. */
   change(kv: KeyValue, position: number): void {
     this.changeCount++
-    this.writePart(kinds.revision, () => {
+    this.writePart(kinds.change, () => {
       const { out } = this
       out.u53(kv.modRevision)
       out.u32(position)

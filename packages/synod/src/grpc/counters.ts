@@ -1,8 +1,8 @@
 import { Histogram } from '../core/index.ts'
 
 /**
- * Every limit that a connection or a call can reach, by the name under which it is counted. A call that "fails" here
- * gets gRPC's status RESOURCE_EXHAUSTED.
+ * Every limit that a connection or a call can reach, by the name under which it is counted. Each call is one HTTP/2
+ * stream. A call that "fails" here gets gRPC's status RESOURCE_EXHAUSTED.
  */
 export const limitNames = [
   /** A connection was refused because the server has too many. */
@@ -11,7 +11,7 @@ export const limitNames = [
   'connections_per_address',
   /** A call was refused because its connection has the advertised maximum of open calls. */
   'streams',
-  /** A call failed because the open calls have reached their memory limit, or would delay it too long. */
+  /** A call failed because the open calls use too much memory, or are too many for it to be served in time. */
   'open_calls',
   /** A call failed because its header list is too large. */
   'header_list',

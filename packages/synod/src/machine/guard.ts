@@ -17,7 +17,7 @@ export interface Place {
  * Commands are identified by their numbers, which count from 1 in log order. One log entry may hold several commands.
  */
 export interface Guard {
-  /** Whether the guard has halted the member. The results of `outcomeOf` must be ignored from then on. */
+  /** Whether the guard has stopped the member. The results of `outcomeOf` must be ignored from then on. */
   readonly hasStopped: boolean
   /** Whether a vote on a command is in progress. Nothing may be applied until it is decided. */
   readonly isWaiting: boolean
@@ -30,20 +30,20 @@ export interface Guard {
    * If this call starts a vote, `isWaiting` is true afterwards. The caller must then ignore the result, and call again
    * once the vote is decided.
    */
-  outcomeOf(command: number, attempt: () => Thrown | undefined, place: Place): Thrown | undefined
+  outcomeOf(commandNumber: number, attempt: () => Thrown | undefined, place: Place): Thrown | undefined
 
   /** Whether this command is known to be rejected, before it is attempted. */
-  isRejected(command: number): boolean
+  isRejected(commandNumber: number): boolean
 
-  /** Calls `wake` from the member's event loop once the vote is decided, unless the result halts the member. */
+  /** Calls `wake` from the member's event loop once the vote is decided, unless the result stops the member. */
   whenDecided(wake: () => void): void
 
   /**
-   * Tells the guard that the log is applied up to `index`, and that the number of commands so far is `commands`. This
-   * must happen before the callers of those commands get their responses.
+   * Tells the guard that the log is applied up to `index`, and how many commands it has had so far. This must happen
+   * before the callers of those commands get their responses.
    */
-  applied(index: Index, commands: number): void
+  applied(index: Index, commandCount: number): void
 
   /** Tells the guard that the state after this many commands is being written to a snapshot, or was read from one. */
-  snapshotAt(commands: number): void
+  snapshotAt(commandCount: number): void
 }

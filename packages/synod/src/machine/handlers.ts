@@ -53,8 +53,8 @@ export class Handlers {
   readonly commands: ReadonlyMap<string, Handler>
   readonly queries: ReadonlyMap<string, Handler>
   /**
-   * The oldest version of the state on which these handlers run. That is normally `version`. But if the definition has
-   * a `rollout` and no `previous`, the same handlers also serve the version that the rollout starts from.
+   * The oldest version of the state on which these handlers run. That is normally `version`. But suppose that version 3
+   * has a `rollout` from version 2, and no `previous` definition. Its handlers then serve version 2 as well.
    */
   readonly oldest: number
   /** Whether only the leader runs commands, and the other members copy its writes (`execution: 'leader'`). */
@@ -79,6 +79,7 @@ export class Handlers {
 
     this.previous = given.previous && handlersOf(given.previous)
     this.rollout = given.rollout === undefined ? undefined : checkedRollout(given.rollout, version, this.commands)
+    // A `previous` definition has handlers of its own for the older versions.
     this.oldest = given.previous === undefined ? (this.rollout?.from ?? version) : version
 
     for (const name of this.queries.keys())

@@ -15,9 +15,8 @@ import { isShortValue } from './values.ts'
 /** The outcome of a command. It is the same on every member. */
 export type Outcome =
   /**
-   * The command was applied, and has returned `answer`. An answer with values beyond JSON, such as a `Map`, is kept in
-   * snapshots only if `strict` is set. That is the case for all commands but those in the format of the earliest
-   * releases.
+   * The command was applied, and has returned `answer`. `strict` says that the answer may contain values beyond JSON,
+   * such as a `Map`. Only commands in the format of the earliest releases lack that flag.
    */
   | { readonly type: 'answer'; readonly answer: unknown; readonly strict?: true }
   | Thrown
@@ -50,13 +49,13 @@ interface Session {
   readonly opening: number
   /** No command below this one is applied any more. */
   lowest: number
-  /** The outcomes of the commands from `lowest` on that were applied. */
+  /** The outcomes of the commands from `lowest` on, by sequence number, in the order in which they were applied. */
   readonly outcomes: Map<number, Outcome>
-  /** How many outcomes were added since the last `takeUnsaved`. */
+  /** How many outcomes were added since the last `takeUnsaved`. They are the last entries of `outcomes`. */
   unsaved: number
 }
 
-/** A session as JSON carries it. */
+/** A session in the form in which it is written to disk, as JSON. */
 interface WrittenSession extends Omit<Session, 'outcomes' | 'unsaved'> {
   readonly number: number
   readonly outcomes: readonly (readonly [number, Outcome])[]
@@ -94,6 +93,7 @@ export class Sessions {
     for (const [number, session] of ownSessions) if (session.opening < opening) this.sessions.delete(number)
 
     this.newestNumber++
+    // The new session goes to the end of `sessions`, so the one that was last is about to lose that place.
     this.lastUsed = undefined
 
     // This operation may have been delayed until the member has restarted and opened a later session. It then still
@@ -149,12 +149,15 @@ export class Sessions {
     return this.sessions.size
   }
 
-  /** Returns the sessions as a snapshot stores them. */
+  /** Returns the sessions with all their outcomes, for a snapshot. */
   write(): WrittenSessions {
     return [...this.sessions].map(([number, session]) => writtenSession(number, session, session.outcomes.size))
   }
 
-  /** Like `write`, but with only the outcomes that were added since the last call. */
+  /**
+   * Like `write`, but with only the outcomes that were added since the last call. This is for a storage with files of
+   * its own, which saves only what has changed.
+   */
   takeUnsaved(): WrittenSessions {
     const sessions = [...this.sessions].map(([number, session]) => writtenSession(number, session, session.unsaved))
     for (const session of this.sessions.values()) session.unsaved = 0
@@ -188,7 +191,7 @@ function forgetBelow(session: Session, lowest: number): void {
   }
 }
 
-/** Converts a session to its stored form, with only its newest `count` outcomes. */
+/** Converts a session to its written form, with only its newest `count` outcomes. */
 function writtenSession(number: number, { member, opening, lowest, outcomes }: Session, count: number): WrittenSession {
   // `slice(-0)` would return everything.
   const newest = count === 0 ? [] : [...outcomes].slice(-count)
@@ -197,12 +200,12 @@ function writtenSession(number: number, { member, opening, lowest, outcomes }: S
     member,
     opening,
     lowest,
-    outcomes: newest.map(([sequence, outcome]) => [sequence, storableOutcome(outcome)]),
+    outcomes: newest.map(([sequence, outcome]) => [sequence, writtenOutcome(outcome)]),
   }
 }
 
 /** Replaces an answer that a snapshot cannot keep with `forgotten`. */
-function storableOutcome(outcome: Outcome): Outcome {
+function writtenOutcome(outcome: Outcome): Outcome {
   if (outcome.type !== 'answer') return outcome
 
   const { type, answer, strict = false } = outcome

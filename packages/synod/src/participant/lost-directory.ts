@@ -1,14 +1,19 @@
 /**
- * Tells the operator what to do about a participant whose data directory is lost or damaged. Unlike a cluster member,
- * it cannot be repaired by its peers, so the advice depends on its role.
+ * Tells the operator what to do about a participant whose data directory is lost or damaged. The directory records what
+ * the participant has promised to the others. Its peers cannot repair it, as they can in a replicated cluster, so the
+ * advice depends on the participant's role.
  */
 import type { Halt } from '../core/index.ts'
 import { UnknownFormat } from '../journal/index.ts'
 import { DirectoryUnusable } from '../member/disk/directory.ts'
 
 /**
- * How a participant belongs to its group. A `member` is one of the founders, and the others have joined later. The
- * members remember the disk of a `signer`, but not that of an `observer`, which signs nothing.
+ * How a participant belongs to its group:
+ *
+ * - A `member` is one of the founders.
+ * - A `signer` has joined later. The members store the random ID of its data directory, so that they notice if it comes
+ *   back with another directory, and has therefore forgotten what it has signed.
+ * - An `observer` has joined later too. It signs nothing, so the members store no such ID for it.
  */
 export type Role = 'member' | 'signer' | 'observer'
 
@@ -24,7 +29,7 @@ export function withAdvice(halt: Halt, role: Role, admitsJoiners: boolean): Halt
   const problem = damageOf(halt)
   if (problem === undefined) return halt
 
-  // The members do not remember an observer's disk, so an observer with a damaged directory can simply start over.
+  // The members accept an observer with any directory, so one whose files are damaged can simply start over.
   const canStartOver = role === 'observer' && halt.code === 'corrupt'
   return { ...halt, problem, message: `${problem}. ${adviceFor(canStartOver, admitsJoiners)}` }
 }
@@ -40,18 +45,22 @@ function adviceFor(canStartOver: boolean, admitsJoiners: boolean): string {
 
 /** Returns the description of the damage without any advice, or undefined if the halt has another reason. */
 function damageOf({ code, message, cause }: Halt): string | undefined {
+  // 'corrupt' means that a file cannot be read. 'lost-disk' means that a peer knows this node with another directory.
   if (code !== 'corrupt' && code !== 'lost-disk') return undefined
 
-  // Files that another release has written are reported as 'corrupt' too, but they are not damaged. The journal then
-  // throws `UnknownFormat`, and the other files throw a `DirectoryUnusable` without an underlying error.
+  // Files that another release has written are reported as 'corrupt' too, but they are not damaged. For the journal,
+  // the cause is then `UnknownFormat`. For the other files, it is a `DirectoryUnusable` without an underlying error.
   if (cause instanceof UnknownFormat) return undefined
-  if (cause instanceof DirectoryUnusable) return cause.cause === undefined ? undefined : withoutLastClause(message)
+  if (cause instanceof DirectoryUnusable) {
+    const isFromOtherRelease = cause.cause === undefined
+    return isFromOtherRelease ? undefined : withoutLastClause(message)
+  }
   return message
 }
 
 /**
- * The message of a `DirectoryUnusable` ends with ": " and the advice to restore a copy. That suits a cluster member,
- * which its peers can repair, but is unsafe for a participant.
+ * The message of a `DirectoryUnusable` ends with ": " and the advice to restore a copy. That suits a node of a
+ * replicated cluster, which its peers can repair, but is unsafe for a participant.
  */
 function withoutLastClause(message: string): string {
   return message.slice(0, message.lastIndexOf(': '))

@@ -23,7 +23,7 @@ export class CatchUp {
     this.signals = signals
 
     signals.ticked.on(() => this.followHealthCheck())
-    signals.completed.on(() => this.complete())
+    signals.completed.on(() => this.markCaughtUp())
   }
 
   /**
@@ -36,10 +36,10 @@ export class CatchUp {
 
     const { confirmations } = this.member.reads
     if (confirmations.count > 0) this.target ??= confirmations.index
-    if (this.target !== undefined && this.member.applied >= this.target) this.complete()
+    if (this.target !== undefined && this.member.applied >= this.target) this.markCaughtUp()
   }
 
-  private complete(): void {
+  private markCaughtUp(): void {
     if (this.isComplete) return
     this.isComplete = true
     this.signals.progressed.emit()

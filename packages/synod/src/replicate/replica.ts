@@ -41,8 +41,11 @@ const defaultKeyRetentionMs = 86_400_000
  * This class only builds and connects the parts. They wake each other through `signals`, and `state` says what they may
  * do.
  *
- * The caller opens `member`. At the end it calls `closing` (for a graceful stop), `halted` and `stopped`, in that
- * order.
+ * The caller opens `member`, and reports its end in up to three steps:
+ *
+ * 1. `closing`: the user has asked to close the member. This step is skipped if the member stops by itself (a _halt_).
+ * 2. `halted`: the member responds to no more calls. After a normal close, the next step includes this one.
+ * 3. `stopped`: the member has released its directory and its port. The promise `closed` then resolves.
  */
 export class Replica {
   readonly parts: ReplicaParts
@@ -104,8 +107,8 @@ export class Replica {
     const keyRetention = Math.min(Math.ceil(parts.keyRetention ?? defaultKeyRetentionMs), clockMax)
     const offer = { code, description, runtime: host.runtime, holdUpgrade, keyRetention }
     const advertisement = new Advertisement({ ...shared, ...offer })
-    // Only a newer cluster level can record that the cluster was restored from a backup. Until that level's rule
-    // `lineages` is on, a restored cluster is in a hurry to raise its level.
+    // The _cluster level_ says which of Synod's features are turned on. A cluster that was restored from a backup would
+    // reuse the IDs of effects until the feature `lineages` is on, so raising its level is urgent.
     const isUrgent = (): boolean => parts.isRestored === true && !machine.state.rules.lineages
     const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, isByzantine, isUrgent })
     const versionSwitch = new VersionSwitch({ ...shared, code, clock, advertisement, levelRaiser })
@@ -169,10 +172,10 @@ export class Replica {
     this.state.enter('stopped')
   }
 
-  /** Called after `halted`, when the member has also released its directory and its port. */
-  stopped(given: Halt | undefined): void {
-    // The member may have halted while it was being closed. `given` is then undefined, and must not hide the reason.
-    const reason = this.haltReason ?? given
+  /** Called when the member has released its directory and its port. `reportedReason` is undefined if it was closed. */
+  stopped(reportedReason: Halt | undefined): void {
+    // The member may have halted while it was being closed. The caller then reports no reason, but there is one.
+    const reason = this.haltReason ?? reportedReason
     this.halted(reason)
 
     // After a halt, the streams throw this message. After a normal close, they just end.

@@ -44,19 +44,20 @@ import { joiningMemberWithKey, keysOfMember, readKeys } from './signing.ts'
 export async function startReplicated<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): Promise<Replicated<State, Command, Result>> {
+  // If a user's test has installed fake timers that stand still, the member would hang. This throws instead.
   await refuseFrozenTimers()
   const parsed = parseOptions(options)
   const { clients, log, keys, credentials, tls } = parsed
   if (credentials !== undefined) checkOwnCertificate(credentials, options.node, log)
 
-  // A member _halts_ when it stops by itself, for example after a disk failure.
+  // A member _halts_ when it stops by itself, for example after a disk failure. This promise then gets the reason.
   const halted = withResolvers<Halt>()
   const running = await launch(options, parsed, halted.resolve).catch(throwWithCode)
   const { assembled: replica, identity } = running
 
   let listener: ClientListener | undefined
   // Closes the member without a graceful stop: after a halt, or if the port for clients cannot be opened.
-  const close = async (): Promise<void> => {
+  const closeAbruptly = async (): Promise<void> => {
     credentials?.close()
     try {
       await running.close()
@@ -68,8 +69,9 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   const replicated = new Replicated<State, Command, Result>(replica, {
     writeBackup: queuedBackups(options.data),
     scheme: tls === undefined ? 'http' : 'https',
-    withKey: keys && joiningWithKey(replica, keys, parsed.urls),
+    withKey: keys && newMemberDescriber(replica, keys, parsed.urls),
     counters: () => countersOf(running),
+    // The further figures for `prometheusMetrics`, which only a real process can measure.
     figures: {
       certificateExpiry: () => credentials && expiryOf(credentials),
       counters: running.disk,
@@ -94,19 +96,24 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     const witness = keys && new Witness(replica, keys)
     const service = createService({ cluster, replica, calls: replicated.calls, admin, witness })
     listener = new ClientListener(service, tls, log)
-    await listener.listen(clients.listen).catch(async (error: unknown) => close().then(() => throwWithCode(error)))
+    await listener
+      .listen(clients.listen)
+      .catch(async (error: unknown) => closeAbruptly().then(() => throwWithCode(error)))
     log.info('serving clients', { url: clients.url, cluster })
   }
 
   // From now on, reload the certificate when its files change.
   credentials?.watch()
-  void supervise(replica, halted.promise, options.data, close)
+  void supervise(replica, halted.promise, options.data, closeAbruptly)
   await closeOnAbort(replicated, options.signal)
   return replicated
 }
 
-/** Returns the function that describes a new PBFT member for `addMember`. */
-function joiningWithKey(replica: Replica, keys: SigningKeys, urls: Addresses['urls']) {
+/**
+ * Under PBFT, `addMember` is given the new member's public key. This returns the function that checks that key against
+ * those of the other members, and derives the new member's ID from it.
+ */
+function newMemberDescriber(replica: Replica, keys: SigningKeys, urls: Addresses['urls']) {
   const initialKeys = Object.keys(urls).flatMap((name) => keys.publicKeys[name] ?? [])
 
   return (name: string, url: string, publicKey: string | undefined): JoiningMember =>
@@ -141,27 +148,27 @@ function parseOptions<State, Command, Result, Piece, Effect>(
   }
 }
 
-/** Opens the data directory and the port for peers, and builds the replica. `halted` is called if the member halts. */
+/** Opens the data directory and the port for peers, and builds the replica. */
 async function launch<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
   { urls, listen, clients, log, keys, tls }: ParsedOptions,
-  halted: (reason: Halt) => void,
+  onHalt: (reason: Halt) => void,
 ): Promise<LaunchedMember<Replica>> {
   const { node, data, engine = defaultEngine, electionTimeout = 1000, timeout = 30_000 } = options
-  const code = new MachineCode(options.machine)
-  // `launchMember` calls `assemble`, which sets this. Its other callbacks may run before that.
+  const machineCode = new MachineCode(options.machine)
+  // The callback `assemble` below creates the replica. `onHalt` and `release` may be called before it exists.
   let replica: Replica | undefined
 
   return launchMember({
     directory: data,
     listen,
-    // The configured URLs of each peer, for when the addresses in the membership fail.
+    // Each peer's configured URL. It is tried if the addresses that the cluster has recorded for that peer fail.
     given: Object.fromEntries(Object.entries(urls).map(([name, url]) => [name, [url]])),
     tls,
     log,
     onHalt: (reason) => {
       replica?.halted(reason)
-      halted(reason)
+      onHalt(reason)
     },
     electionTimeout,
     identify: async (ports) => {
@@ -171,21 +178,22 @@ async function launch<State, Command, Result, Piece, Effect>(
     keys: ({ self }) => keys && keysOfMember(keys, node, self),
     release: () => replica?.machine.close(),
     assemble: async (parts, enter) => {
-      const names = await new Promise<readonly string[] | DiskError>((done) => parts.ports.disk.list(done))
-      if (isError(names)) throw names
-      checkKind(data, names, code)
+      const fileNames = await new Promise<readonly string[] | DiskError>((done) => parts.ports.disk.list(done))
+      if (isError(fileNames)) throw fileNames
+      // A directory records which kind of machine it holds, such as `sqlite`. `markKind` below writes that record.
+      checkKind(data, fileNames, machineCode)
 
       // While a command runs, the clock and the random functions must return the same values on every member.
       wrapPlatform({ crypto, syncBuiltinESMExports })
       replica = new Replica({
         ...parts,
         engine,
-        code,
+        code: machineCode,
         loadsInSteps: true,
         verifyBatch: batchVerifier(parts.settings.cluster),
         directory: dataDirectories.nativePath(data),
         markKind: (kind) => markKind(parts.ports, kind),
-        isRestored: names.includes(restoredMarker),
+        isRestored: fileNames.includes(restoredMarker),
         host: processHost(enter),
         ...unchangedOptions(options),
         log,
@@ -232,8 +240,8 @@ async function supervise(
   close: () => Promise<void>,
 ): Promise<void> {
   const reason = await Promise.race([halted, replica.closed])
-  // There is no reason if the user has closed the member, which has then released everything.
-  if (reason === undefined) return
+  const wasClosedByUser = reason === undefined
+  if (wasClosedByUser) return
 
   await keepDivergedState(replica, data, replica.parts.log)
   await close()
@@ -247,7 +255,8 @@ async function supervise(
 async function keepDivergedState({ member, machine, quarantine }: Replica, data: string, log: Logger): Promise<void> {
   // `hasVerdict` says that the state was found to be wrong. Any other halt needs no inspection.
   if (!quarantine.hasVerdict) return
-  if (machine.hasHalted || !member.state.allows.saving)
+  const isBetweenEntries = !machine.hasHalted && member.state.allows.saving
+  if (!isBetweenEntries)
     return log.warn('the diverged state is not kept, because the member stopped in the middle of a log entry')
 
   await keepState(data, member.applied, machine).catch((error: unknown) =>
@@ -255,7 +264,7 @@ async function keepDivergedState({ member, machine, quarantine }: Replica, data:
   )
 }
 
-/** Rethrows an error of the startup. Where its code is nested, this copies it to `code`, where callers expect it. */
+/** Rethrows an error of the startup. Callers look at `error.code`, so an error code that is nested is copied there. */
 function throwWithCode(error: unknown): never {
   if (error instanceof HaltedAtStart) throw Object.assign(error, { code: error.halt.code })
   throw error instanceof StartFailed ? Object.assign(error, { code: error.detail.code }) : error
@@ -276,8 +285,9 @@ function snapshotLimits(entries: number): Partial<MemberOptions['snapshots']> {
     keepEntries: Math.min(defaultMemberOptions.snapshots.keepEntries, entries),
     // Also take a snapshot once a restart would need this many milliseconds to replay the log.
     replayTime: 5000,
-    // The largest snapshot that a PBFT member fetches. The machine's `restore` receives all chunks at once, so they
-    // must fit in the heap. As JSON they may be several times larger, so allow four times the heap, and 1 GiB more.
+    // The size of the largest snapshot that a PBFT member fetches. The machine's `restore` receives the whole state at
+    // once, so the state must fit in the heap. A snapshot is JSON, which may be several times larger than the state
+    // that it describes. So allow four times the heap, and 1 GiB more.
     fetchBytesMax: 4 * getHeapStatistics().heap_size_limit + 2 ** 30,
   }
 }

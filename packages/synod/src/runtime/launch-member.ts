@@ -73,22 +73,24 @@ export async function launchMember<Assembled extends WithMember>(
 
   // The identity and the member are created inside the callback `open`. This promise carries them out of it.
   const created = withResolvers<Pick<LaunchedMember<Assembled>, 'identity' | 'assembled'>>()
-  const halted = withResolvers<'stopped'>()
+  const halted = withResolvers<'halted'>()
 
   const running = await startMember({
     ...options,
     onHalt: (reason) => {
       options.onHalt(reason)
-      halted.resolve('stopped')
+      halted.resolve('halted')
     },
+    // Discard a peer's traffic statistics once it has left the cluster.
     forgetsFormerPeers: true,
     open: async (ports, enter) => {
       const identity = await options.identify(ports)
       const keys = options.keys(identity)
 
-      // A contact is the text in which a member publishes its addresses and its key. A member that has just joined has
-      // no membership yet, so it also uses the contacts that it was told when it joined (`introducers`). `member` is
-      // declared below, but exists by the time a signature is verified, which is the only use of this function.
+      // Signatures of members that were added later are verified with the keys in their contacts. A contact is the text
+      // in which a member publishes its addresses and its key. A member that has just joined has no membership yet, so
+      // it also uses the contacts that it was given when it joined (`introducers`).
+      // `member` is declared below. It exists by the time the first signature is verified.
       const contacts = (): Membership['contacts'] => ({ ...identity.introducers, ...member.status.membership.contacts })
 
       // The random ID is used only if the directory is new.
@@ -103,12 +105,13 @@ export async function launchMember<Assembled extends WithMember>(
       const member: WithMember['member'] = assembled.member
       created.resolve({ identity, assembled })
 
-      // `startMember` contacts no peer until this promise has resolved.
-      const checkedIdentity = readDirectory(member).then((storedIdentity) => {
+      // The transport introduces this member to its peers with the identity that is stored in the directory.
+      // `startMember` contacts no peer until this promise has resolved, so `check` comes first.
+      const transportIdentity = readDirectory(member).then((storedIdentity) => {
         options.check?.(identity, member.status.membership)
         return storedIdentity
       })
-      return { host: member, identity: checkedIdentity }
+      return { host: member, identity: transportIdentity }
     },
   })
   const { identity, assembled } = await created.promise

@@ -23,8 +23,8 @@ interface OpenCall {
  * Simple tokens, which are random strings. Logins and renewals go through the log, so a token is valid on every member
  * and across restarts. The log and the snapshots hold only token hashes, which cannot be used to log in.
  *
- * The store keeps a session for each token, under the token's hash. `until` is its expiry, in Unix milliseconds.
- * A token stays valid for at least the TTL after its last use on any member.
+ * The store keeps a _session_ for each token, whose ID is the token's hash. The session's field `until` is its expiry,
+ * in Unix milliseconds. A token stays valid for at least the TTL after its last use on any member.
  */
 export class SessionTokens {
   private readonly member: Pick<LocalMember, 'store' | 'submit'>
@@ -59,7 +59,10 @@ export class SessionTokens {
     return { token, operation: this.sessionOperation(idOf(token), name, since) }
   }
 
-  /** The operation that creates or renews a session. `since` is the version of the user's password. */
+  /**
+   * The operation that creates or renews a session. `since` is the revision at which the user's password was set, so
+   * that a change of the password ends the session.
+   */
   private sessionOperation(id: string, user: string, since: number) {
     const now = this.now()
     return { type: 'session', id, user, since, until: now + this.ttlMs + this.slackMs, now } as const

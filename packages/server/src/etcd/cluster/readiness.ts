@@ -49,6 +49,7 @@ export class Readiness {
 
   private hasPublishedClientUrls(): boolean {
     const { member } = this.etcd
+    // The identity has this member's ID in hexadecimal, whereas etcd's list of members has numbers.
     const self = BigInt(`0x${member.identity.self}`)
     return member.members().some(({ id, clientUrls }) => id === self && clientUrls.length > 0)
   }

@@ -78,6 +78,7 @@ export class AutoCompactor {
     const notesSpanPeriod = notedRevisions.length >= this.ticksPerPeriod
     return hasCompactedRecently || !notesSpanPeriod ? undefined : notedRevisions[0]
   }
+
   private compact(revision: number): void {
     // There is nothing to discard up to revision 1, which is that of an empty store, or up to the last compaction.
     if (revision <= Math.max(1, this.member.store.compacted)) {
@@ -100,7 +101,7 @@ export class AutoCompactor {
         const hasFailed = result.type === 'error' && this.member.store.compacted < revision
         done(hasFailed ? result.message : undefined)
       },
-      // Every context must have this callback, but only reads call it.
+      // The interface demands this callback, but the member calls it only for reads, and so never here.
       readable: done,
       failed: ({ message }) => done(message),
     }

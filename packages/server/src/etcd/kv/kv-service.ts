@@ -93,7 +93,7 @@ function proposeReadingWrite(
   message: Uint8Array,
   request: DeleteRangeRequest | TxnRequest,
 ): void {
-  const reportIfLarge = etcd.deletions.watch(call, request, message)
+  const reportIfLarge = etcd.deletions.track(call, request, message)
   etcd.access.submitFor(call, request, new ReadingWrite(etcd, call, reportIfLarge))
 }
 

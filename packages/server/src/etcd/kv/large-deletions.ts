@@ -27,12 +27,12 @@ export class LargeDeletions {
   /** Receives the reports. While there is no listener, they are dropped. */
   listener: ((deletion: LargeDeletion) => void) | undefined = undefined
 
-  /** For a deletion or a transaction. `message` is the encoded form of `operation`. */
-  watch(call: Unary, operation: RequestOp, message: Uint8Array): OnResult | undefined {
+  /** For a deletion or a transaction. `encoded` is `operation` as the client has sent it. */
+  track(call: Unary, operation: RequestOp, encoded: Uint8Array): OnResult | undefined {
     if (deletedAtMost(operation) < manyKeys) return undefined
 
-    // The transport reuses the memory of `message`, so keep a copy.
-    const request = Buffer.from(message)
+    // The transport reuses the memory of `encoded`, so keep a copy.
+    const request = Buffer.from(encoded)
     return (result) => {
       if (result.type !== 'deleteRange' && result.type !== 'txn') return
 
@@ -46,10 +46,10 @@ export class LargeDeletions {
    * For the revocation of a lease, which deletes the lease's keys. The result of a revocation does not count them, so
    * the report gives `leaseKeyCount`, the number of keys that the lease has before the request is proposed.
    */
-  watchRevocation(call: Unary, leaseKeyCount: number, message: Uint8Array): OnResult | undefined {
+  trackRevocation(call: Unary, leaseKeyCount: number, encoded: Uint8Array): OnResult | undefined {
     if (leaseKeyCount < manyKeys) return undefined
 
-    const request = Buffer.from(message)
+    const request = Buffer.from(encoded)
     return (result) => {
       if (result.type !== 'leaseRevoke') return
       this.listener?.({ call, request, succeeded: true, deleted: leaseKeyCount, revision: result.revision })

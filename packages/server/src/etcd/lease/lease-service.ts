@@ -42,7 +42,7 @@ export function grant(etcd: Parts, call: Unary, message: Uint8Array): void {
 export function revoke(etcd: Parts, call: Unary, message: Uint8Array): void {
   const id = readLeaseId(new RequestReader(message))
   const keyCount = etcd.member.store.leases.get(id)?.attached.size ?? 0
-  const reportIfLarge = etcd.deletions.watchRevocation(call, keyCount, message)
+  const reportIfLarge = etcd.deletions.trackRevocation(call, keyCount, message)
   etcd.access.submitFor(call, { type: 'leaseRevoke', id }, new WriteCall(etcd.responses, call, reportIfLarge))
 }
 

@@ -71,9 +71,10 @@ export function encodedTogether(events: readonly WatchEvent[], prevKv: boolean):
     lastBatch.prevKv === prevKv && cached.length === events.length && cached.every((event, i) => event === events[i])
   if (isSame) return lastBatch.bytes
 
-  // `encodeOnce` uses the writer too, so it must finish first. The writer fills its buffer backwards.
+  // `encodeOnce` uses the same writer, so all events are encoded before the writer is reset.
   const encodings = events.map((event) => encodeOnce(event, prevKv))
   writer.reset()
+  // The writer fills its buffer from the end, so the last event is written first.
   for (const bytes of encodings.toReversed()) writer.raw(bytes)
 
   lastBatch = { events, prevKv, bytes: writer.finish().slice() }

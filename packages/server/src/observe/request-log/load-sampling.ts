@@ -20,8 +20,8 @@ type Parts = Needs<'config' | 'access' | 'load'>
 type Sampling = Parts & { readonly job: SideJob }
 
 /**
- * Messages of this size, and requests for a range of keys, are sampled separately. They are rare but expensive, and a
- * common sample would mostly miss them among the small requests.
+ * Messages of at least this size, and requests for a range of keys, have a sampler of their own. They are rare but
+ * expensive. If they shared a sampler with the many small requests, it would mostly miss them.
  */
 const largeBytes = 16 * 1024
 
@@ -36,7 +36,7 @@ export function loadSampling(etcd: Parts, log: Logger): Monitor {
 }
 
 /** Returns the function that decides, for each call of one unary method, whether to measure it. */
-function sampleCalls(rpc: UnaryRpc, etcd: Sampling): OnCall {
+function sampleCalls(rpc: UnaryRpc, sampling: Sampling): OnCall {
   const smallCalls = new Sampler()
   const largeCalls = new Sampler()
   const { hasRange = false } = rpc
@@ -44,20 +44,20 @@ function sampleCalls(rpc: UnaryRpc, etcd: Sampling): OnCall {
     const isLarge = message.length >= largeBytes || (hasRange && !isForOneKey(message))
     const sampler = isLarge ? largeCalls : smallCalls
     const weight = sampler.next()
-    return weight === 0 ? undefined : measure(rpc, etcd, call, message, weight)
+    return weight === 0 ? undefined : measure(rpc, sampling, call, message, weight)
   }
 }
 
 /** Returns an observer that adds this call to the load tables when it ends, or undefined after an internal error. */
 function measure(
   rpc: UnaryRpc,
-  etcd: Sampling,
+  sampling: Sampling,
   call: Unary,
   message: Uint8Array,
   weight: number,
 ): CallObserver | undefined {
   const began = performance.now()
-  const source = etcd.job.run(() => sourceOf(etcd, call, prefixOfRequest(etcd, rpc, message)))
+  const source = sampling.job.run(() => sourceOf(sampling, call, prefixOfRequest(sampling, rpc, message)))
   if (source === undefined) return undefined
 
   const requestBytes = message.length
@@ -76,11 +76,11 @@ function measure(
       watches: 0,
       errors: weight * errors,
     }
-    etcd.load.requests.add(source, amounts, now)
+    sampling.load.requests.add(source, amounts, now)
   }
 
   return {
-    job: etcd.job,
+    job: sampling.job,
     responded: (_, responseBytes) => end(responseBytes, 0),
     // A call that fails or is abandoned counts as one error, with no response bytes.
     failed: () => end(0, 1),
@@ -95,7 +95,7 @@ function measure(
  * All streams of the method share one observer, whose methods are told which `call` is concerned. When an event is sent
  * to many watchers, that one object stays in the CPU cache.
  */
-function sampleStreams(rpc: StreamRpc, etcd: Sampling): OnStream {
+function sampleStreams(rpc: StreamRpc, sampling: Sampling): OnStream {
   const isWatch = rpc.carries === 'watches'
   const requests = new Sampler()
   const smallResponses = new Sampler()
@@ -105,18 +105,18 @@ function sampleStreams(rpc: StreamRpc, etcd: Sampling): OnStream {
   const prefixByCall = new WeakMap<Streaming, string | undefined>()
 
   const add = (call: Streaming, prefix: string | undefined, amounts: Partial<Amounts>): void =>
-    etcd.load.requests.add(sourceOf(etcd, call, prefix), { ...noAmounts, ...amounts }, performance.now())
+    sampling.load.requests.add(sourceOf(sampling, call, prefix), { ...noAmounts, ...amounts }, performance.now())
 
   const observer: StreamObserver = {
-    job: etcd.job,
+    job: sampling.job,
     received: (message, isFirst, call) => {
-      if (isFirst && !isWatch) prefixByCall.set(call, prefixOfRequest(etcd, rpc, message))
+      if (isFirst && !isWatch) prefixByCall.set(call, prefixOfRequest(sampling, rpc, message))
       const weight = requests.next()
       if (weight === 0) return
-      const prefix = isWatch ? prefixOfRequest(etcd, rpc, message) : prefixByCall.get(call)
+      const prefix = isWatch ? prefixOfRequest(sampling, rpc, message) : prefixByCall.get(call)
       add(call, prefix, { requests: weight, bytes: weight * message.length })
     },
-    // In a watch response, the third argument holds the encoded events.
+    // In a response to a watch, `events` holds the encoded watch events.
     sent: (_, bytes, events, call) => {
       const sampler = bytes >= largeBytes ? largeResponses : smallResponses
       const weight = sampler.next()
@@ -162,33 +162,33 @@ function prefixOfEvents(events: Uint8Array): string | undefined {
 }
 
 /**
- * Cuts off the part of a long key that cannot affect its prefix. One byte more than the longest prefix is kept, so that
- * a key that was cut is still seen to be too long. A cut range end could otherwise look like the end of a prefix.
+ * Cuts off the part of a long key that cannot affect its prefix.
+ *
+ * One byte more than the longest prefix is kept. The range of all keys with a prefix, such as `a/`, has an end of the
+ * same length, `a0`. If a longer end were cut to the length of a prefix, it could be mistaken for such an end.
  */
 function truncated(key: Uint8Array): Uint8Array {
   return key.subarray(0, prefixBytesMax + 1)
 }
 
-/** About this many events are measured each second. At lower rates, all of them are. */
+/** Each sampler chooses about this many items each second. At lower rates, it chooses all of them. */
 const samplesPerSecond = 100
 
 /**
- * Chooses which events to measure, so that the cost does not grow with their rate. A sample stands for the events that
- * were skipped, so that weighted sums are right on average.
+ * Chooses which items, such as calls or messages, to measure, so that the cost does not grow with their rate. A chosen
+ * item stands for those that were skipped, so that weighted sums are right on average.
  */
 export class Sampler {
-  /** The number of events so far in the current second. */
-  private currentSecond = 0
-  /** The number of events in the second before. */
-  private previousSecond = 0
+  private itemsThisSecond = 0
+  private itemsLastSecond = 0
 
-  /** Counts an event. Returns its weight, or 0 if it is not sampled. */
+  /** Counts an item. Returns its weight, or 0 if it is not chosen. */
   next(): number {
-    this.currentSecond++
+    this.itemsThisSecond++
     // Early in a second, its count is still low, so the previous second is the better estimate of the rate.
-    const rate = Math.max(this.currentSecond, this.previousSecond)
-    // The timer does not run while there are no events.
-    const isFirstAfterIdle = rate === 1 && this.previousSecond === 0
+    const rate = Math.max(this.itemsThisSecond, this.itemsLastSecond)
+    // The timer does not run while there are no items.
+    const isFirstAfterIdle = rate === 1 && this.itemsLastSecond === 0
     if (isFirstAfterIdle) this.beginSecond()
 
     if (rate <= samplesPerSecond) return 1
@@ -196,12 +196,12 @@ export class Sampler {
     return Math.random() * rate < samplesPerSecond ? rate / samplesPerSecond : 0
   }
 
-  /** Starts the timer that ends the current second. It restarts itself until a second passes without events. */
+  /** Starts the timer that ends the current second. It restarts itself until a second passes without items. */
   private beginSecond(): void {
     startTimeout(() => {
-      this.previousSecond = this.currentSecond
-      this.currentSecond = 0
-      if (this.previousSecond > 0) this.beginSecond()
+      this.itemsLastSecond = this.itemsThisSecond
+      this.itemsThisSecond = 0
+      if (this.itemsLastSecond > 0) this.beginSecond()
     }, 1000).unref()
   }
 }

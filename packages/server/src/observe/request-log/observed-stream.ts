@@ -6,10 +6,10 @@ import type { Observer, Trailers } from './observed-call.ts'
 export interface StreamObserver extends Observer {
   received?(message: Uint8Array, isFirst: boolean, call: Streaming): void
   /**
-   * A sent message may continue in further buffers, its "tail", as with a batch of watch events. `bytes` is the whole
-   * length, and `tailStart` is the first of those buffers.
+   * A sent message may continue in further buffers, its "tail", as with a batch of watch events. `totalLength` includes
+   * the tail, and `tailStart` is the first of its buffers.
    */
-  sent(message: Uint8Array, bytes: number, tailStart: Uint8Array | undefined, call: Streaming): void
+  sent(message: Uint8Array, totalLength: number, tailStart: Uint8Array | undefined, call: Streaming): void
   failed?(message: string, trailers: Trailers, call: Streaming): void
 }
 
@@ -70,11 +70,11 @@ export class ObservedStream implements Required<Streaming> {
   private reportSent(observer: StreamObserver, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void {
     try {
       if (tail === undefined || isInstance(tail, Uint8Array)) {
-        const bytes = message.length + (tail?.length ?? 0)
-        observer.sent(message, bytes, tail, this.call)
+        const totalLength = message.length + (tail?.length ?? 0)
+        observer.sent(message, totalLength, tail, this.call)
       } else {
-        const bytes = tail.reduce((sum, part) => sum + part.length, message.length)
-        observer.sent(message, bytes, tail[0], this.call)
+        const totalLength = tail.reduce((sum, part) => sum + part.length, message.length)
+        observer.sent(message, totalLength, tail[0], this.call)
       }
     } catch (error) {
       observer.job.failed(error)

@@ -14,8 +14,9 @@ import { isForOneKey, loginName, userOf } from './request-details.ts'
 
 type Parts = Needs<'config' | 'member' | 'access'>
 
-// Each kind of warning is logged at most once a second. `warn` takes the current time, a duration to report or
-// undefined, and a function that computes the warning's fields, which runs only if the warning is logged.
+// Each kind of warning has a `RateLimitedWarning`, which logs it at most once a second. The arguments of its `warn` are
+// the current time, a duration to report or undefined, and a function that computes the warning's fields. Its `job`
+// catches and logs an exception in an observer, so that the request does not fail.
 
 /** Logs failed logins and slow requests with their client. */
 export function requestWarnings(etcd: Parts, log: Logger): Monitor {
@@ -28,7 +29,8 @@ export function warnOfLargeDeletions(
   log: Logger,
 ): void {
   const warning = new RateLimitedWarning(log, 'deleted many keys')
-  // The listener is called after each request that has deleted many keys. `succeeded` is the branch of a transaction.
+  // The listener is called after each request that has deleted many keys. For a transaction, `succeeded` says which of
+  // its two branches has run.
   deletions.listener = ({ call, request, succeeded, deleted, revision }) =>
     warning.warn(performance.now(), undefined, () => {
       const summary = rpcAt(call.path).summarize(config, request, succeeded)
@@ -72,7 +74,7 @@ function warnOfSlowCalls(rpc: UnaryRpc, etcd: Parts, log: Logger): OnCall | unde
 
   const method: TimedMethod = { rpc, etcd, warning: new RateLimitedWarning(log, 'slow request'), callsBeingTimed: 0 }
   return (call, message) => {
-    // For a frequent method, only one call is timed at a time, so that the cost does not grow with the load.
+    // A frequent method is marked as 'sample'. Only one of its calls is timed at a time, to keep the cost constant.
     if (timed === 'sample' && method.callsBeingTimed > 0) return undefined
     // A request for a single key is slow only if the whole member is, so its details would explain nothing.
     if (hasRange && isForOneKey(message)) return undefined

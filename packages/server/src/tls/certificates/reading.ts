@@ -7,9 +7,9 @@ const dayMs = 86_400_000
 export const tlsFileLimit: InputLimit = { bytes: 100_000_000 }
 
 /**
- * Whether a certificate is close enough to its expiry for a warning. Warnings normally begin 30 days before. A
- * short-lived certificate is presumably renewed automatically, so they begin only when half of its lifetime is left,
- * but at the latest 14 days before.
+ * Whether a certificate is close enough to its expiry for a warning. Warnings begin when half of its lifetime is left,
+ * but between 14 and 30 days before the expiry. So a short-lived certificate, which is presumably renewed
+ * automatically, gets its warning later than the usual 30 days before.
  */
 export function expiresSoon(certificate: X509Certificate, now: number): boolean {
   const lifetime = daysLeft(certificate, Date.parse(certificate.validFrom))
@@ -27,9 +27,10 @@ export function readTlsFile(file: string, name: string): Buffer {
  */
 export function pemOf(bytes: Uint8Array): string {
   const [first, second = 0] = bytes
-  // DER starts with the sequence tag 0x30 and a length. Text may start with the same byte ('0'), but then the second
-  // byte is neither the long form of a length (0x80 or more) nor the length of the rest.
-  if (first === 0x30 && (second >= 0x80 || bytes.length === second + 2)) return pemOfDer(Buffer.from(bytes)) ?? ''
+  // DER starts with the sequence tag 0x30 and a length. Text may start with 0x30 too, which is the digit '0', so the
+  // length is checked as well. It is either in the long form (0x80 or more), or the number of bytes that follow.
+  const isDer = first === 0x30 && (second >= 0x80 || bytes.length === second + 2)
+  if (isDer) return pemOfDer(Buffer.from(bytes)) ?? ''
 
   // Without its zero bytes, ASCII in UTF-16 is plain ASCII.
   const text = Buffer.from(bytes.filter((byte) => byte !== 0)).toString('utf8')

@@ -12,7 +12,7 @@ export class HeaderBlock {
   endsStream = false
   private readonly bytesMax: number
   private pieces: Buffer[] = []
-  private length = 0
+  private totalBytes = 0
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax
@@ -31,8 +31,8 @@ export class HeaderBlock {
    * recent header fields, which every block may update. After a skipped block, the two tables would differ.
    */
   append(bytes: Buffer, from: number, to: number): void {
-    this.length += to - from
-    if (this.length > this.bytesMax) {
+    this.totalBytes += to - from
+    if (this.totalBytes > this.bytesMax) {
       const message = `a header block of more than ${this.bytesMax} bytes`
       throw new ConnectionError(ErrorCode.enhanceYourCalm, message, 'header_block')
     }
@@ -44,7 +44,7 @@ export class HeaderBlock {
   take(): Buffer {
     const block = Buffer.concat(this.pieces)
     this.pieces = []
-    this.length = 0
+    this.totalBytes = 0
     this.streamId = 0
     return block
   }

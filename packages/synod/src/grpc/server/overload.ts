@@ -85,13 +85,13 @@ export class Overload {
     // A client that cancels a call without a deadline shows how long it is willing to wait.
     if (code === Code.cancelled && !hasDeadline) {
       period.cancelled++
-      period.cancelledAfter += duration
+      period.cancelledDuration += duration
     }
   }
 
   /** Updates the throughput, and begins or prolongs an overload if the period that has just ended shows one. */
   private endPeriod(now: Milliseconds): void {
-    const { began, readingBefore, served, unserved, cancelled, cancelledAfter } = this.period
+    const { began, readingBefore, served, unserved, cancelled, cancelledDuration } = this.period
     const length = now - began
     this.period = newPeriod(now, this.reading.total)
     this.servedPerMs = (this.servedPerMs + served / length) / 2
@@ -105,7 +105,7 @@ export class Overload {
     if (isNewOverload) this.impliedTimeout = timeoutMax
 
     // If enough clients have canceled calls without a deadline, their average waiting time is the new estimate.
-    if (cancelled >= unservedMin) this.impliedTimeout = cancelledAfter / cancelled
+    if (cancelled >= unservedMin) this.impliedTimeout = cancelledDuration / cancelled
     this.overloadedUntil = now + cooldown
   }
 }
@@ -120,9 +120,9 @@ interface Period {
   /** How many of the unserved calls had no deadline and were canceled by their clients. */
   cancelled: number
   /** The sum of the durations of those canceled calls. */
-  cancelledAfter: Milliseconds
+  cancelledDuration: Milliseconds
 }
 
 function newPeriod(began: Milliseconds, readingBefore: Milliseconds): Period {
-  return { began, readingBefore, served: 0, unserved: 0, cancelled: 0, cancelledAfter: 0 }
+  return { began, readingBefore, served: 0, unserved: 0, cancelled: 0, cancelledDuration: 0 }
 }

@@ -53,7 +53,7 @@ export type Head = RequestHead | { readonly kind: 'trailers' } | { readonly kind
 const bytesPerCall = 4096
 /** HPACK's estimate of the bytes that a field needs besides its name and value (RFC 7541 §4.1). */
 const fieldOverhead = 32
-/** A timeout of up to this length takes no memory worth counting. A valid one has at most nine characters. */
+/** A `grpc-timeout` of up to this length takes no memory worth counting. Every valid one is shorter than this. */
 const shortTimeoutLengthMax = 10
 /** The names of pseudo-headers, such as `:path`, start with a colon. */
 const colon = 0x3a
@@ -181,12 +181,12 @@ function readHead(list: HeaderList<unknown>, listBytesMax: number, findDestinati
 
   const isCall = known.method === 'POST' && /^application\/grpc($|[+;])/i.test(known.contentType ?? '')
   const destination = findDestination(path, isCall)
-  const { isPage, counts } = destination
+  const { isPage, counts, unknown: unknownPathReason } = destination
   const timeoutMs = known.timeout === undefined || isPage ? undefined : decodeTimeout(known.timeout)
 
   let refusal: Refusal | undefined
   if (list.tooLarge) refusal = tooLargeRefusal(isPage, listBytesMax)
-  else if (!isPage) refusal = findRefusal(known, isCall, timeoutMs, destination.unknown)
+  else if (!isPage) refusal = findRefusal(known, isCall, timeoutMs, unknownPathReason)
 
   const route = refusal === undefined ? destination.route : undefined
   const { encoding } = known

@@ -23,6 +23,15 @@ const longLivedSeconds = 1
  *
  * The base class parses frames and applies flow control, and reports what has arrived through the `on…` methods. This
  * class passes requests on to a `RequestReceiver`. Responses are written by `OpenCalls`.
+ *
+ * A connection ends in one of these ways, from the gentlest to the hardest:
+ *
+ * - `drain` lets the open calls finish.
+ * - `end`, of the base class, sends a GOAWAY with an error, and gives up the open calls.
+ * - `dismiss` gives up the open calls when a shutdown can wait no longer.
+ * - `destroy` closes the socket at once.
+ *
+ * The base class's `hangUp` sends the remaining output and ends the socket. `onLost` cancels the calls that are left.
  */
 export class ServerConnection extends Connection<AnyCall, Head> {
   readonly calls: OpenCalls
@@ -60,8 +69,8 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     const { reading } = this.shared
     reading.total += performance.now() - this.lastReceivedAt
 
-    // Once the server has spent a whole time slice on reading from clients, this socket waits for the next tick, so
-    // that timers and other sockets can run.
+    // Once the server has spent a whole time slice on reading from clients, this socket waits for the next turn of the
+    // event loop, so that timers and other sockets can run.
     if (this.ended || !reading.isSliceOver) return
 
     this.socket.pause()
@@ -109,8 +118,10 @@ export class ServerConnection extends Connection<AnyCall, Head> {
 
   /** Refuses a stream before it becomes a call. */
   private refuseStream(streamId: number, code: number, endStream: boolean): void {
+    // A refusal causes work without being a call, so it counts toward the client's rate limit for control frames.
     this.countFrame(FrameKind.control)
     this.sendRstStream(streamId, code)
+    // If the request is incomplete, more of its frames may be on their way.
     if (!endStream) this.rememberClosed(streamId)
   }
 
@@ -126,7 +137,7 @@ export class ServerConnection extends Connection<AnyCall, Head> {
   protected override flush(): void {
     super.flush()
     // Requests are deferred while the client has too many unread responses, and a flush runs them once there is room.
-    // If this flush has just made that room, the socket will emit no 'drain' to cause another flush, so schedule one.
+    // This flush may have just made that room. No event of the socket would then cause another flush, so schedule one.
     if (this.calls.pressure.canRunDeferred) this.scheduleFlush()
   }
 
@@ -235,7 +246,7 @@ export class ServerConnection extends Connection<AnyCall, Head> {
 
   private handleTimeout(timeout: ExpiredTimeout): void {
     switch (timeout) {
-      case 'ping':
+      case 'ping_due':
         this.sendPing()
         this.scheduleFlush()
         break
@@ -251,7 +262,7 @@ export class ServerConnection extends Connection<AnyCall, Head> {
         this.countLimitHit(timeout)
         this.destroy()
         break
-      case 'drain':
+      case 'shutdown_timeout':
         this.destroy()
         break
     }
@@ -264,11 +275,11 @@ type ExpiredTimeout =
   /** The connection has had no calls for too long. */
   | 'idle_timeout'
   /** The client has been silent for a while, so a keepalive PING is due. */
-  | 'ping'
+  | 'ping_due'
   /** The client has not acknowledged the keepalive PING. */
   | 'keepalive_timeout'
   /** The client has not acknowledged the PING of a graceful shutdown. */
-  | 'drain'
+  | 'shutdown_timeout'
 
 /** The timeouts of a client's connection. All times come from `performance.now()`. */
 class ConnectionTimeouts {
@@ -292,13 +303,12 @@ class ConnectionTimeouts {
     this.pingedAt = undefined
   }
 
-  /**
-   * Returns the timeout that has expired, if any. If it returns 'ping', it assumes that the caller sends a PING now.
-   */
+  /** Returns the timeout that has expired, if any. After 'ping_due', the caller must send a PING at once. */
   check(now: number, lastReceivedAt: number, hasPeerSettings: boolean, openCalls: number): ExpiredTimeout | undefined {
     const { handshakeTimeoutMs, keepaliveIntervalMs, keepaliveTimeoutMs, idleTimeoutMs } = this.limits
     if (!hasPeerSettings) return now - this.openedAt >= handshakeTimeoutMs ? 'handshake_timeout' : undefined
-    if (this.drainingSince !== undefined) return now - this.drainingSince >= keepaliveTimeoutMs ? 'drain' : undefined
+    if (this.drainingSince !== undefined)
+      return now - this.drainingSince >= keepaliveTimeoutMs ? 'shutdown_timeout' : undefined
     if (openCalls === 0 && now - this.idleSince >= idleTimeoutMs) return 'idle_timeout'
 
     // Keepalive: a client that has been silent for too long gets one PING, which it must acknowledge in time.
@@ -308,6 +318,6 @@ class ConnectionTimeouts {
     }
     if (this.pingedAt !== undefined) return now - this.pingedAt >= keepaliveTimeoutMs ? 'keepalive_timeout' : undefined
     this.pingedAt = now
-    return 'ping'
+    return 'ping_due'
   }
 }

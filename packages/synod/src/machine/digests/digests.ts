@@ -21,8 +21,8 @@ export interface DigestSchedule {
 /** Maximum number of commands between two digests, unless the state is large. */
 const commandsBetween = 1000
 /**
- * A digest reads the whole state, so a large state is compared less often. After a digest, the next one waits for one
- * command per this many characters of state.
+ * A digest reads the whole state, so a large state is compared less often: at most once per `length / lengthPerCommand`
+ * commands. For a state of a million characters, that is once in 10,000 commands.
  */
 const lengthPerCommand = 100
 /** A digest is computed in steps, so that it does not block the member. Each step reads this many characters. */

@@ -1,6 +1,8 @@
 /**
- * Reads and writes the fields that several encodings of log operations share. A command has up to three optional
- * _parts_: a time, an idempotency key and a client. A byte of flags says which of them follow, in that order.
+ * Reads and writes the fields that several encodings of log operations share.
+ *
+ * A command has up to three optional _parts_: its time, its idempotency key, and the identity of the remote client that
+ * has sent it. A byte of flags says which parts are present, and those parts follow in that order.
  *
  * @module
  */
@@ -79,7 +81,8 @@ export function writeTexts(out: Writer, texts: readonly string[]): void {
 
 export function readTexts(input: Reader): string[] {
   const texts: string[] = []
-  // `count` reads the number of items, and checks that the input has at least one byte for each.
-  for (let left = input.count(1); left > 0; left--) texts.push(input.text())
+  // `count` reads the number of items. It throws if the rest of the input is too short for that many.
+  const bytesPerItemMin = 1
+  for (let left = input.count(bytesPerItemMin); left > 0; left--) texts.push(input.text())
   return texts
 }

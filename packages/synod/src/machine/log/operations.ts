@@ -9,18 +9,24 @@ import type { CommandRules } from './levels.ts'
  * What members put into the log, however it is encoded. A log entry is a list of operations from one member, which is
  * the entry's _origin_. These terms recur below:
  *
+ * - A _command_ is an input to the user's state machine, and a _call_ is a caller's request to apply one. The call's
+ *   _outcome_ is the command's result, or its rejection.
  * - A _session_ belongs to one member, which numbers its commands in it, so that a repeated command is recognized.
  * - A _timer_ is a command that is scheduled for later. It is _pending_ until it fires, _failed_ if its command has
  *   thrown, and _waiting_ while some member's code lacks its command.
  * - An _effect_ is an action outside the cluster that a command requests, and the leader performs.
  * - A _digest_ is a checksum of a member's state. Members compare digests to detect divergence.
+ * - A _note_ is a message from one member to the others that travels through the log.
  * - A _rule_, such as `keptTimers`, is a behavior that is turned on once all members run a release that has it. The
  *   _cluster level_ is the number that says which rules are on.
+ *
+ * Normally every member runs each command. With the option `execution: 'leader'`, only the leader does, and the log
+ * gets a _run_: a record of what the command did.
  *
  * Numbers of sessions, commands and effects begin at 1.
  */
 export type Operation =
-  /** Opens the next session. `opening` is how often the member was started before. */
+  /** Opens a session, and closes those of the member's earlier starts. `opening` counts those starts. */
   | { readonly type: 'open'; readonly member: NodeId; readonly opening: number }
   /**
    * The source of `Date.now()`, `Math.random()` and their like in the entry's commands. It must be the first operation.
@@ -28,8 +34,8 @@ export type Operation =
   | InputsOperation
   | CommandOperation
   /**
-   * Applies the earliest timer, if it is due at `time`. `isAmongDialects` says that the members' libraries were known
-   * to behave differently when it was proposed.
+   * Applies the earliest timer, if it is due at `time`. `isAmongDialects` is true if the proposer knew that the members
+   * have libraries, such as SQLite, that behave differently. A command that depends on the difference is then rejected.
    */
   | { readonly type: 'fire'; readonly time: number; readonly isAmongDialects: boolean }
   | TimerOperation
@@ -53,7 +59,7 @@ export type Operation =
   /** Removes the effect with this ID, which the leader has performed. */
   | { readonly type: 'performed'; readonly effect: number }
   | { readonly type: 'digest'; readonly digest: Digest }
-  /** Switches to a version of the user's machine. */
+  /** Switches to a version of the user's machine. `kind` is how that version stores its state, such as `sqlite`. */
   | { readonly type: 'upgrade'; readonly version: number; readonly time: number; readonly kind: string }
   /** Raises the cluster level. */
   | { readonly type: 'raise'; readonly level: number }
@@ -112,9 +118,11 @@ export interface CommandOperation extends CallIdentity, CommandRules {
 }
 
 /**
- * A _run_ records what a command did when the leader alone ran it. Members apply it only if their state is the one on
- * which the command ran, and the call or timer behind the command has no outcome yet. To make the first check possible,
- * each state has a unique number, its _stamp_.
+ * Records what a command did when the leader alone ran it.
+ *
+ * Those changes are valid only for the state on which the command ran. So each state has a unique number, its _stamp_,
+ * and a member applies a run only if its own state has the stamp `basis`. A member also skips a run whose call or timer
+ * already has an outcome.
  */
 export interface RunOperation {
   readonly type: 'run'
@@ -164,7 +172,7 @@ export interface Digest {
   readonly sum: number
   /** The length of the serialized state. Large states are compared less often. */
   readonly length: number
-  /** Present under the rule `comparisonOnRequest`. Without it, a separate `ContentNote` has `content` and `extra`. */
+  /** Present once the rule `comparisonOnRequest` is on. Before that, a `ContentNote` has the further checksums. */
   readonly details?: DigestDetails
 }
 
@@ -193,8 +201,8 @@ export interface ClockNote {
 export interface CompareNote {
   readonly type: 'compare'
   /**
-   * One of the extra checksums is updated by every command, so a member that has missed an update cannot compute it.
-   * This is true if the origin is such a member. All members then restart that checksum here.
+   * Some storages keep a running checksum, which they update with each write. If the origin lacks that checksum, it
+   * sets this flag. All members then start their running checksums afresh at this entry, to make them comparable.
    */
   readonly resetsSum: boolean
   /** Whether the origin serves no calls until the comparison is complete. */
@@ -202,8 +210,9 @@ export interface CompareNote {
 }
 
 /**
- * Members vote on whether a command that has thrown is rejected. This lists the commands that the origin has rejected,
- * and those that it has applied. Commands are numbered from 1 in log order.
+ * A command may throw on only some members, so the members vote on whether it counts as rejected. This note has the
+ * origin's votes: the commands that it has rejected, and those that it has applied. Each is given by its number, which
+ * counts all commands in log order.
  */
 export interface VotesNote {
   readonly type: 'votes'

@@ -37,6 +37,7 @@ export interface SpeculationParts {
   readonly thrown: (error: unknown) => void
 }
 
+/** What a command has done: its outcome, its writes, and the effects, timers and events that it has requested. */
 type Changes = Pick<RunOperation, 'outcome' | 'writes' | 'effects' | 'requested'>
 
 const nothingRequested: Requested = { timers: [], events: [] }
@@ -70,7 +71,7 @@ export class Speculation {
     const { state } = this.parts
     if (run.basis !== this.stamp || run.version !== state.version) return false
 
-    // The storage reads the current command's rules from `inForce`.
+    // Members replay every run under the usual rules, so do the same here. The storage reads them from `inForce`.
     state.inForce.command = usualCommandRules
     try {
       this.recorder.replay(run.writes, { now: run.time, random: randomOf(run.stamp, run.time) })

@@ -47,16 +47,14 @@ export class PageHeap {
     if (last !== undefined && last !== node) this.settle(last, node.at)
   }
 
-  /**
-   * Yields the pages whose time is at most `time`, in no particular order. `at` is the root of the subtree to search.
-   */
-  *through(time: number, at = 0): Generator<number> {
-    const node = this.heap[at]
+  /** Yields the pages whose time is at most `time`, in no particular order. It searches the subtree at index `root`. */
+  *through(time: number, root = 0): Generator<number> {
+    const node = this.heap[root]
     if (node === undefined || node.time > time) return
 
     yield node.page
-    yield* this.through(time, 2 * at + 1)
-    yield* this.through(time, 2 * at + 2)
+    yield* this.through(time, 2 * root + 1)
+    yield* this.through(time, 2 * root + 2)
   }
 
   /** Returns up to `limit` of the earliest pages whose time is at most `time`, in order. */

@@ -252,7 +252,7 @@ export class Comparison {
     const { quarantine } = this.parts
     const reason = { code: 'diverged', message: why + this.hint() } as const
 
-    if (isSaved) quarantine.stop(reason)
+    if (isSaved) quarantine.haltUntilRepaired(reason)
     else quarantine.halt(reason)
   }
 
@@ -455,9 +455,9 @@ export class Comparison {
   }
 
   /**
-   * Halts the member as diverged. Usually it then needs a repair (`quarantine.stop`). The exception is a wrong state
-   * that arose in this run and has not reached the disk. Such a member only halts (`quarantine.halt`), so that it can
-   * be restarted with the previous code and compared again.
+   * Halts the member as diverged. Usually it then needs a repair (`quarantine.haltUntilRepaired`). The exception is a
+   * wrong state that arose in this run and has not reached the disk. Such a member only halts (`quarantine.halt`), so
+   * that it can be restarted with the previous code and compared again.
    */
   private stop(difference: Difference, tally: Tally | undefined): void {
     const { member, machine, guard, quarantine } = this.parts
@@ -466,7 +466,8 @@ export class Comparison {
     // If this member's own report in the log differs from its digest, the state has changed in the restart.
     const isOnlyReplay = tally?.logged === 'different'
     const hasNeverServed = this.isUnproven && difference.type === 'outvoted' && quarantine.doubt !== 'repairing'
-    if (machine.hasSaved || !(isOnlyReplay || hasNeverServed)) return quarantine.stop({ code: 'diverged', message })
+    if (machine.hasSaved || !(isOnlyReplay || hasNeverServed))
+      return quarantine.haltUntilRepaired({ code: 'diverged', message })
 
     // The next start must not take this run's reports for its own.
     if (!isOnlyReplay) guard.discardReports(member.applied)

@@ -34,7 +34,7 @@ export class Quarantine {
   doubt: Doubt | undefined
   /** Whether the state came from a peer, and has not been confirmed since. */
   isCopy = false
-  /** Whether this process has found the state to be wrong. */
+  /** Whether this process has halted the member with a verdict. A verdict of an earlier run does not set it. */
   hasVerdict = false
   private readonly ports: Pick<Ports, 'disk' | 'log'>
   private readonly haltMember: (reason: Halt) => void
@@ -67,14 +67,14 @@ export class Quarantine {
     })
   }
 
-  /** Halts the member, which may then be restarted. The exception is damage to its files, which leads to `stop`. */
+  /** Halts the member, which may then be restarted. Only damaged files count as a verdict here, and need a repair. */
   halt(reason: Halt): void {
-    if (reason.code === 'corrupt') this.stop({ ...reason, code: reason.code })
+    if (reason.code === 'corrupt') this.haltUntilRepaired({ ...reason, code: reason.code })
     else this.haltMember(reason)
   }
 
   /** Halts the member, and records the verdict, so that the member cannot start again until it is repaired. */
-  stop(verdict: Verdict): void {
+  haltUntilRepaired(verdict: Verdict): void {
     if (this.hasVerdict) return
     this.hasVerdict = true
     this.createMarker(verdictFiles[verdict.code], `${verdict.message}\n`)

@@ -56,7 +56,10 @@ interface Session {
   lastSequence: number
 }
 
-/** A proposal with its sequence number, which it keeps for all attempts. */
+/**
+ * A `Proposal` is a caller's command, with its deadline and its promise. This class adds the sequence number that the
+ * command gets when it is first sent. It keeps that number each time it is sent again, which is called an _attempt_.
+ */
 class NumberedCommand implements SentCommand {
   readonly proposal: Proposal
   readonly session: number
@@ -92,7 +95,10 @@ class NumberedCommand implements SentCommand {
     return this.proposal.unvalidated
   }
 
-  /** Whether it may have been applied, or may still be even if its caller gives up now. */
+  /**
+   * Whether the command may have been applied, or may still be even if its caller gives up now. That is ruled out only
+   * if no earlier attempt has an unknown outcome, and the latest attempt has not left this member yet.
+   */
   get mayBeApplied(): boolean {
     return this.unknown !== undefined || this.execution?.isQueued(this) !== true
   }
@@ -114,12 +120,15 @@ class NumberedCommand implements SentCommand {
  * number within a session that all members remember. Commands are sent in the order of their calls, and wait here while
  * too many are in flight.
  *
- * A command goes from `propose` to the queue `unsent`, and from there through `sendUnsent` to an `Execution`. That
- * calls `applied` with the outcome, or `failed`, after which the command is sent again with the same number or given
- * up.
+ * A command takes this path:
  *
- * Some methods run _inside_ the member, that is, as callbacks during its work, where they must not call it again. They
- * leave the rest to `advance`, which an alarm calls from outside.
+ * 1. `propose` puts it into the queue `unsent`.
+ * 2. `sendUnsent` numbers it, and hands it to an `Execution`, which gets it into the log.
+ * 3. The `Execution` calls either `applied` with the outcome, or `failed`.
+ * 4. After a failure, `retryFailures` sends the command again with the same number, or gives it up.
+ *
+ * `applied` and `failed` run _inside_ the member: the member calls them in the middle of its own work, so they must not
+ * call the member to send anything. They set an alarm instead, which calls `advance` once that work is over.
  *
  * Every command passes through this class, so the usual path creates no promise but the caller's.
  */
@@ -143,7 +152,7 @@ export class Proposer {
   private appliedAt: number | undefined
   /** Why the last attempt to open a session has failed. */
   private openFailure: Rejected | undefined
-  /** Whether a command has had an idempotency key. Keys expire, so they need the time even if the machine has none. */
+  /** Whether any command has had an idempotency key. See `readTimeIfNeeded`. */
   private hasKeys = false
 
   constructor(parts: ProposerParts) {
@@ -224,7 +233,10 @@ export class Proposer {
 
   /**
    * Updates `clock.reading` if commands need the time. Returns false if they must wait, because the clock must first be
-   * checked against the other members. A machine without a version (version 0) has no time, so only keys need it there.
+   * checked against the other members.
+   *
+   * The commands of a machine without a version (version 0) carry no time. Such a machine needs the clock only for
+   * idempotency keys, because they expire.
    */
   private readTimeIfNeeded(): boolean {
     const { machine, clock } = this.parts
@@ -247,9 +259,10 @@ export class Proposer {
     // The incarnation counts the member's starts, and is 0 until it has read its directory. A session that was opened
     // then would look like one of an earlier start, and expire at once.
     if (this.isOpening || this.member.incarnation() === 0) return
-    // `isSupported` is false while the state must still be migrated to a version that this code runs. No session is
-    // opened until then. A state without sessions is recognized as a restored backup, which may be migrated at once,
-    // and a session would make the migration wait for the upgrade of the whole cluster.
+
+    // `isSupported` is false while the state has an older version than this code runs, and must first be migrated. No
+    // session is opened until then, because the absence of sessions is how the cluster recognizes a restored backup.
+    // A restored backup is migrated at once, whereas other migrations may have to wait for an upgrade of Synod itself.
     if (this.parts.machine.isSupported) void this.open()
   }
 
@@ -345,10 +358,16 @@ export class Proposer {
       return
     }
     if (outcome?.type === 'refused') return proposal.reject(refused(outcome.code))
-    // Either the result was too large to keep, or the session has expired after an attempt that may have been applied.
-    if (outcome !== undefined || numbered.unknown !== undefined) return proposal.reject(forgotten(outcome))
+    if (outcome?.type === 'forgotten') return proposal.reject(forgotten(outcome))
 
-    // The session has expired, and the command was not applied. Its next attempt has a new session.
+    // The session has expired, so this attempt was not applied. An earlier one with an unknown outcome may have been.
+    if (numbered.unknown !== undefined) return proposal.reject(forgotten(outcome))
+    this.retryInNewSession(numbered)
+  }
+
+  /** Queues a command again whose session has expired, and which was certainly not applied. It gets a new number. */
+  private retryInNewSession(numbered: NumberedCommand): void {
+    const { proposal } = numbered
     if (this.session?.number === numbered.session) this.session = undefined
     proposal.sentAs = undefined
     this.unsent.push(proposal)

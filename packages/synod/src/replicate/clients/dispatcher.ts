@@ -20,11 +20,12 @@ const unsentMax = 2 ** 20
 /** The resolution of timeouts, and the pause before a retry. */
 const tickMs = 50
 /**
- * A call may itself be the reason why its member blocks or crashes, so it must not be carried from member to member
- * without a bound. Once this many members have fallen silent after receiving it, it waits for one of them to respond.
+ * An attempt is _overdue_ if its member has fallen silent after receiving it. The call is then repeated at another
+ * member. But the call itself may be what blocks the members, and it must not block them all. So a call with this many
+ * overdue attempts is not repeated, and waits for a response to one of them.
  */
 const overdueMax = 2
-/** For the same reason, a call fails once it has lost this many connections. */
+/** A call may also be what crashes the members, so it fails once it has lost this many connections. */
 const lossesMax = 5
 /** The timer keeps running this long after the last call. */
 const lingerMs = 200
@@ -34,8 +35,13 @@ const noLeaders: Call['lostLeaders'] = []
 
 /**
  * The transport of an ordinary `connect()` client. It sends the calls to the member that its `Router` has chosen, and
- * repeats them until they have an outcome or time out. A command keeps its sequence number in all attempts, so it is
- * applied at most once.
+ * repeats them until they have an outcome or time out. Each sending of a call is an _attempt_.
+ *
+ * There are three kinds of call:
+ *
+ * - A _command_ changes the state. It keeps its sequence number in all attempts, so it is applied at most once.
+ * - A _query_ only reads.
+ * - A _position_ call asks for the position of the newest event, from which a new subscription starts.
  *
  * A call waits in one of the `queues` until `advance` sends it. After a transient failure it goes to `retries`, and
  * from there back to its queue at the next `tick`.
@@ -60,8 +66,8 @@ export class Dispatcher implements Transport {
   /** Subscriptions that wait for a connection. */
   private readonly linkWaiters = new Set<(link: Link | Rejected | undefined) => void>()
   /**
-   * A new subscription first asks for the position of the newest event. Calls that begin later wait until it has the
-   * answer, so that the subscription does not miss their events.
+   * The unfinished position calls. Any call that begins after one of them is held back until that one has its answer.
+   * Otherwise the later call's events might come before the position, and the new subscription would miss them.
    */
   private readonly positionCalls = new Set<Call>()
   private readonly sequences = new Sequences()
@@ -276,9 +282,10 @@ export class Dispatcher implements Transport {
       call.sequence = this.sequences.begin()
     }
 
-    // `since` tells the members that no attempt was applied before the cluster had this many commands. That stops being
-    // true of newer counts once an attempt is in doubt. With a newer count, members that have forgotten this client
-    // would apply the command a second time.
+    // Members forget a client after a while. `since` lets them still tell whether they may have applied this command:
+    // it promises that no attempt was applied before the cluster had applied that many commands. While no attempt is in
+    // doubt, the member's latest count (`link.commands`) is such a number. Afterwards `since` must stay as it is, or
+    // members that have forgotten this client would apply the command a second time.
     if (!call.isInDoubt) call.since = link.commands
 
     const { sequence, since } = call
@@ -295,27 +302,35 @@ export class Dispatcher implements Transport {
     if (call.overdue.length < overdueMax) this.retries.add(call)
   }
 
-  /** Records the failure of one attempt, and then repeats the call, fails it, or waits for another attempt. */
+  /** Records the failure of an attempt, which is either the one in flight or an earlier one that was overdue. */
   private attemptFailed(call: Call, link: Link, failure: Failure): void {
-    // This is either the attempt in flight, or an earlier one that was overdue.
-    if (call.link === link) this.releaseAttempt(call)
+    const wasInFlight = call.link === link
+    if (wasInFlight) this.releaseAttempt(call)
     else call.overdue = call.overdue.filter((attempt) => attempt.link !== link)
+
     call.lastFailure = failure
     if (failure instanceof Unknown) call.isInDoubt = true
     if (link.isLost) noteLoss(call, link)
+    this.retryOrFail(call, failure)
+  }
 
+  /** After a failed attempt, repeats the call, fails it, or leaves it to another attempt. */
+  private retryOrFail(call: Call, failure: Failure): void {
     // `expired`: the members have forgotten this client. If nothing is in doubt, a retry with a new `since` is safe.
     const mayRetry = isTransient(failure) || (failure.detail.code === 'expired' && !call.isInDoubt)
 
     // If a later attempt is in flight, it serves as the retry. A command waits for that attempt in any case, because it
     // may yet turn an unknown outcome into a known one.
-    if (call.link !== undefined && (mayRetry || call.intent.type === 'command')) return
+    const hasAttemptInFlight = call.link !== undefined
+    if (hasAttemptInFlight && (mayRetry || call.intent.type === 'command')) return
+    if (!mayRetry) return this.fail(call, failure)
 
-    // A call that is already in its queue, after an overdue attempt, needs no further retry.
-    if (!mayRetry) this.fail(call, failure)
-    else if (call.lostLeaders.length >= lostLeadersMax) this.fail(call, abandoned())
-    else if (call.losses >= lossesMax) this.fail(call, lostTooOften(failure))
-    else if (!this.queueOf(call).has(call)) this.retries.add(call)
+    // Give up a call that may be crashing the members.
+    if (call.lostLeaders.length >= lostLeadersMax) return this.fail(call, abandoned())
+    if (call.losses >= lossesMax) return this.fail(call, lostTooOften(failure))
+
+    // If the attempt was overdue before it failed, the call may be back in its queue already.
+    if (!this.queueOf(call).has(call)) this.retries.add(call)
   }
 
   /** Lets another call take the place of the attempt in flight. */

@@ -1,9 +1,10 @@
 /**
  * With `execution: 'leader'`, only the leader runs commands. The other members apply the commands' writes from the log.
  *
- * - A _job_ is a call or a timer whose command has to run.
- * - The command runs in a _speculation_: a transaction that is rolled back afterwards.
+ * - A _job_ is a call or a timer whose command has to be executed.
+ * - The command is executed in a _speculation_: a transaction that is rolled back afterwards.
  * - The result is a _run_: an operation for the log, which records the command's writes and its outcome.
+ * - A call that has been executed before needs no run. Its operation is a _repeat_, which asks for the stored outcome.
  * - An operation is _in flight_ from when it is proposed until it is applied or fails. It has then _landed_.
  *
  * A run is valid only on the state on which its command ran. So each run has a unique number, its _stamp_, which it
@@ -125,10 +126,13 @@ export class Executor {
     if (this.waiting.length > 0) this.alarm.soon()
   }
 
-  // Deciding when to run. The member works in steps, called ticks. Commands run at the end of a tick, so that all jobs
-  // of that tick share one speculation.
+  // Deciding when to run. The member works in steps, called ticks. At the end of a tick, the executor may take a
+  // _turn_, in which it starts the waiting jobs. All jobs of a turn share one speculation.
 
-  /** Asks for a tick in which to run the waiting jobs, or checks again later. Changes go through `member.enter`. */
+  /**
+   * Asks for a turn, or checks again later. The alarm calls this between the member's own events, so anything that may
+   * call into the member is wrapped in `member.enter`, which runs it as such an event.
+   */
   private advance(): void {
     const { member } = this
     if (this.waiting.length === 0) return
@@ -156,9 +160,14 @@ export class Executor {
 
   private get mayRun(): boolean {
     const { state, machine } = this.parts
+    // The cluster turns on the rule `runs` once all members have a release that can apply runs.
     const isEnabledInCluster = machine.state.rules.runs
-    const isReady = state.allows.calls && isEnabledInCluster && machine.state.recorder !== undefined
+    const isReady = state.allows.calls && isEnabledInCluster && this.storageRecordsWrites
     return isReady && this.member.status.leading && !this.isChainBroken && this.hasCapacity
+  }
+
+  private get storageRecordsWrites(): boolean {
+    return this.parts.machine.state.recorder !== undefined
   }
 
   private get hasCapacity(): boolean {
@@ -198,6 +207,7 @@ export class Executor {
 
     let now = member.now()
     const replayMs = now - began
+    // After a long replay the slice is as long, so that the replay does not take up most of the turn.
     const sliceEnd = now + Math.max(sliceMs, replayMs)
 
     this.dropOverdue(now)
@@ -206,6 +216,7 @@ export class Executor {
       if (job === undefined) break
 
       const operation = job.start(turn)
+      // A job that has nothing to propose is already finished.
       if (operation === undefined) job.applied()
       else this.propose(job, operation)
 
@@ -241,10 +252,7 @@ export class Executor {
     const { job, operation } = flight
     const { state } = this.parts.machine
 
-    // There are two kinds of operation. A `repeat` asks for the recorded outcome of a call that has run before, so it
-    // is void if the state does not know the call. A run is void unless it has left its stamp on the state, which it
-    // also does not do if its writes have failed.
-    const isVoid = operation.type === 'repeat' ? state.isNew(operation.command) : state.stamp !== operation.stamp
+    const isVoid = isVoidAfterApplying(operation, state)
     if (isVoid) this.voided.push(job)
     else job.applied()
 
@@ -294,6 +302,15 @@ export class Executor {
     for (const job of this.voided.splice(0)) job.dropped(stopped)
     this.dropWaiting(stopped)
   }
+}
+
+/** Whether an operation that has just been applied has had no effect. `state` is the state right after it. */
+function isVoidAfterApplying(operation: JobOperation, state: ExecutorParts['machine']['state']): boolean {
+  // A repeat asks for the stored outcome of a call. If the call is new to the state, there is no such outcome.
+  if (operation.type === 'repeat') return state.isNew(operation.command)
+
+  // A run leaves its stamp on the state, unless it has found the wrong stamp there or its writes have failed.
+  return state.stamp !== operation.stamp
 }
 
 export function notLeading(): Rejected {

@@ -3,8 +3,9 @@
  * metadata which levels they support, and whether they consent to raising the level. The metadata is a list of short
  * texts, called _features_.
  *
- * Early builds know nothing of levels, and they must stop when the level is raised. So a raise is disguised as
- * something that they do know: a switch of the user's state machine to a new version. It works like this:
+ * Members may still run an _early build_ of Synod, from before release 0.2.0. The oldest of those know nothing of
+ * levels, and yet they must stop when the level is raised. So a raise is disguised as something that they do know: a
+ * switch of the user's state machine to a new version. It works like this:
  *
  * - The raise is a switch to `reservedVersion`, a version number that no real machine has.
  * - A switch is valid only if most voters advertise the same _kind_ of machine, such as `sqlite`, for the new version.
@@ -21,7 +22,10 @@ import { isMajorityKind, kindFeature, maySwitch, versionsAmong } from './version
 /** Reads and writes the feature in which a member names the highest level that it supports. */
 export const levelSupport: LevelSupport = new LevelSupport(newestLevel, levelOfEarlyBuild)
 
-/** Early builds do not name their level. Build 467ed4c1 has level 1, and is recognized by the reserved version. */
+/**
+ * Derives the level of an early build, which does not name it. Only one early build, 467ed4c1, supports level 1. It is
+ * recognized by `reservedVersion` among the versions that it advertises.
+ */
 function levelOfEarlyBuild(features: readonly string[]): number {
   return versionsAmong(features)?.includes(reservedVersion) === true ? 1 : 0
 }
@@ -33,14 +37,15 @@ export function consentFeaturesUpTo(level: number): string[] {
 }
 
 /**
- * Returns the level to which a member consents, unless it holds the upgrade: the highest that all its peers support,
- * but at least 1.
+ * Returns the level to which this member consents, unless its option `holdUpgrade` is set. That is the highest level
+ * that all its peers support, but at least 1.
  *
- * Consenting to more would be dangerous. A faulty member could then propose a raise to that level. A peer that supports
- * only level 1 would find the raise valid, and would stop.
+ * Consenting to more would be dangerous. Suppose that this member consented to level 2 while a peer supports only
+ * level 1. A faulty member could then propose a raise to level 2. The peer would find that raise valid, and would stop.
  */
 export function commonLevelOf(membership: Membership, self: NodeId): number {
   const peers = membersOf(membership).filter((member) => member !== self)
+  // A peer that has never started has no known level, and sets no limit.
   const supported = peers.map((peer) => levelSupport.of(membership, peer) ?? newestLevel)
   return Math.max(1, Math.min(newestLevel, ...supported))
 }
@@ -53,14 +58,16 @@ export function commonLevelOf(membership: Membership, self: NodeId): number {
  */
 export function mayRaise(membership: Membership, level: number): boolean {
   // Levels beyond the last reserved kind share that kind.
-  const consent = reservedKinds.get(Math.min(level, reservedKinds.size))
-  if (consent === undefined) return false
+  const consentKind = reservedKinds.get(Math.min(level, reservedKinds.size))
+  if (consentKind === undefined) return false
 
-  // A member may have gone back to an early build. It must stop at the raise, and not skip it as invalid. So the raise
-  // has to be a valid switch of the version by that build's rule.
-  const isValidSwitch = isMajorityKind(membership, reservedVersion, consent) && maySwitch(membership, reservedVersion)
+  // An early build sees the raise as a switch of the version, and skips a switch that it finds invalid. A member that
+  // has gone back to such a build must stop at the raise instead. So the raise has to pass that build's two checks.
+  const isValidSwitch =
+    isMajorityKind(membership, reservedVersion, consentKind) && maySwitch(membership, reservedVersion)
 
-  // Build 467ed4c1 raises to level 1 by that rule alone, so this release must not demand more for level 1.
+  // Higher levels also need the members to name them as supported. Level 1 must not, because build 467ed4c1 raises to
+  // level 1 after those two checks alone, and this release has to reach the same answer.
   return isValidSwitch && (level === 1 || levelSupport.mayRaise(membership, level))
 }
 

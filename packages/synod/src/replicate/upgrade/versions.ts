@@ -88,7 +88,7 @@ export function newestVersionOf(membership: Membership): number {
     return typeof ofMember === 'string' ? [] : ofMember
   })
 
-  // Members also list `reservedVersion`, which signals an ability of Synod, and is not a version of the user's machine.
+  // Members also list `reservedVersion`, a made-up version with which they take part in upgrades of Synod itself.
   const realVersions = versions.filter((version) => version !== reservedVersion)
   return realVersions.reduce((newest, version) => Math.max(newest, version), 0)
 }

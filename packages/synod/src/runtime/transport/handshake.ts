@@ -55,9 +55,9 @@ const refusalVersion = 0
 /** The length of the four letters with which a message begins. */
 const magicLength = 4
 /** The length of everything before a greeting's body: the magic and three numbers. */
-const greetingHead = 16
+const greetingHeadLength = 16
 /** The length of everything before an answer's body: the magic and two numbers. */
-const answerHead = 12
+const answerHeadLength = 12
 /** The greatest length of a body. It is generous, to leave space for what later versions append. */
 const bodyMax = 16 * 1024
 /** The greatest length of an ID, in bytes. */
@@ -66,7 +66,7 @@ const idMax = 64
 const textMax = 900
 
 /** The most bytes that either side sends before the frames. */
-export const handshakeMax: number = greetingHead + bodyMax
+export const handshakeMax: number = greetingHeadLength + bodyMax
 
 /** A channel is sent as its index in this list. */
 const channels: readonly Channel[] = ['urgent', 'bulk', 'snapshot']
@@ -146,18 +146,18 @@ export interface GreetingHead {
 /** Returns undefined if more bytes are needed. Throws `Malformed` as soon as the bytes cannot be a greeting. */
 export function readGreetingHead(bytes: Uint8Array): GreetingHead | undefined {
   expectMagic(bytes, 'SYNP')
-  if (bytes.length < greetingHead) return undefined
+  if (bytes.length < greetingHeadLength) return undefined
 
-  const input = new Reader(bytes.subarray(magicLength, greetingHead))
+  const input = new Reader(bytes.subarray(magicLength, greetingHeadLength))
   const lowest = input.u32()
   const highest = input.u32()
   if (lowest === 0 || lowest > highest) throw new Malformed(`invalid version range ${lowest} to ${highest}`)
-  return { versions: { lowest, highest }, length: greetingHead + readBodyLength(input) }
+  return { versions: { lowest, highest }, length: greetingHeadLength + readBodyLength(input) }
 }
 
 /** `bytes` is the whole greeting. */
 export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
-  const input = new Reader(bytes.subarray(greetingHead, head.length))
+  const input = new Reader(bytes.subarray(greetingHeadLength, head.length))
   const cluster = input.text()
   if (!/^[0-9a-f]{16}$/u.test(cluster)) throw new Malformed('a cluster ID must have 16 hexadecimal digits')
 
@@ -172,7 +172,7 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   const greeting = { versions: head.versions, hello: { cluster, from, to, diskId, protocol, contact }, channel }
 
   // Two optional fields follow: the process ID, which the first release does not send, and the watermark.
-  const bodyLength = head.length - greetingHead
+  const bodyLength = head.length - greetingHeadLength
   const isAtEnd = (): boolean => input.at === bodyLength
   if (isAtEnd()) return greeting
 
@@ -184,15 +184,15 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
 /** Returns undefined if more bytes are needed. Throws `Malformed` as soon as the bytes cannot be an answer. */
 export function readAnswer(bytes: Uint8Array): { answer: Answer; length: number } | undefined {
   expectMagic(bytes, 'SYNA')
-  if (bytes.length < answerHead) return undefined
+  if (bytes.length < answerHeadLength) return undefined
 
-  const head = new Reader(bytes.subarray(magicLength, answerHead))
+  const head = new Reader(bytes.subarray(magicLength, answerHeadLength))
   const version = head.u32()
-  const length = answerHead + readBodyLength(head)
+  const length = answerHeadLength + readBodyLength(head)
   if (bytes.length < length) return undefined
   if (version !== refusalVersion) return { answer: { version }, length }
 
-  const body = new Reader(bytes.subarray(answerHead, length))
+  const body = new Reader(bytes.subarray(answerHeadLength, length))
   const codeText = body.text()
   const code = refusalCodes.find((known) => known === codeText)
   const reason = body.text()

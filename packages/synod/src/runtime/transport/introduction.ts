@@ -18,10 +18,11 @@ import { dialPeer, membershipProblem, type PeerTls } from './authentication.ts'
  * A process that wants to join a cluster knows only the peer addresses of some members, called seeds. To learn the
  * cluster's membership, it connects to a seed, sends a question, and gets one answer:
  *
- * - question: `'SYNQ'`, u32 version
- * - answer, or "introduction": `'SYNI'`, u32 version (0 if the membership is not known yet), u32 length, and a body
- *   that is empty or has the cluster's ID, the commit index (`decided`), the membership and the engine's name
- *   (`protocol`)
+ * - The question is `'SYNQ'` and a u32 version.
+ * - The answer is `'SYNI'`, a u32 version, the u32 length of the body, and the body.
+ *
+ * The body is the seed's _introduction_: the cluster's ID, the commit index (`decided`), the membership, and the name
+ * of the consensus engine (`protocol`). A seed that is still starting answers with version 0 and an empty body.
  */
 
 const questionMagic = 'SYNQ'
@@ -31,9 +32,9 @@ const version = 2
 const stillStarting = 0
 const questionLength = 8
 /** The length of everything before an answer's body. */
-const answerHead = 12
+const answerHeadLength = 12
 /** The greatest length of an answer's body. It is more than a membership of thousands needs. */
-const bodyMax = 4 * 1024 * 1024
+const bodyLengthMax = 4 * 1024 * 1024
 
 /** Starts a message with its magic and some u32 numbers. The bytes are in the writer's buffer, named `control`. */
 function writeHead(magic: string, ...numbers: readonly number[]): Writer {
@@ -78,19 +79,19 @@ export function readIntroduction(bytes: Uint8Array): { readonly said: Introducti
   for (let i = 0; i < Math.min(answerMagic.length, bytes.length); i++) {
     if (bytes[i] !== answerMagic.charCodeAt(i)) throw new Malformed('the process at this address is not a Synod peer')
   }
-  if (bytes.length < answerHead) return undefined
+  if (bytes.length < answerHeadLength) return undefined
 
   const input = new Reader(bytes.subarray(answerMagic.length))
-  const responseVersion = input.u32()
-  if (responseVersion !== stillStarting && responseVersion !== version)
-    throw new Malformed(`it responds in version ${responseVersion}, but this release supports version ${version}`)
+  const answerVersion = input.u32()
+  if (answerVersion !== stillStarting && answerVersion !== version)
+    throw new Malformed(`it responds in version ${answerVersion}, but this release supports version ${version}`)
 
   const length = input.u32()
-  if (length > bodyMax) throw new Malformed(`a response of ${length} bytes exceeds the limit of ${bodyMax}`)
-  if (bytes.length < answerHead + length) return undefined
-  if (responseVersion === stillStarting) return { said: undefined }
+  if (length > bodyLengthMax) throw new Malformed(`a response of ${length} bytes exceeds the limit of ${bodyLengthMax}`)
+  if (bytes.length < answerHeadLength + length) return undefined
+  if (answerVersion === stillStarting) return { said: undefined }
 
-  const body = new Reader(bytes.subarray(answerHead, answerHead + length))
+  const body = new Reader(bytes.subarray(answerHeadLength, answerHeadLength + length))
   const cluster = body.text()
   const decided = body.u53()
   const membership = readMembership(body)
@@ -131,11 +132,11 @@ export async function askForIntroduction(address: Address, timeoutMs: number, tl
     let received: Uint8Array = new Uint8Array(0)
     for await (const chunk of socket) {
       received = Buffer.concat([received, chunk as Uint8Array])
-      const response = readIntroduction(received)
-      if (response === undefined) continue
+      const answer = readIntroduction(received)
+      if (answer === undefined) continue
 
-      if (response.said === undefined) throw new Error('it is still starting')
-      return response.said
+      if (answer.said === undefined) throw new Error('it is still starting')
+      return answer.said
     }
     throw new Error('it closed the connection')
   } catch (error) {
