@@ -39,33 +39,32 @@ const previous = aBoolean
 const keysOnly = aBoolean
 
 // The tables that several methods share, or build on.
-const call: Rules<Options.CallOptions> = { signal }
-const count = { revision: anyValue, serializable: anyValue, signal }
-const list: Rules<Options.GetOptions> = { ...count, keysOnly, limit: anyValue }
-const lock: Rules<Options.LockOptions> = { ttl, retry, signal }
+const callRules: Rules<Options.CallOptions> = { signal }
+const countRules = { revision: anyValue, serializable: anyValue, signal }
+const lockRules: Rules<Options.LockOptions> = { ttl, retry, signal }
 
 /** The rules for the options of one method, by the option's name. */
 type MethodRules = Rules<Readonly<Record<string, unknown>>>
 
 const lenientMethods: Record<LenientMethod, MethodRules> = {
-  get: { ...count, keysOnly },
-  list,
+  get: { ...countRules, keysOnly },
+  list: { ...countRules, keysOnly, limit: anyValue } satisfies Rules<Options.GetOptions>,
   put: { lease: anyValue, previous, signal } satisfies Rules<Options.PutOptions>,
   delete: { previous, signal } satisfies Rules<Options.DeleteOptions>,
-  transaction: call,
+  transaction: callRules,
   watch: { from: anyValue, previous, retry, signal } satisfies Rules<Options.WatchOptions>,
-  lease: call,
-  lock,
-  campaign: lock,
+  lease: callRules,
+  lock: lockRules,
+  campaign: lockRules,
 }
 
 const strictMethods: Record<StrictMethod, MethodRules> = {
-  count,
+  count: countRules,
   pages: { size: anIntegerFrom(1), revision: anyValue, keysOnly, signal } satisfies Rules<Options.PagesOptions>,
   mirror: { onChange: aFunction, retry, signal } satisfies Rules<Options.MirrorOptions>,
   register: { ttl, retry, signal } satisfies Rules<Options.RegisterOptions>,
   tryLock: { wait: aNonNegativeNumber, ttl, signal } satisfies Rules<Options.TryLockOptions>,
-  lead: lock,
+  lead: lockRules,
   leaders: { vacancies: aBoolean, retry, signal } satisfies Rules<Options.LeadersOptions>,
 }
 
@@ -83,17 +82,17 @@ function isLenient(method: string): method is LenientMethod {
   return method in lenientMethods
 }
 
-const connect: Rules<Options.ConnectOptions> = {
+const connectRules: Rules<Options.ConnectOptions> = {
   timeout: aPositiveNumber,
   tls: anyValue,
   user: anyValue,
   namespace: aString,
 }
-const tls: Rules<ChannelTls> = { ca: anyValue, cert: anyValue, key: anyValue, insecureSkipVerify: anyValue }
-const user: Rules<Credentials> = { name: anyValue, password: anyValue }
+const tlsRules: Rules<ChannelTls> = { ca: anyValue, cert: anyValue, key: anyValue, insecureSkipVerify: anyValue }
+const userRules: Rules<Credentials> = { name: anyValue, password: anyValue }
 
 export function checkConnect(options: Options.ConnectOptions): void {
-  checkReleasedOptions('connect', options, connect)
-  if (options.tls !== undefined) checkReleasedOptions("connect's `tls`", options.tls, tls)
-  if (options.user !== undefined) checkReleasedOptions("connect's `user`", options.user, user)
+  checkReleasedOptions('connect', options, connectRules)
+  if (options.tls !== undefined) checkReleasedOptions("connect's `tls`", options.tls, tlsRules)
+  if (options.user !== undefined) checkReleasedOptions("connect's `user`", options.user, userRules)
 }

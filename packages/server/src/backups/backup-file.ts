@@ -54,15 +54,15 @@ async function writeDatabase(
 ): Promise<SavedFile> {
   // A write that hangs cannot be interrupted, so the `finally` below might never run. A watchdog timer then closes the
   // database instead. After each step, `checkProgress` throws if that has happened, and otherwise restarts the timer.
-  const state = { isClosed: false }
+  const view = { isClosed: false }
   const close = (): void => {
-    if (!state.isClosed) database.close()
-    state.isClosed = true
+    if (!view.isClosed) database.close()
+    view.isClosed = true
   }
   const watchdog = startTimeout(close, stalledMs)
   const checkProgress = (): void => {
     signal.throwIfAborted()
-    if (state.isClosed) throw new Error(`a write took longer than ${stalledMs / 1000} s`)
+    if (view.isClosed) throw new Error(`a write took longer than ${stalledMs / 1000} s`)
     watchdog.refresh()
   }
 

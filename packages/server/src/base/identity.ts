@@ -69,7 +69,7 @@ export function memberWithKey(publicKey: string): NodeId {
 }
 
 /** The ID of a restored cluster keeps this many leading digits of the ID that `identify` gives its initial members. */
-const digitsOfMembers = 8
+const digitsFromMembers = 8
 
 /**
  * Derives the ID of a cluster that is restored from a backup. The first half comes from its initial members. The second
@@ -77,12 +77,12 @@ const digitsOfMembers = 8
  * cluster therefore rejects members that were restored from another file or not at all, and those of the original one.
  */
 export function restoredCluster({ text }: ClusterIdentity, ...state: readonly string[]): string {
-  return text.slice(0, digitsOfMembers) + hexadecimal(digest('synod restored', ...state)).slice(digitsOfMembers)
+  return text.slice(0, digitsFromMembers) + hexadecimal(digest('synod restored', ...state)).slice(digitsFromMembers)
 }
 
 /** Whether both cluster IDs can come from the same initial members. */
 export function hasSameMembers(cluster: string, other: string): boolean {
-  return cluster.slice(0, digitsOfMembers) === other.slice(0, digitsOfMembers)
+  return cluster.slice(0, digitsFromMembers) === other.slice(0, digitsFromMembers)
 }
 
 /** Derives an ID from the first 64 bits of a SHA-256. Zero means "no member" in the API, so it is replaced by 1. */

@@ -13,7 +13,7 @@ const inputBytesMax = 256_000_000
 const chunkBytes = 1 << 20
 const newline = 0x0a
 
-/** The input is too large, or is not text. */
+/** The input cannot be used as text: either its encoding is invalid, or it exceeds the size limit. */
 export class NotText extends UsageError {}
 
 /**

@@ -5,8 +5,8 @@ import type { LocalMember } from './local-member.ts'
 import { StepQueue } from './step-queue.ts'
 
 /**
- * A response may have one key-value pair for every 1024 bytes of the store's heap limit. A pair in a response takes
- * about 500 bytes, so a response can take about half as much heap as the store.
+ * Limits a response to about half as much heap as the store may use. A key-value pair in a response takes about 500
+ * bytes, so one pair is allowed for every 1024 bytes of the store's heap limit.
  */
 const heapBytesPerPair = 1024
 /** The lowest `pairsMax`, however small the heap is. */

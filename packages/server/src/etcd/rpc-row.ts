@@ -3,7 +3,7 @@ import type { ProtoReader } from 'synod/internal/wire'
 import type { Right } from './auth/access.ts'
 import type { Status } from './failures.ts'
 import type { EtcdParts } from './parts.ts'
-import type { Fields, Summarize, Summarizer } from './summaries.ts'
+import type { Fields, SummarizeBytes, Summarizer } from './summaries.ts'
 
 // rpcs.ts has a table with one row for each RPC, and this file defines the columns of that table. To treat some RPCs
 // differently from the others, add a column here.
@@ -101,7 +101,7 @@ export interface StreamRow<Request> extends Row<Request> {
 
 /** Applies the row's `summary` to an encoded request. */
 interface Summarized {
-  readonly summarize: Summarize
+  readonly summarize: SummarizeBytes
 }
 
 // A row as the rest of the server sees it. Each row has a different type of request, and `never` stands for any of

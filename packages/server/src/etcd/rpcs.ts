@@ -26,7 +26,7 @@ import {
   ofTxn,
   ofUser,
   ofWatch,
-  summarizing,
+  withDecoding,
   type Summarizer,
 } from './summaries.ts'
 import { WatchStream } from './watch/watch-stream.ts'
@@ -492,7 +492,7 @@ function rowsByPath(): Map<string, Rpc> {
       // The schema lists a method's request type first, with the prefix "stream " if the client sends many.
       const request = methods[path][0].replace('stream ', '') as MessageName
       // The cast is safe, because `Table` has checked that the summary accepts this type of request.
-      byPath.set(path, { ...row, summarize: summarizing(request, row.summary as Summarizer<unknown>) })
+      byPath.set(path, { ...row, summarize: withDecoding(request, row.summary as Summarizer<unknown>) })
     }
   }
   return byPath

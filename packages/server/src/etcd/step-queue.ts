@@ -21,6 +21,8 @@ export class StepQueue {
 
   private run(): void {
     const stepsOfThisTick = this.tasks.splice(0, stepsPerTick)
+
+    // Schedule the next tick for the tasks whose turn has not come. If there are none, `add` below does that as needed.
     this.isScheduled = this.tasks.length > 0
     if (this.isScheduled) setImmediate(() => this.run())
 

@@ -6,9 +6,9 @@ import { decodeTxn, type TxnSettings } from '../config/decoding-limits.ts'
 import { decode } from '../proto/codec.ts'
 import type { Decoded, MessageName } from '../proto/message-types.ts'
 
-// A summary has the parts of a request that may appear in the audit log, in warnings and in the load report. Each row
-// in rpcs.ts names one of the `of…` functions below. They list each field by name, so that values, passwords and tokens
-// cannot reach a log.
+// A summary has the parts of a request that may appear in the audit log, in warnings and in the load report. The table
+// of methods in rpcs.ts gives each method a `Summarizer`, which is usually one of the `of…` functions below. They list
+// each field by name, so that values, passwords and tokens cannot reach a log.
 
 export type Fields = Readonly<Record<string, unknown>>
 
@@ -38,23 +38,22 @@ const textLengthMax = 1024
 /** For the same reason, a transaction's operations beyond this many are only counted. */
 const operationsMax = 256
 
-/**
- * A summarizer that receives the request undecoded. Transactions need that because they have a decoder of their own,
- * and `methodOnly` uses it to skip decoding.
- */
+/** Summarizes an encoded request. For a transaction whose outcome is known, `succeeded` says which branch has run. */
+export type SummarizeBytes = (config: TxnSettings, message: Uint8Array, succeeded?: boolean) => Summary
+
+/** A summarizer that takes the request undecoded: `ofTxn` has a decoder of its own, and `methodOnly` needs none. */
 interface RawSummarizer {
-  /** For a transaction whose outcome is known, `succeeded` says which of its two branches has run. */
-  readonly ofBytes: (config: TxnSettings, message: Uint8Array, succeeded?: boolean) => Summary
+  readonly ofBytes: SummarizeBytes
 }
 
-/** What a row in rpcs.ts names as its `summary`: normally a function of the decoded request. */
+/** How the requests of one method are summarized. Normally it is a function of the decoded request. */
 export type Summarizer<Request> = ((request: Request) => Summary) | RawSummarizer
 
-/** The one form into which `summarizing` turns both kinds of `Summarizer`. */
-export type Summarize = RawSummarizer['ofBytes']
-
-/** Returns a function that summarizes encoded requests, including malformed ones. */
-export function summarizing<Name extends MessageName>(name: Name, summarizer: Summarizer<Decoded<Name>>): Summarize {
+/** Makes either kind of summarizer accept encoded messages of the type `name`, including malformed ones. */
+export function withDecoding<Name extends MessageName>(
+  name: Name,
+  summarizer: Summarizer<Decoded<Name>>,
+): SummarizeBytes {
   return (config, message, succeeded) => {
     try {
       return 'ofBytes' in summarizer

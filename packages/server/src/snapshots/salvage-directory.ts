@@ -67,27 +67,31 @@ export async function salvageDirectory(directory: string, engine: EngineName): P
   const { faultModel, codec, create } = engines[engine]
 
   // With a Byzantine engine, the store enforces fixed size limits (a `Budget`). It must do so here too, so that each
-  // command has the same outcome as on the running member. The second argument, a tuning value, keeps its default.
+  // command has the same outcome as on the running member.
   const budget = faultModel.isByzantine ? new Budget() : undefined
-  const machine = new ReplicatedStore(nativeChecksum, undefined, budget)
-  const files = { disk: new ReadOnlyDisk(directory), checksum: nativeChecksum, install: () => machine.install() }
+  const defaultKeysPerStep = undefined
+  const machine = new ReplicatedStore(nativeChecksum, defaultKeysPerStep, budget)
+  const disk = new ReadOnlyDisk(directory)
 
   // Only the consensus engine can interpret its journal. So `salvageMember` creates one through this function, with
-  // placeholder settings, since it will never be started.
-  let reader: LogEngine<unknown, unknown, unknown> | undefined
+  // placeholder settings, since it will never be started. It is kept in `journalReader` for the question below.
+  let journalReader: LogEngine<unknown, unknown, unknown> | undefined
   const createReader = (env: Parameters<typeof create>[0]): LogEngine<unknown, unknown, unknown> => {
-    reader = create(env, neverStarted({ digest: nativeDigest }))
-    return reader
+    journalReader = create(env, neverStarted({ digest: nativeDigest }))
+    return journalReader
   }
 
-  // Some log entries raise the cluster level, which enables newer features. With PBFT, the store obeys such an entry
-  // only if the members at its index support the level, and it has to ask that engine who those members were.
+  // Some log entries raise the cluster level, which enables newer features. With PBFT, the store asks before it obeys
+  // such an entry: did all members at that index support the level? The engine knows who those members were.
   machine.admitsRaise = (index, level) =>
-    reader !== undefined && isByzantineEngine(reader) && admitsRaise(reader.membershipAt(index), level)
+    journalReader !== undefined &&
+    isByzantineEngine(journalReader) &&
+    admitsRaise(journalReader.membershipAt(index), level)
 
   // This installs the snapshot in `machine`, and returns the commands of the log entries after it.
+  const install = (): ReturnType<ReplicatedStore['install']> => machine.install()
   const salvaged = await new Promise<Salvaged | Error>((done) =>
-    salvageMember({ ...files, codec, engine: createReader }, done),
+    salvageMember({ disk, checksum: nativeChecksum, install, codec, engine: createReader }, done),
   )
   if (isError(salvaged)) throw new CommandError(`--data-dir ${directory}: ${salvaged.message}`)
 
@@ -131,7 +135,7 @@ function applyCommands(
     for (const [i, command] of commands.entries()) {
       if (command === undefined) continue
 
-      // A long command pauses between steps. No client waits for its result, so there are no contexts to pass.
+      // A long command pauses between steps. The last argument is undefined because no caller waits for a result.
       let isUnfinished = machine.applyInSteps(after + 1 + i, command.bytes, undefined)
       while (isUnfinished) isUnfinished = machine.proceed()
     }

@@ -20,8 +20,11 @@ const reminderMs = 86_400_000
 export class Credentials {
   readonly settings: TlsSettings
   private readonly log: Logger
-  /** Reads and checks the files for a reload. Without `readFile`, it reads them from disk synchronously. */
-  private readonly readAgain: (readFile: ReadFile | undefined) => Material
+  /**
+   * Parses and checks the files for a reload. `readFile` supplies contents that have already been read. Without it, the
+   * files are read from disk synchronously.
+   */
+  private readonly parseFiles: (readFile: ReadFile | undefined) => Material
   /** The checked contents of the files that are in use. */
   private material: Material
   private readonly listeners = new Set<() => void>()
@@ -45,12 +48,13 @@ export class Credentials {
   ) {
     this.settings = settings
     this.log = log
-    this.readAgain = (readFile) =>
+    this.parseFiles = (readFile) =>
       readMaterial(settings, purposes, checkCertificate, readFile === undefined ? {} : { read: readFile })
 
     const paths = filesOf(settings).map(({ path }) => path)
     this.files = new CertificateFiles(paths, log)
 
+    // This first read differs from `parseFiles` only in that it may accept a certificate that is out of date.
     const onOutOfDate = ({ message }: Error): void => log.error(`${message}. Until then, TLS connections may fail`)
     this.material = readMaterial(settings, purposes, checkCertificate, isRestart ? { onOutOfDate } : {})
     this.warnIfKeyIsExposed(this.files.initial)
@@ -87,18 +91,18 @@ export class Credentials {
    */
   async check(isForced: boolean = false): Promise<void> {
     const states = await this.files.check(isForced)
-    if (states !== undefined) this.load(states, await readFiles(this.settings))
+    if (states !== undefined) this.switchIfUsable(states, await readFiles(this.settings))
     this.warnOfExpiry()
   }
 
   /** Reloads the files synchronously, whether or not they have changed. */
   reload(): void {
-    this.load(this.files.examineSync())
+    this.switchIfUsable(this.files.examineSync())
   }
 
   /** Switches to the files' current contents. If those cannot be used, `files.load` logs why, and nothing changes. */
-  private load(states: FileStates, readFile?: ReadFile): void {
-    const renewed = this.files.load(states, this.certificate.validTo, () => this.readAgain(readFile))
+  private switchIfUsable(states: FileStates, readFile?: ReadFile): void {
+    const renewed = this.files.load(states, this.certificate.validTo, () => this.parseFiles(readFile))
     if (renewed === undefined) return
 
     this.material = renewed
@@ -122,8 +126,8 @@ export class Credentials {
    */
   expiries(): { flag: string; time: number }[] {
     const { certificate, authority } = this.settings
-    const leaf = { flag: certificate.flag, time: firstExpiry([this.certificate, ...this.material.intermediates]) }
-    return authority === undefined ? [leaf] : [leaf, { flag: authority.flag, time: firstExpiry(this.authorities) }]
+    const chain = { flag: certificate.flag, time: firstExpiry([this.certificate, ...this.material.intermediates]) }
+    return authority === undefined ? [chain] : [chain, { flag: authority.flag, time: firstExpiry(this.authorities) }]
   }
 
   /** Warns if all users of the machine have access to the key file. */

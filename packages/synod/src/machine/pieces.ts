@@ -1,8 +1,8 @@
 /**
- * Streams a sequence of texts, called _pieces_, as part of a snapshot.
+ * Streams a sequence of texts as part of a snapshot. Each text is one _piece_ of the state.
  *
- * Each piece is written as a _frame_: its length in bytes, and then its UTF-8. An empty frame marks the end. The
- * resulting bytes are cut into _chunks_ of limited size, so a chunk may hold many frames, or only a part of one.
+ * A text is written as a _frame_: its length in bytes, and then its UTF-8. An empty frame marks the end. The resulting
+ * bytes are cut into _chunks_ of limited size, so a chunk may hold many frames, or only a part of one.
  *
  * @module
  */
@@ -43,9 +43,9 @@ export class PieceSource implements SnapshotSource {
       this.hasEnded = done === true
 
       // After the last text, add the empty frame that marks the end.
-      const part = framed(this.hasEnded ? '' : value)
-      parts.push(part)
-      length += part.length
+      const frame = framed(this.hasEnded ? '' : value)
+      parts.push(frame)
+      length += frame.length
     }
 
     // If nothing was added to the leftover bytes, they need no copy.
@@ -71,13 +71,13 @@ export function framed(text: string): Uint8Array {
 
 /** Reassembles the texts that `framed` has written, from chunks that may begin and end anywhere. */
 export class FrameReader {
-  /** The bytes that have not been read yet, in order. */
-  private parts: Uint8Array[] = []
+  /** The bytes that have not been read yet, in order: one array for each chunk, until `peek` joins them. */
+  private unread: Uint8Array[] = []
   private unreadBytes = 0
 
   /** Copies the bytes, so that the caller may reuse its buffer. */
   add(bytes: Uint8Array): void {
-    this.parts.push(new Uint8Array(bytes))
+    this.unread.push(new Uint8Array(bytes))
     this.unreadBytes += bytes.length
   }
 
@@ -89,20 +89,20 @@ export class FrameReader {
     const frameEnd = lengthBytes + textBytes
     if (this.unreadBytes < frameEnd) return undefined
 
-    // After `peek`, the first part holds the whole frame. Keep only what follows the frame.
+    // After `peek`, the first array holds the whole frame. Keep only what follows the frame.
     const bytes = this.peek(frameEnd)
-    this.parts[0] = bytes.subarray(frameEnd)
+    this.unread[0] = bytes.subarray(frameEnd)
     this.unreadBytes -= frameEnd
     return decodeUtf8(bytes.subarray(lengthBytes, frameEnd))
   }
 
   /**
    * Returns at least `count` of the unread bytes in one array, without consuming them. By default it returns all. The
-   * parts are joined only if the first is too short, so a long text is copied once and not with each chunk.
+   * arrays are joined only if the first is too short, so a long text is copied once and not with each chunk.
    */
   peek(count: number = this.unreadBytes): Uint8Array {
-    if ((this.parts[0]?.length ?? 0) < count) this.parts = [joinBytes(this.parts)]
-    return this.parts[0] ?? new Uint8Array(0)
+    if ((this.unread[0]?.length ?? 0) < count) this.unread = [joinBytes(this.unread)]
+    return this.unread[0] ?? new Uint8Array(0)
   }
 }
 
@@ -111,13 +111,13 @@ export class FrameReader {
  * end. Any call may throw `Malformed`.
  */
 export class PieceSink implements SnapshotSink {
-  private readonly onComplete: (pieces: readonly unknown[]) => void
+  private readonly onComplete: (values: readonly unknown[]) => void
   private readonly frames = new FrameReader()
-  private readonly pieces: unknown[] = []
-  /** Whether the empty text that marks the end has arrived. */
+  private readonly values: unknown[] = []
+  /** Whether the empty frame that marks the end has arrived. */
   private hasEnded = false
 
-  constructor(onComplete: (pieces: readonly unknown[]) => void) {
+  constructor(onComplete: (values: readonly unknown[]) => void) {
     this.onComplete = onComplete
   }
 
@@ -126,7 +126,7 @@ export class PieceSink implements SnapshotSink {
     explainDamage('the state machine', () => {
       for (let text = this.frames.next(); text !== undefined; text = this.frames.next()) {
         if (text === '') this.hasEnded = true
-        else this.pieces.push(decodeValue(text))
+        else this.values.push(decodeValue(text))
       }
     })
   }
@@ -135,7 +135,7 @@ export class PieceSink implements SnapshotSink {
     const hasPartialFrame = this.frames.peek().length > 0
     if (!this.hasEnded || hasPartialFrame) throw new Malformed('the snapshot of the state machine has no end')
 
-    this.onComplete(this.pieces)
+    this.onComplete(this.values)
   }
 }
 

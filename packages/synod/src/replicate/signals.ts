@@ -74,7 +74,7 @@ export class Signals {
 
   // From the other parts
 
-  /** The member has completed a read or an operation, so it has applied everything that was committed before. */
+  /** A linearizable read or an operation of this member has completed, which shows that the member has caught up. */
   readonly completed: Signal = new Signal()
   /** A part has made progress, such as catching up, so the replica must review whether it can serve calls. */
   readonly progressed: Signal = new Signal()

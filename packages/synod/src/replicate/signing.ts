@@ -11,12 +11,12 @@ import { readPrivateKey, readPublicKey, readPublicKeys } from './key-texts.ts'
 import type { JoiningMember } from './names.ts'
 import type { ReplicateSigning } from './options.ts'
 
-/** Parses the `signing` option of member `node`. Throws a `TypeError` if a key is missing or unsuitable. */
-export function readKeys({ key, publicKeys: given }: ReplicateSigning, node: string): SigningKeys {
-  const publicKeys = readPublicKeys(given)
-  const privateKey = readPrivateKey(key)
-  if (publicKeys[node]?.equals(createPublicKey(privateKey)) !== true)
-    throw new TypeError(`signing.key does not match signing.publicKeys.${node}`)
+/** Parses the `signing` option of the member with this name. Throws a `TypeError` if a key is missing or unsuitable. */
+export function readKeys(signing: ReplicateSigning, name: string): SigningKeys {
+  const publicKeys = readPublicKeys(signing.publicKeys)
+  const privateKey = readPrivateKey(signing.key)
+  if (publicKeys[name]?.equals(createPublicKey(privateKey)) !== true)
+    throw new TypeError(`signing.key does not match signing.publicKeys.${name}`)
 
   // This object is built only as a check: its constructor throws for keys that are not Ed25519.
   void new Ed25519Signatures(privateKey, publicKeys)
@@ -24,13 +24,12 @@ export function readKeys({ key, publicKeys: given }: ReplicateSigning, node: str
 }
 
 /**
- * The user lists public keys by the members' names, but the engine looks them up by ID, and an added member's ID
- * differs from its name. This returns the keys with this member's own listed under its ID (`self`) instead of its name
- * (`node`).
+ * Returns the keys, with this member's public key listed under its ID instead of its name. The user lists keys by name,
+ * but the engine looks them up by ID. The two differ for a member that was added later (see `idWithKey`).
  */
-export function keysOfMember({ privateKey, publicKeys }: SigningKeys, node: string, self: NodeId): SigningKeys {
-  const { [node]: _, ...others } = publicKeys
-  return { privateKey, publicKeys: { ...others, [self]: createPublicKey(privateKey) } }
+export function keysOfMember({ privateKey, publicKeys }: SigningKeys, name: string, id: NodeId): SigningKeys {
+  const { [name]: _, ...others } = publicKeys
+  return { privateKey, publicKeys: { ...others, [id]: createPublicKey(privateKey) } }
 }
 
 /**
@@ -44,28 +43,28 @@ export function keysOfMember({ privateKey, publicKeys }: SigningKeys, node: stri
 export function joiningMemberWithKey(
   name: string,
   url: string,
-  publicKey: string | undefined,
+  publicKeyPem: string | undefined,
   contacts: Readonly<Record<NodeId, string>>,
   initialKeys: readonly KeyObject[],
 ): JoiningMember {
-  if (publicKey === undefined) throw new TypeError('publicKey: pbft requires the public key of the new member')
+  if (publicKeyPem === undefined) throw new TypeError('publicKey: pbft requires the public key of the new member')
 
-  const key = contactFormOf(publicKey)
-  const problem = addedKeyProblem(key, contacts, initialKeys)
+  const contactKey = contactFormOf(publicKeyPem)
+  const problem = addedKeyProblem(contactKey, contacts, initialKeys)
   if (problem !== undefined) throw new TypeError(`publicKey: ${problem}`)
 
   return {
-    id: idWithKey(name, publicKey),
-    contact: mergeContact(writeContactWithKey([url], key), writeContact({ name })),
+    id: idWithKey(name, publicKeyPem),
+    contact: mergeContact(writeContactWithKey([url], contactKey), writeContact({ name })),
   }
 }
 
 /** Returns the ID of the member that is added with this name and key: the name, and 12 digits of the key's hash. */
-export function idWithKey(name: string, publicKey: string): NodeId {
-  return `${name}-${sha256(encodeUtf8(contactFormOf(publicKey))).slice(0, 12)}`
+export function idWithKey(name: string, publicKeyPem: string): NodeId {
+  return `${name}-${sha256(encodeUtf8(contactFormOf(publicKeyPem))).slice(0, 12)}`
 }
 
 /** Converts a public key from PEM to the form that a member's contact holds: DER, in base64. */
-function contactFormOf(publicKey: string): string {
-  return readPublicKey('publicKey', publicKey).export({ type: 'spki', format: 'der' }).toString('base64')
+function contactFormOf(publicKeyPem: string): string {
+  return readPublicKey('publicKey', publicKeyPem).export({ type: 'spki', format: 'der' }).toString('base64')
 }

@@ -12,8 +12,8 @@ interface TransitionsParts {
   readonly member: Pick<LocalMember, 'status' | 'isJoining'>
   /** Knows whether the member has applied everything that was committed before its start. */
   readonly catchUp: Pick<CatchUp, 'isComplete'>
-  /** Compares the machine's data with the peers'. Until a majority confirms it, `doubt` names the state to be in. */
-  readonly comparison: Pick<Comparison, 'doubt' | 'hint'>
+  /** Compares the machine's data with the peers'. `requiredState` holds until a majority confirms the data. */
+  readonly comparison: Pick<Comparison, 'requiredState' | 'hint'>
   /** Raises the cluster level, which turns on the features of a new Synod release. */
   readonly levelRaiser: Pick<LevelRaiser, 'isImminent'>
   /** Switches the version of the user's machine. `isReady` says that this member's code can run the current one. */
@@ -59,9 +59,9 @@ export class Transitions {
   /** Returns the state for the first obstacle to serving calls, in the order of their priority. */
   private nextState(): StateName {
     const { state, catchUp, comparison, levelRaiser, versionSwitch } = this.parts
-    const { doubt } = comparison
+    const { requiredState } = comparison
 
-    if (doubt === 'disputed' || doubt === 'repairing') return doubt
+    if (requiredState === 'disputed' || requiredState === 'repairing') return requiredState
     if (!catchUp.isComplete) return 'catchingUp'
 
     // Calls wait for an imminent raise of the level, since they may need its features, as after restoring an old
@@ -70,7 +70,7 @@ export class Transitions {
     if (awaitsUpgrade && state.name !== 'closing') return 'awaitingUpgrade'
 
     // This comes after the upgrade, because data can be compared only once the code can run its version.
-    if (doubt === 'comparing') return 'comparing'
+    if (requiredState === 'comparing') return 'comparing'
     return this.isClosing ? 'closing' : 'serving'
   }
 

@@ -2,8 +2,10 @@
  * Hashes the rows of a database, for the checksums that members compare. SQL passes a row's values to a JavaScript
  * function, which folds them into one hash, as in `values.reduce(hashed, 0)`.
  *
- * There are two variants. `hashed` is the original, which has flaws but must stay as it is. `hashedWhole` avoids the
- * flaws, with the help of the SQL that `wholeValue` generates.
+ * There are two variants of that function:
+ *
+ * - `hashed` is the original. It mishandles texts with a NUL and empty blobs, but must stay as it is.
+ * - `hashedWhole` handles both, provided that the SQL selects each column through `wholeValue`.
  *
  * @module
  */

@@ -38,6 +38,7 @@ export function standardStreamSink(descriptor: 1 | 2): Sink {
     if (process.platform !== 'win32') handle?.setBlocking?.(isBlocking)
   }
   return {
+    // A sink need not write everything, so this one writes only the first text.
     write: ([bytes]) => {
       setBlocking(false)
       const written = writeSync(descriptor, bytes)

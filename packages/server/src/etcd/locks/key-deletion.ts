@@ -9,14 +9,15 @@ export class KeyDeletion implements WatchReader {
   /** Tells the store that it may deliver events at any time. */
   readonly isReady = true
   private readonly watches: Watches
+  /** Undefined only for an empty range of keys, which a single key never is. */
   private readonly watch: Watch | undefined
-  private readonly onDeleted: () => void
+  private readonly onMaybeDeleted: () => void
   private isOver = false
 
-  /** The key must exist. `onDeleted` is called once, in a later tick, unless the wait is stopped first. */
-  constructor(watches: Watches, key: Uint8Array, onDeleted: () => void) {
+  /** The key must exist. `onMaybeDeleted` is called once, in a later tick, unless the wait is stopped first. */
+  constructor(watches: Watches, key: Uint8Array, onMaybeDeleted: () => void) {
     this.watches = watches
-    this.onDeleted = onDeleted
+    this.onMaybeDeleted = onMaybeDeleted
     // An empty `rangeEnd` selects a single key, and a `from` of 0 starts with the next change.
     this.watch = watches.add({ key, rangeEnd: noBytes, from: 0, puts: false, deletions: true }, this)
   }
@@ -41,7 +42,7 @@ export class KeyDeletion implements WatchReader {
 
     // The callback may add watches, which is not allowed while the store delivers events.
     setImmediate(() => {
-      if (!this.isOver) this.onDeleted()
+      if (!this.isOver) this.onMaybeDeleted()
       this.isOver = true
     })
   }

@@ -2,7 +2,7 @@
 const scannedKeysPerTick = 50_000
 
 /** A lock or election call, with the key that represents it in its queue. */
-interface Place {
+interface QueuedCall {
   readonly key: Uint8Array
 }
 
@@ -17,24 +17,24 @@ interface Place {
  */
 export class KeyQueues {
   /** The newest call for each key. */
-  private readonly newest = new Map<string, Place>()
+  private readonly newest = new Map<string, QueuedCall>()
   /** The scans that wait for their tick. */
   private readonly scans: { readonly keyCount: number; readonly run: () => void }[] = []
 
   /** Makes this call responsible for its key, in place of any older call. */
-  claim(place: Place): void {
-    this.newest.set(textOf(place.key), place)
+  claim(call: QueuedCall): void {
+    this.newest.set(textOf(call.key), call)
   }
 
   /** Whether no other call is responsible for this call's key. */
-  isNewest(place: Place): boolean {
-    const responsible = this.newest.get(textOf(place.key))
-    return responsible === undefined || responsible === place
+  isNewest(call: QueuedCall): boolean {
+    const responsible = this.newest.get(textOf(call.key))
+    return responsible === undefined || responsible === call
   }
 
   /** Ends this call's responsibility for its key, unless a newer call has taken it over. */
-  release(place: Place): void {
-    if (this.isNewest(place)) this.newest.delete(textOf(place.key))
+  release(call: QueuedCall): void {
+    if (this.isNewest(call)) this.newest.delete(textOf(call.key))
   }
 
   /** Calls `run`, which will read `keyCount` keys, in a later tick. */

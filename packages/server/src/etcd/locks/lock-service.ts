@@ -18,6 +18,7 @@ const sessionExpired = { code: Code.unknown, message: 'mutex: session is expired
 /** Adds a key to the lock's queue, and responds when that key is the first. */
 export function lock(etcd: LockParts, unary: Unary, message: Uint8Array): void {
   const request = decode('v3lockpb.LockRequest', message)
+  // The message's bytes are valid only during this call, so copy the name.
   const name = request.name.slice()
   const call = new DelegatedCall(etcd, unary)
 

@@ -36,8 +36,8 @@ function sendStatus(etcd: Parts, call: Unary): void {
   const { status: engineStatus, slowSyncTime = 0 } = etcd.member.replica
   const { leader, term, decided, membership } = engineStatus
 
-  // The failure detector has a level of suspicion, phi, for each peer that this member hears from regularly. A leader
-  // hears from all peers, and so does every member in Byzantine mode.
+  // The failure detector has a level of suspicion, phi, for each peer that this member hears from regularly. `phis`
+  // assumes that only a leader hears from all peers. In Byzantine mode every member does, so each passes as `leading`.
   const hearsFromAll = engineStatus.leading || etcd.member.faultModel.isByzantine
   const phis = etcd.peers?.phis({ leading: hearsFromAll, leader, membership }, etcd.member.identity.self) ?? []
 
@@ -105,7 +105,10 @@ function problemsOf({ member, leader, space }: Parts): string[] {
   return problems
 }
 
-/** Lists, raises or clears alarms. */
+/**
+ * Lists, raises or clears alarms. A request need not name a type of alarm. A GET then lists all types, and a change
+ * succeeds without effect, as in etcd.
+ */
 export function alarms(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { action, member, alarm } = decode('AlarmRequest', message)
   const isChange = action === ACTIVATE || action === DEACTIVATE
@@ -121,10 +124,8 @@ export function alarms(etcd: Parts, call: Unary, message: Uint8Array): void {
   }
 
   readLinearizable(etcd.member, call, () => {
-    // A change that gets here names no type. As in etcd, it succeeds without effect. A GET without a type lists all.
-    const listed = isChange
-      ? []
-      : etcd.member.store.alarms.list.filter((active) => !namesType || active.alarm === alarm)
+    const matching = etcd.member.store.alarms.list.filter((active) => !namesType || active.alarm === alarm)
+    const listed = action === GET ? matching : []
     call.respond(etcd.responses.encode('AlarmResponse', { alarms: listed }))
   })
 }
@@ -151,7 +152,8 @@ function beginHash(etcd: Parts, call: Unary, revision: number, responseName: Has
     // Only root may ask. That is checked again here, because a member that has just started may have learned only while
     // `readLocal` waited that authentication is enabled.
     const hasherOrError = etcd.access.refusalOf(call, 'root') ?? etcd.member.store.hashKv(revision)
-    if ('type' in hasherOrError) return refuse(call, hasherOrError)
+    const isError = 'type' in hasherOrError
+    if (isError) return refuse(call, hasherOrError)
 
     stepHash(etcd, call, hasherOrError, responseName)
   })

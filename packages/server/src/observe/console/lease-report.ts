@@ -37,7 +37,6 @@ interface Contender {
 export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'lessor'>, search: string): object {
   const wanted = Buffer.from(search).toString('latin1')
   const scanned = scanLeases(store)
-  const fullyScanned = scanned.filter(({ keys, keyCount }) => keys.length === keyCount)
 
   const matchingLeases = scanned.filter((lease) => matchesId(lease, wanted) || matchingKeys(lease, wanted).length > 0)
   const leases = matchingLeases.slice(0, shownLeases).map((lease) => ({
@@ -58,6 +57,7 @@ export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'les
     .slice(0, shownLocks)
     .map(([name, keys]) => lockOf(store, name, keys))
 
+  const fullyScanned = scanned.filter(({ keys, keyCount }) => keys.length === keyCount)
   return {
     leaseCount: store.leases.count,
     matches: matchingLeases.length,

@@ -93,44 +93,44 @@ export class AuditLog implements Monitor {
   private observeCall(rpc: UnaryRpc, call: Unary, message: Uint8Array): CallObserver {
     // A login changes no data, but is always recorded.
     const isLogin = rpc.isLogin === true
-    const isRead = rpc.kind === 'read' && !isLogin
+    const isReadMethod = rpc.kind === 'read' && !isLogin
     const { member } = this.etcd
     // Copy the message, which is valid only until this method returns.
     const request = Buffer.from(message)
     const user = isLogin ? () => loginName(member.store.users.users, request) : this.userLookup(call)
 
-    // If the client leaves during a write, the write may still be applied. So the record waits for the real outcome,
-    // until this timer fires or the log is closed.
+    // If the client leaves during a write, the write may still be applied, so the record waits for the real outcome.
+    // The write is then in `abandonedWrites`. It is recorded as unknown if this timer fires or the log closes first.
     let abandonTimer: NodeJS.Timeout | undefined
 
     /** Records the call. For a transaction, `succeeded` says whether its conditions held, and so which branch ran. */
-    const end = (result: Result, succeeded?: boolean): void => {
+    const recordOutcome = (result: Result, succeeded?: boolean): void => {
       if (abandonTimer !== undefined) {
-        // Both the real outcome and the timeout lead here. The first removes the write from the set, and is recorded.
+        // An abandoned write may get here twice: as unknown, and with its real outcome. Only the first time counts.
         const isFirst = this.abandonedWrites.delete(recordAsUnknown)
         if (!isFirst) return
       }
       clearTimeout(abandonTimer)
 
-      if (isRead && !this.shouldRecordRead(result)) return
+      if (isReadMethod && !this.shouldRecordRead(result)) return
       const summary = rpc.summarize(this.etcd.config, request, succeeded)
-      // A transaction turns out to be a read if the branch that ran has no write.
+      // A call of another method may turn out to be a read too, such as a transaction whose branch has no write.
       if (summary.isRead === true && !this.shouldRecordRead(result)) return
       this.record(call, user, summary, result)
     }
-    const recordAsUnknown = (): void => this.job.run(() => end(abandonedResult))
+    const recordAsUnknown = (): void => this.job.run(() => recordOutcome(abandonedResult))
 
     return {
       job: this.job,
       responded: (responseStart) => {
         // Do not decode a response that will not be recorded.
-        if (isRead && !this.recordsReads) return
+        if (isReadMethod && !this.recordsReads) return
         const fields = responseFields(rpc, responseStart)
-        end({ outcome: 'ok', ...fields }, fields.succeeded)
+        recordOutcome({ outcome: 'ok', ...fields }, fields.succeeded)
       },
-      failed: (error, trailers) => end(failureResult(error, trailers)),
+      failed: (error, trailers) => recordOutcome(failureResult(error, trailers)),
       abandoned: () => {
-        if (isRead) return
+        if (isReadMethod) return
         abandonTimer = startTimeout(recordAsUnknown, abandonedMs)
         this.abandonedWrites.add(recordAsUnknown)
       },
@@ -152,7 +152,7 @@ export class AuditLog implements Monitor {
     /** The requests without a response, oldest first. */
     const waiting: Summary[] = []
     // With no summary, there is no request to record.
-    const end = (summary: Summary | undefined, result: Result): void => {
+    const recordOutcome = (summary: Summary | undefined, result: Result): void => {
       if (summary !== undefined && this.shouldRecordRead(result)) this.record(call, user, summary, result)
     }
 
@@ -169,13 +169,13 @@ export class AuditLog implements Monitor {
       sent: (message) => {
         if (waiting.length === 0) return
         const result: Result | undefined = isWatch ? watchResult(message) : { outcome: 'ok' }
-        if (result !== undefined) end(waiting.shift(), result)
+        if (result !== undefined) recordOutcome(waiting.shift(), result)
       },
       failed: (error, trailers) => {
         const result = failureResult(error, trailers)
         // A denial is recorded even if no request is waiting. Its summary is then empty.
         const withoutRequest = result.outcome === 'denied' ? {} : undefined
-        end(waiting.shift() ?? withoutRequest, result)
+        recordOutcome(waiting.shift() ?? withoutRequest, result)
       },
     }
   }
@@ -197,15 +197,7 @@ export class AuditLog implements Monitor {
 
   /** Appends a record, unless `--audit-log-prefixes` excludes all keys that the request touches. */
   private record(call: Caller, user: () => string | undefined, summary: Summary, result: Result): void {
-    // A simple request has `keys`. A transaction has `operations`, whose reads count only if reads are recorded.
-    const { keys, operations } = summary
-    const touched =
-      keys === undefined
-        ? operations?.filter((operation) => this.shouldRecordRead(result) || isWrite(operation))
-        : [keys]
-    const isSelected = (range: Keys): boolean => this.prefixes.some((prefix) => overlaps(range, prefix))
-    // `touched` is undefined for a request that is not about keys, such as adding a user. That is always recorded.
-    if (this.prefixes.length > 0 && touched !== undefined && !touched.some(isSelected)) return
+    if (!this.isSelectedByPrefixes(summary, result)) return
 
     this.file.append({
       time: new Date().toISOString(),
@@ -217,6 +209,21 @@ export class AuditLog implements Monitor {
       ...fieldsOf(summary),
       ...result,
     })
+  }
+
+  private isSelectedByPrefixes({ keys, operations }: Summary, result: Result): boolean {
+    if (this.prefixes.length === 0) return true
+    const isSelected = (range: Keys): boolean => this.prefixes.some((prefix) => overlaps(range, prefix))
+
+    if (keys !== undefined) return isSelected(keys)
+
+    // A request that is not about keys, such as adding a user, is always recorded.
+    if (operations === undefined) return true
+
+    // The reads of a transaction count only if reads are recorded.
+    return operations.some(
+      (operation) => (this.shouldRecordRead(result) || isWrite(operation)) && isSelected(operation),
+    )
   }
 }
 

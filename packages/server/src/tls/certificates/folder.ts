@@ -46,8 +46,8 @@ export class CertificateFolder {
 
   /** The names of the members or clients that have certificates. */
   existing(kind: Kind): string[] {
-    const place = join(this.path, kind)
-    return existsSync(place) ? readdirSync(place).toSorted() : []
+    const directory = join(this.path, kind)
+    return existsSync(directory) ? readdirSync(directory).toSorted() : []
   }
 
   /** Returns undefined if there is no CA. Throws a `CommandError` if the CA cannot sign. */
@@ -95,26 +95,26 @@ export class CertificateFolder {
    * names in `certificates` are file names without the extension: `peer` is written to peer.crt and peer.key.
    */
   writeFor(kind: Kind, name: string, certificates: Readonly<Record<string, Issued>>): void {
-    const place = this.place(kind, name)
-    for (const [file, issued] of Object.entries(certificates)) this.writePair(place, file, issued)
+    const directory = this.place(kind, name)
+    for (const [baseName, issued] of Object.entries(certificates)) this.writePair(directory, baseName, issued)
 
     const authority = withFileErrors(this.authorityFile, () => readFileSync(this.authorityFile, 'utf8'))
-    replaceFile(join(place, 'ca.crt'), authority, 0o644)
+    replaceFile(join(directory, 'ca.crt'), authority, 0o644)
   }
 
   /** Writes any other file into the directory of a member or client. */
-  writeFile(kind: Kind, name: string, file: string, text: string, mode: number): void {
-    replaceFile(join(this.place(kind, name), file), text, mode)
+  writeFile(kind: Kind, name: string, fileName: string, text: string, mode: number): void {
+    replaceFile(join(this.place(kind, name), fileName), text, mode)
   }
 
   /**
    * Writes a certificate and its key. The key goes first: a running member reloads both files when it sees the
    * certificate change, and must then find the matching key.
    */
-  private writePair(place: string, file: string, { certificate, key }: Issued): void {
-    withFileErrors(place, () => mkdirSync(place, { recursive: true, mode: 0o700 }))
-    replaceFile(join(place, `${file}.key`), key, 0o600)
-    replaceFile(join(place, `${file}.crt`), certificate, 0o644)
+  private writePair(directory: string, baseName: string, { certificate, key }: Issued): void {
+    withFileErrors(directory, () => mkdirSync(directory, { recursive: true, mode: 0o700 }))
+    replaceFile(join(directory, `${baseName}.key`), key, 0o600)
+    replaceFile(join(directory, `${baseName}.crt`), certificate, 0o644)
   }
 
   /** Whether other users can list the directory. Even then, the keys are protected by their own file modes. */

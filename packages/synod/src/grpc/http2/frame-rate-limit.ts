@@ -59,13 +59,11 @@ export class FrameRateLimit {
   private readonly baseLimits: readonly number[]
   /** The number of frames of each `FrameKind` in the current period. */
   private readonly counts: number[] = [0, 0, 0, 0, 0]
-  /** The total number of responses. */
-  private responses = 0
+  /** The number of answered requests. `count` adds the share of long responses, which gives the total of responses. */
+  private answeredRequests = 0
+  // That total at the start of the current period, and of the previous one. The responses of both periods raise the
+  // limits, because a client may react to a burst of responses only after the period has ended.
   private responsesBeforeCurrentPeriod = 0
-  /**
-   * The responses since this count raise the limits. That includes those of the previous period, because a client may
-   * react to a burst of responses only after the period has ended.
-   */
   private responsesBeforePreviousPeriod = 0
   private periodStart: number
 
@@ -82,10 +80,10 @@ export class FrameRateLimit {
 
   /**
    * Counts one frame from the peer, and throws `ConnectionError` if it has sent too many of that kind. `sentBytes` is
-   * the total size of the long messages that this side has sent to the peer.
+   * the total size of the messages that this side had to queue before it sent them, as it does with long ones.
    */
   count(kind: FrameKind, now: number, sentBytes: number): void {
-    const totalResponses = this.responses + sentBytes / bytesPerResponse
+    const totalResponses = this.answeredRequests + sentBytes / bytesPerResponse
     if (now - this.periodStart >= periodMs) {
       this.periodStart = now
       this.responsesBeforePreviousPeriod = this.responsesBeforeCurrentPeriod
@@ -110,6 +108,6 @@ export class FrameRateLimit {
 
   /** Counts a response, which raises the limits. */
   requestAnswered(): void {
-    this.responses++
+    this.answeredRequests++
   }
 }

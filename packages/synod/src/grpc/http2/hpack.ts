@@ -21,8 +21,8 @@ const addedLiteralPattern = 0x40
 const addedLiteralMask = 0x3f
 const sizeUpdatePattern = 0x20
 const sizeUpdateMask = 0x1f
-const plainLiteralPattern = 0x00
-const plainLiteralMask = 0x0f
+const unaddedLiteralPattern = 0x00
+const unaddedLiteralMask = 0x0f
 
 // A string starts with a bit that says whether it is Huffman-coded. The other seven bits start its length.
 const huffmanPattern = 0x80
@@ -120,9 +120,9 @@ const firstDynamicIndex = staticTable.length + 1
  */
 class DynamicTable {
   private readonly ring: (Field | undefined)[]
-  /** The ring's length is a power of two, so `& mask` wraps a position around. */
+  /** The ring's length is a power of two, so `& mask` wraps a slot number around. */
   private readonly mask: number
-  /** The position of the newest entry in the ring. */
+  /** The slot of the newest entry in the ring. */
   private newest = 0
   /** The number of entries. */
   count = 0
@@ -131,20 +131,20 @@ class DynamicTable {
   /** The most that `size` may be. */
   private capacity: number
 
-  /** `limit` is the initial capacity in bytes. The ring is sized for it, so no later `resize` may exceed it. */
-  constructor(limit: number) {
+  /** The ring is sized for this capacity in bytes, so no later `resize` may exceed it. */
+  constructor(capacity: number) {
     // Every field takes at least `fieldOverhead` bytes, which bounds the number of entries.
     let slots = 1
-    while (slots < limit / fieldOverhead) slots *= 2
+    while (slots < capacity / fieldOverhead) slots *= 2
 
     this.ring = Array.from({ length: slots }, () => undefined)
     this.mask = slots - 1
-    this.capacity = limit
+    this.capacity = capacity
   }
 
-  /** The entry at this position; 0 is the newest. */
-  at(position: number): Field | undefined {
-    return position < this.count ? this.ring[(this.newest - position) & this.mask] : undefined
+  /** Returns the entry after which `age` others were added, so 0 gives the newest. */
+  at(age: number): Field | undefined {
+    return age < this.count ? this.ring[(this.newest - age) & this.mask] : undefined
   }
 
   /** A field larger than the table empties it, and is not an error (RFC 7541 §4.4). */
@@ -247,30 +247,30 @@ export class HeaderDecoder<Meaning = unknown> {
 
   private readList(): HeaderList<Meaning> {
     const fields: Field[] = []
-    let size = 0
+    let listBytes = 0
     while (this.at < this.end) {
       const firstByte = this.bytes[this.at] ?? 0
       const isSizeUpdate = (firstByte & ~sizeUpdateMask) === sizeUpdatePattern
       if (isSizeUpdate) {
         // The table's size may only change before the first field (RFC 7541 §4.2).
-        if (size > 0) throw compressionError('the table size changes inside a header block')
+        if (listBytes > 0) throw compressionError('the table size changes inside a header block')
         this.resize(this.readInteger(sizeUpdateMask))
         continue
       }
 
       const isIndexed = (firstByte & indexedPattern) !== 0
       const field = isIndexed ? this.fieldAt(this.readInteger(indexedMask)) : this.readLiteral(firstByte)
-      size += field.size
+      listBytes += field.size
       // A list that is too large is still read to its end, because its remaining fields may change the table.
-      if (size <= this.listBytesMax) fields.push(field)
+      if (listBytes <= this.listBytesMax) fields.push(field)
     }
-    return { fields, tooLarge: size > this.listBytesMax, meaning: undefined }
+    return { fields, tooLarge: listBytes > this.listBytesMax, meaning: undefined }
   }
 
   /** Reads a literal field (§6.2). The `?` bit of the form `000?xxxx` matters only to proxies, and is ignored. */
   private readLiteral(firstByte: number): Field {
     const isAddedToTable = (firstByte & ~addedLiteralMask) === addedLiteralPattern
-    const nameIndex = this.readInteger(isAddedToTable ? addedLiteralMask : plainLiteralMask)
+    const nameIndex = this.readInteger(isAddedToTable ? addedLiteralMask : unaddedLiteralMask)
     const name = nameIndex === 0 ? this.readString() : this.fieldAt(nameIndex).name
     const field = new Field(name, this.readString())
     if (isAddedToTable) {
@@ -346,12 +346,14 @@ function equals(block: Uint8Array, bytes: Uint8Array, from: number, to: number):
  */
 export class HeaderEncoder {
   private readonly table = new DynamicTable(defaultHeaderTableSize)
-  /** The table size that the peer's settings allow. */
+  // Three values for the capacity of the dynamic table, which the RFC calls its size.
+  /** The most that the peer's settings allow. */
   private allowedSize = defaultHeaderTableSize
   /** The lowest `allowedSize` since the last block. The peer may have lowered the size and then raised it again. */
   private smallestAllowedSize = defaultHeaderTableSize
-  /** The table size that the peer's decoder is using. */
+  /** The last one that this encoder has announced, and that the peer's decoder is therefore using. */
   private announcedSize = defaultHeaderTableSize
+
   /** Increases with every change to the dynamic table. */
   generation = 0
 
@@ -406,7 +408,7 @@ export class HeaderEncoder {
 
   /** Writes a field that will not be repeated: the table does not change. */
   literal(out: number[], name: string, value: string): void {
-    this.writeName(out, plainLiteralPattern, plainLiteralMask, name)
+    this.writeName(out, unaddedLiteralPattern, unaddedLiteralMask, name)
     writeText(out, value)
   }
 
@@ -424,9 +426,9 @@ export class HeaderEncoder {
     )
     if (staticPosition >= 0) return staticPosition + 1
 
-    for (let position = 0; position < this.table.count; position++) {
-      const field = this.table.at(position)
-      if (field?.name === name && (value === undefined || field.value === value)) return firstDynamicIndex + position
+    for (let age = 0; age < this.table.count; age++) {
+      const field = this.table.at(age)
+      if (field?.name === name && (value === undefined || field.value === value)) return firstDynamicIndex + age
     }
     return 0
   }

@@ -23,7 +23,11 @@ const noBytes = Buffer.alloc(0)
  * - A plain HTTP request, called a "page". It has no `route`, and runs once its body is complete.
  * - A request that must be refused. It has a `refusal` instead of a `route`, and its body is discarded.
  *
- * A complete unary call or page is deferred while its client has too many unread responses.
+ * The first kind is a `StreamCall`, and the others are a `Call`.
+ *
+ * `BackPressure` (`pressure`) limits the memory that a client can occupy. It buffers incomplete bodies (`collect`),
+ * holds back the rest of a large body until there is memory for it (`paceRequest`), and defers a complete unary call or
+ * page while the client has too many unread responses (`defer`).
  */
 export class RequestReceiver {
   private readonly connection: CallConnection
@@ -45,6 +49,7 @@ export class RequestReceiver {
     const { route, refusal } = head
     if (calls.refuseIfOverloaded(streamId, head, endStream)) return
 
+    // A call is not admitted if too many are open already.
     const isAdmitted = calls.admit(head)
     if (isAdmitted && route?.stream !== undefined) {
       const { messageBytesMax } = this.shared.limits
@@ -57,14 +62,15 @@ export class RequestReceiver {
       return
     }
 
-    // Everything else becomes a `Call`. That includes a streaming call that was not admitted, which is failed below.
+    // A streaming call that was not admitted also becomes a `Call`, only in order to be failed.
     const call = new Call(streamId, sender.initialStreamWindow, head, lastReceivedAt, calls)
     call.remoteClosed = endStream
     streams.set(streamId, call)
 
     if (!isAdmitted) {
       connection.countLimitHit('open_calls')
-      call.fail(Code.resourceExhausted, `too many open calls: this connection has ${streams.size - 1}`)
+      const otherCalls = streams.size - 1
+      call.fail(Code.resourceExhausted, `too many open calls: this connection has ${otherCalls}`)
     } else if (refusal !== undefined) {
       if (refusal.limit !== undefined) connection.countLimitHit(refusal.limit)
       // A refusal with HTTP status 200 is a gRPC error, which is sent at once. Any other is a plain HTTP error, which
@@ -96,6 +102,7 @@ export class RequestReceiver {
       return
     }
 
+    // This counts discarded bytes too, unlike `bodyLength`, so that it can be compared with `content-length`.
     call.dataLength += to - from
 
     if (call.head.route !== undefined) {
@@ -144,15 +151,16 @@ export class RequestReceiver {
       return
     }
 
-    // A large body must reserve its memory, for which its length is needed. Without `content-length`, a body counts as
-    // small until it has used half of its flow control window, and from then on as the largest that is allowed.
-    const assumedLength = call.arrived >= call.receiveWindow / 2 ? bodyBytesMax : 0
-    const expectedLength = call.head.contentLength ?? assumedLength
+    // `paceRequest` needs the body's final length, to reserve memory. Without `content-length`, that must be guessed:
+    // the body counts as empty until it has used half of its flow control window, and then as the largest allowed.
+    const hasUsedHalfOfWindow = call.arrived >= call.receiveWindow / 2
+    const expectedLength = call.head.contentLength ?? (hasUsedHalfOfWindow ? bodyBytesMax : 0)
     this.pressure.paceRequest(call, Math.min(expectedLength, bodyBytesMax))
   }
 
   private receiveStreamData(call: StreamCall, bytes: Buffer, from: number, to: number): void {
     call.arrive(bytes, from, to)
+    // The call may now hold an incomplete message. Count its bytes, and end the call if too many such bytes are held.
     this.pressure.recountReceiveBuffer(call)
     if (!call.isOver) this.pressure.endIfOverPartialLimit(call)
   }

@@ -118,6 +118,7 @@ class ListeningServer implements GrpcServer, ServerContext {
   private readonly handedOverSockets = new Set<Socket>()
   private readonly connectionsByAddress = new Map<string, number>()
   private readonly quota: ConnectionQuota
+  /** The sockets over the connection limit that are still being told the reason. */
   private readonly refusals = new Refusals()
   private ticker: NodeJS.Timeout | undefined = undefined
   /** Set by `drain`, which waits until the last connection has closed. */
@@ -278,7 +279,7 @@ class ListeningServer implements GrpcServer, ServerContext {
     connection.receive(rest)
   }
 
-  /** Called by a connection when it is lost. */
+  /** Called by a `ServerConnection` when its socket has closed. */
   closed(socket: Socket): void {
     if (this.http2Connections.delete(socket)) this.notifyIfEmpty()
   }

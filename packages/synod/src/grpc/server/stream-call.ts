@@ -36,10 +36,12 @@ const noHandler: StreamHandler = { message: () => {} }
  * pass them to the route's `handler`.
  *
  * Sending: messages go through the `owner`. Those that flow control holds back wait in the base class's queue, where
- * `queued` is the first one and `unsentBytes` is their size.
+ * `queued` is the first one and `unsentBytes` is their size. Two limits ask the handler to pause until it is told
+ * `writable`: `send` returns false if this call has too many unsent bytes, and `maySend` returns false if all calls of
+ * the connection or the server together have.
  *
  * Ending: `end` or `fail` sets the status and `isAnswered`. Once the queue is empty, the owner sends the status and
- * sets `isOver`.
+ * sets `isOver`. The connection may also end the call by itself, for example if the client cancels it.
  */
 export class StreamCall extends MessageStream implements Streaming {
   /** The parsed request headers. */
@@ -50,7 +52,7 @@ export class StreamCall extends MessageStream implements Streaming {
   private handler: StreamHandler = noHandler
   /** Whether `send` has returned false, and the handler's `writable` has not been scheduled since. */
   private awaitsWritable = false
-  /** Memory for the unsent messages; created when it is first needed. */
+  /** This call's part of the server's memory budget, for its unsent messages. Created when it is first needed. */
   private claim: MemoryClaim | undefined = undefined
   private readonly onMemoryAvailable = (): void => this.owner.becameWritable(this)
   /** Whether the response's headers have been sent. They go out with the first message. */
@@ -115,23 +117,23 @@ export class StreamCall extends MessageStream implements Streaming {
 
     this.owner.sendStreamMessage(this, message, tail)
     // Charge what could not be sent at once to the memory budget. Sending may have ended the call, at a limit.
-    if (this.unsentBytes > 0 && !this.isOver) this.memory.holdMessages(this.unsentBytes)
+    if (this.unsentBytes > 0 && !this.isOver) this.ensureClaim().holdMessages(this.unsentBytes)
 
     this.awaitsWritable = this.unsentBytes > this.owner.streamUnsentBytesMax
     return !this.awaitsWritable
   }
 
-  /** Returns false if the handler should wait for `writable`. An ended call has nothing to wait for. */
+  /** Returns false if the memory budget is used up. A call that has ended has nothing to wait for, and returns true. */
   maySend(): boolean {
-    return this.isOver || this.memory.admitsMessage(this.onMemoryAvailable)
+    return this.isOver || this.ensureClaim().admitsMessage(this.onMemoryAvailable)
   }
 
-  private get memory(): MemoryClaim {
+  private ensureClaim(): MemoryClaim {
     this.claim ??= this.owner.claimResponse(this)
     return this.claim
   }
 
-  /** Called when the stream is closed. */
+  /** Called when the call's HTTP/2 stream is closed. Gives its memory back to the budget. */
   closed(): void {
     this.claim?.release()
   }

@@ -55,22 +55,20 @@ export function headerOf(trees: Trees): string {
 
 /** Writes the header and then the rows of each table, as UTF-8. The bytes do not depend on where pages were split. */
 export class TablesSource implements SnapshotSource {
-  /**
-   * The header and the pages that are still to be written, in reverse order, so that `pop` takes and frees the next.
-   */
-  private texts: Page[]
+  /** The header and the pages that are still to be written. The order is reversed, so that `pop` takes the next. */
+  private unwritten: Page[]
   /** Encoded bytes that did not fit into the previous chunk. */
   private pending: Uint8Array = new Uint8Array(0)
 
   constructor(trees: Trees) {
     const pages = nonEmptyTables(trees).map(([, tree]) => tree.pages())
-    this.texts = [headerOf(trees)].concat(...pages).toReversed()
+    this.unwritten = [headerOf(trees)].concat(...pages).toReversed()
   }
 
   /** Returns the next chunk, or undefined at the end of the snapshot. */
   next(): Uint8Array | undefined {
     let text = ''
-    while (this.pending.length + text.length < chunkBytesMax && this.texts.length > 0) text += this.texts.pop()
+    while (this.pending.length + text.length < chunkBytesMax && this.unwritten.length > 0) text += this.unwritten.pop()
 
     const bytes = text === '' ? this.pending : joinBytes([this.pending, encodeUtf8(text)])
     this.pending = bytes.subarray(chunkBytesMax)
@@ -78,24 +76,27 @@ export class TablesSource implements SnapshotSource {
   }
 
   close(): void {
-    this.texts = []
+    this.unwritten = []
   }
 }
 
 /**
- * Rebuilds the tables from the bytes of a `TablesSource`, in two phases. `write` only decodes the bytes into texts.
- * Checking the rows and adding them to trees is slower, so `prepare` does that later, for one text in each call.
- * `finish` passes the complete trees to `done`. Any method may throw `Malformed`.
+ * Rebuilds the tables from the bytes of a `TablesSource`, in three phases. Any of them may throw `Malformed`.
+ *
+ * 1. `write` decodes the whole lines of each chunk into one string, a _block_. A block may span several tables.
+ * 2. `prepare` checks the rows of one block, and cuts it into pages for the trees. That is slow, so each call
+ *    handles only one block.
+ * 3. `finish` passes the complete trees to `done`.
  */
 export class TablesSink implements SnapshotSink {
   private readonly done: (trees: Trees) => void
   private readonly trees = new Map<string, Tree>()
   /** The header's tables that still lack rows. The first is being filled. Undefined until the header is read. */
   private incompleteTables: TableSummary[] | undefined
-  /** The rows that have arrived. The trees' pages are slices of these texts, so the state is not held twice. */
-  private readonly texts: string[] = []
-  /** How many of those texts `prepare` has added to the trees. */
-  private textsAdded = 0
+  /** The blocks that have arrived. The trees' pages are slices of these strings, so the state is not held twice. */
+  private readonly blocks: string[] = []
+  /** How many of those blocks `prepare` has added to the trees. */
+  private blocksAdded = 0
   /** The last key that was read in the current table. The next one must be greater. */
   private lastKey: TableKey | undefined
   /** The pieces of a line whose end has not arrived. */
@@ -116,10 +117,10 @@ export class TablesSink implements SnapshotSink {
     if (end < bytes.length) this.unfinishedLine.push(Uint8Array.from(bytes.subarray(end)))
   }
 
-  /** Adds one more text to the trees. Returns true if others remain. */
+  /** Adds one more block to the trees. Returns true if others remain. */
   prepare(): boolean {
-    explainDamage('the tables', () => this.addNextText())
-    return this.textsAdded < this.texts.length
+    explainDamage('the tables', () => this.addNextBlock())
+    return this.blocksAdded < this.blocks.length
   }
 
   private decode(lines: Uint8Array): void {
@@ -130,20 +131,23 @@ export class TablesSink implements SnapshotSink {
       this.incompleteTables = readHeader(lines.subarray(0, rowsStart))
     }
 
-    this.texts.push(decodeUtf8(lines.subarray(rowsStart)))
+    this.blocks.push(decodeUtf8(lines.subarray(rowsStart)))
   }
 
-  private addNextText(): void {
-    const rows = this.texts[this.textsAdded] ?? ''
-    this.textsAdded++
+  private addNextBlock(): void {
+    const block = this.blocks[this.blocksAdded] ?? ''
+    this.blocksAdded++
 
-    for (let at = 0; at < rows.length;) {
+    // Each round adds one page to the first table that still lacks rows.
+    let at = 0
+    while (at < block.length) {
       const table = this.incompleteTables?.[0]
       if (table === undefined) throw new Malformed('it has too many rows')
 
       const tree = this.trees.get(table.name) ?? new Tree()
       this.trees.set(table.name, tree)
-      at = this.readPage(rows, at, tree, table.size - tree.size)
+      const missingRows = table.size - tree.size
+      at = this.readPage(block, at, tree, missingRows)
 
       if (tree.size < table.size) continue
 
@@ -158,17 +162,17 @@ export class TablesSink implements SnapshotSink {
    * Checks as many rows from `start` on as fit into one page, up to `countMax`, and appends them to the tree as a page.
    * Returns the position after them.
    */
-  private readPage(rows: string, start: number, tree: Tree, countMax: number): number {
+  private readPage(block: string, start: number, tree: Tree, countMax: number): number {
     let at = start
     let count = 0
-    for (; at < rows.length && count < countMax; count++) {
-      const tab = rows.indexOf('\t', at)
-      const end = rowEnd(rows, at)
+    for (; at < block.length && count < countMax; count++) {
+      const tab = block.indexOf('\t', at)
+      const end = rowEnd(block, at)
       // The first row is always taken, even if it is longer than a page.
       if (count > 0 && end - start > pageLengthMax) break
 
       if (tab < 0 || tab > end) throw new Malformed('a row has no value')
-      const key = parseKey(rows.slice(at, tab))
+      const key = parseKey(block.slice(at, tab))
       if (this.lastKey !== undefined && compareKeys(this.lastKey, key) >= 0)
         throw new Malformed('keys are not in order')
 
@@ -176,13 +180,13 @@ export class TablesSink implements SnapshotSink {
       at = end
     }
 
-    tree.append(rows.slice(start, at), count)
+    tree.append(block.slice(start, at), count)
     return at
   }
 
   finish(): void {
-    let hasMoreTexts = true
-    while (hasMoreTexts) hasMoreTexts = this.prepare()
+    let hasMoreBlocks = true
+    while (hasMoreBlocks) hasMoreBlocks = this.prepare()
 
     const hasAllTables = this.incompleteTables?.length === 0
     if (!hasAllTables || this.unfinishedLine.length > 0) throw new Malformed('the snapshot of the tables is incomplete')

@@ -20,6 +20,8 @@ import { decodeValue } from '../values.ts'
 export const batchCallsMax = 128
 /** A client numbers its batches. The numbers of its newest and its oldest unfinished batch differ by less than this. */
 export const batchWindow = 16
+/** A reader splits off at most this many calls. That is one too many, so that `checkCalls` refuses a longer batch. */
+const callsReadMax = batchCallsMax + 1
 
 /**
  * Identifies a batch of commands. These fields come from `ClientCall`:
@@ -68,8 +70,8 @@ export function writeCommandBatch(
 
 /** Throws `Malformed`. It does not verify the signature. */
 export function readCommandBatch(text: string): CommandBatch {
-  // Split off no more than the signature, the head, and one call too many, for which `checkCalls` refuses the batch.
-  const [signature = '', headText = '', ...commands] = text.split('\t', batchCallsMax + 3)
+  const fieldsBeforeCalls = 2
+  const [signature = '', headText = '', ...commands] = text.split('\t', fieldsBeforeCalls + callsReadMax)
   if (!signatureForm.test(signature)) throw new Malformed('a batch of commands has no signature')
   checkCalls(commands)
 
@@ -84,8 +86,9 @@ export function writeQueryBatch(nonce: string, queries: readonly string[]): stri
 
 /** Throws `Malformed`. */
 export function readQueryBatch(text: string): readonly string[] {
-  // Split off no more than the nonce and one call too many, for which `checkCalls` refuses the batch. Drop the nonce.
-  const queries = text.split('\t', batchCallsMax + 2).slice(1)
+  // The only field before the calls is the nonce, which is dropped.
+  const fieldsBeforeCalls = 1
+  const queries = text.split('\t', fieldsBeforeCalls + callsReadMax).slice(fieldsBeforeCalls)
   checkCalls(queries)
   return queries
 }

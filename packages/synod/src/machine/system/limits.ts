@@ -15,7 +15,7 @@ export interface SystemLimits {
   readonly failedTimersLength: number
   /** The total length of the events that are kept for subscribers. */
   readonly eventsLength: number
-  /** The total length of the timers and events that one command may request. */
+  /** The total length of the timers and events that one command may request. It does not limit the command itself. */
   readonly commandLength: number
   /** The number of clients whose outcomes are kept. */
   readonly clients: number

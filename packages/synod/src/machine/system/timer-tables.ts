@@ -18,13 +18,15 @@ const errorLengthMax = 1000
 /**
  * The timers that commands have set, as part of the replicated state. When a timer is due, its command is applied.
  *
- * A timer is a row in one of three tables. The row's `value` is the encoded command. Its `unchecked` is a second text,
- * which members leave out when they compare their states. Timers move between the tables like this:
+ * A timer is a row in one of three tables:
  *
- * ```text
- * waiting ◀── its command is missing ─── pending ─── its command throws ──▶ failed
- *         ─── all members have it ─────▶         ◀── an operator retries ──
- * ```
+ * - `pending`: the timer will fire when it is due. Every timer starts here.
+ * - `waiting`: the timer is _suspended_, because some member's code lacks its command. It is _resumed_, which moves it
+ *   back to `pending`, once all members have the command.
+ * - `failed`: the timer's command has thrown. An operator may retry the timer, which moves it back to `pending`.
+ *
+ * A row's `value` is the encoded command. Its `unchecked` is a second text, which members leave out when they compare
+ * their states. What that text holds depends on the table.
  */
 export class TimerTables {
   /**
@@ -33,7 +35,7 @@ export class TimerTables {
    * number.
    */
   readonly pending: TimedTable
-  /** The timers whose command is missing from some member's code. */
+  /** The suspended timers. */
   readonly waiting: TimedTable
   /** A row's time is that of the failure. The error is in `unchecked`, because members may word it differently. */
   readonly failed: TimedTable
@@ -45,6 +47,10 @@ export class TimerTables {
   private failedLength = 0
   private readonly limits: SystemLimits
 
+  /**
+   * `isSaved` says that the storage saves changed rows in its own files, so the tables must track their changes. `seed`
+   * is for hashing the timers' names.
+   */
   constructor(isSaved: boolean, seed: number, limits: SystemLimits) {
     this.limits = limits
 
@@ -132,7 +138,10 @@ export class TimerTables {
   }
 }
 
-/** A hash of the timer's command, which tells it from an earlier timer with the same name and time. */
+/**
+ * A hash of one timer's command, which tells the timer from an earlier one with the same name and time. It is unrelated
+ * to `TimerTables.sum`.
+ */
 export function sumOfTimer({ value }: TimedRow): number {
   return hashOf(0, value) >>> 0
 }

@@ -98,11 +98,11 @@ test('a copy is confirmed after one election timeout without objection, although
   member.state.enter('comparing')
 
   await member.runUntil(member.electionTimeout - 1)
-  expect(comparison.doubt).toBe('comparing')
+  expect(comparison.requiredState).toBe('comparing')
   expect(member.requests).toBeGreaterThan(1)
 
   await member.runUntil(member.electionTimeout)
-  expect(comparison.doubt).toBeUndefined()
+  expect(comparison.requiredState).toBeUndefined()
 })
 
 test('a state counts as a copy as soon as the engine has adopted a snapshot, before that is installed', async () => {
@@ -124,5 +124,5 @@ test('at level 2, a member asks for its comparison whatever a peer has published
   member.state.enter('comparing')
   await member.runUntil(0)
 
-  expect(comparison.doubt).toBeUndefined()
+  expect(comparison.requiredState).toBeUndefined()
 })

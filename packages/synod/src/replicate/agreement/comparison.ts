@@ -31,15 +31,15 @@ interface ComparisonParts {
 }
 
 /**
- * How long a member whose state differs puts off its stop. Meanwhile its report may reach the log, and the members may
- * finish a vote on a command at which `apply` has thrown. If that command is the cause of the difference, the vote
+ * How long a member whose state differs may put off its halt. Meanwhile its report may reach the log, and the members
+ * may finish a vote on a command at which `apply` has thrown. If that command is the cause of the difference, the vote
  * identifies it, and a restart is enough to repair the state.
  */
 const verdictTimeoutMs = 3000
 /**
  * The longest pause before the leader asks for a comparison. Followers pause twice as long, so usually only one asks.
  */
-const intervalMs = 1000
+const pauseMaxMs = 1000
 /** A large state takes longer to digest, so the pause grows by a millisecond for this many characters of state. */
 const lengthPerMs = 250
 /** Replaces `lengthPerMs` while this member serves no calls. Its peers then compute their digests at full speed. */
@@ -50,7 +50,7 @@ const urgentLengthPerMs = 10_000
  */
 const byzantineElectionTimeouts = 5
 
-/** A time infinitely long ago. Stored in `neededSince`, it makes the next comparison due without a pause. */
+/** A time infinitely long ago. A pause that began then is over, so the next comparison is due at once. */
 const atOnce = -Infinity
 
 const replayRemedy =
@@ -64,15 +64,25 @@ const rollbackRemedy =
  * Compares this member's state with those of the others, and halts the member if it differs from the majority. That
  * happens if `apply` is not deterministic, mutates a state, or is a version that treats commands differently.
  *
+ * A comparison has three steps:
+ *
  * 1. Asking. A member puts a `compare` note into the log. It keeps asking until a majority has taken part in a
  *    comparison of its current state, so an idle cluster is silent.
- * 2. Reporting. Each member's `Reporter` computes a digest of the state at that index, and logs it as a _report_.
- * 3. Judging. This class counts the reports (tally.ts), and confirms, disputes or stops this member.
+ * 2. Reporting. Each member's `Reporter` computes a _digest_, a checksum of the state at the note's index. It keeps the
+ *    newest digest as `reporter.own`, and puts it into the log, where it is called a _report_.
+ * 3. Judging. This class counts the reports that agree and disagree with `reporter.own` (a `Tally`). The result is:
+ *    - _confirmed_ if a majority has the same state. The member may serve calls.
+ *    - _disputed_ if a peer has another state, and no majority has decided. The member suspends calls.
+ *    - a `Difference` if a majority has another state (`outvoted`), or no state has a majority (`split`). The member
+ *      halts.
  *
- * `Quarantine` remembers two facts across restarts:
+ * `Quarantine` remembers three facts across restarts:
  *
- * - A _doubt_: this member's state may be wrong, so it serves no calls until a majority confirms the state.
- * - A _copy_: the state came from a peer's snapshot. It agrees with that peer even if both are wrong.
+ * - A _doubt_: the state was disputed, or is being repaired. The member serves no calls until a majority confirms it.
+ * - A _copy_: the state came from a peer's snapshot. It agrees with that peer even if both are wrong. So a majority
+ *   that needs copies makes the state only _likely_ to be right, and the silent voters get some time to object.
+ * - That the state is wrong. `quarantine.haltUntilRepaired` records this and halts the member, which then cannot start
+ *   without a repair. `quarantine.halt` only halts it.
  *
  * Some behavior depends on `rules.comparisonOnRequest`. That rule is on once the whole cluster has been upgraded to a
  * release that understands `compare` notes.
@@ -84,30 +94,39 @@ export class Comparison {
   sharedAt: number | undefined
   private readonly parts: ComparisonParts
   private readonly reports: LoggedReports
-  private readonly askAlarm: Alarm
-  private readonly judgeAlarm: Alarm
-  /** The array of reports that `judge` last saw. A new report replaces the array, so `!==` detects it. */
-  private lastJudgedReports: readonly Digest[] | undefined
-  /** When this member began to wait for objections to a majority that is complete only if copies are counted. */
-  private likelySince: number | undefined
-  /** When this member first found that its state differs. */
-  private differsSince: number | undefined
-  /** The newest comparison without a majority, and when this member learned of it. */
-  private split: { readonly index: Index; readonly since: number } | undefined
-  /** No further comparison is needed while the state has exactly this number of commands. */
-  private settledCommands: number | undefined
-  /** Since when this member has needed a comparison without asking for one. */
-  private neededSince: number | undefined
-  private isAsking = false
-  /** Whether this member has not served yet with the state that it started with, or that a snapshot has given it. */
+
+  // Whether the member may serve
+
+  /** True after a start, and after a peer's snapshot, until the state is confirmed or the member begins to serve. */
   private isUnproven = true
   /** When the replica entered the state `comparing`. Infinity in any other state. */
   private comparingSince = Infinity
   /**
-   * Only a comparison after this index can end a doubt. It is Infinity until the member has caught up, so that no old
-   * comparison in the log ends one.
+   * Only a comparison after this index can end a doubt, or prove the state. It is Infinity until the member has caught
+   * up, so that the old comparisons in a replayed log do not count.
    */
   private doubtedThrough: Index = Infinity
+
+  // Asking
+
+  private readonly askAlarm: Alarm
+  /** The state's number of commands in the last complete comparison. While it is unchanged, there is no need to ask. */
+  private settledCommands: number | undefined
+  /** When the pause before the next request began. Undefined if no pause is running. */
+  private pauseBeganAt: number | undefined
+  private isAsking = false
+
+  // Judging
+
+  private readonly judgeAlarm: Alarm
+  /** The array of reports that `judge` last saw. A new report replaces the array, so `!==` detects it. */
+  private lastJudgedReports: readonly Digest[] | undefined
+  /** When the state was first found to be likely, which begins the wait for objections. */
+  private likelySince: number | undefined
+  /** When this member first found a `Difference`. */
+  private differsSince: number | undefined
+  /** The newest comparison that ended in a split, and when this member learned of it. */
+  private split: { readonly index: Index; readonly since: number } | undefined
 
   constructor(parts: ComparisonParts) {
     const { member, machine, reporter, state, signals } = parts
@@ -131,8 +150,8 @@ export class Comparison {
     state.changed.on(() => this.onStateChanged())
 
     reporter.computed.on(() => {
-      // Whoever asked for this comparison will also ask for the next one, so the interval starts over.
-      if (this.neededSince !== atOnce) this.neededSince = undefined
+      // A comparison has just taken place, whoever asked for it. So the pause starts over, unless the next is urgent.
+      if (this.pauseBeganAt !== atOnce) this.pauseBeganAt = undefined
       this.judge()
     })
     reporter.caughtUp.on((index) => (this.doubtedThrough = Math.min(this.doubtedThrough, index)))
@@ -141,7 +160,7 @@ export class Comparison {
   }
 
   /** The state that the replica must stay in until a majority confirms its data, or undefined if it may serve. */
-  get doubt(): 'comparing' | 'disputed' | 'repairing' | undefined {
+  get requiredState(): 'comparing' | 'disputed' | 'repairing' | undefined {
     const { quarantine, machine } = this.parts
     if (quarantine.doubt !== undefined && this.peersRespond)
       return quarantine.doubt === 'repairing' ? 'repairing' : 'disputed'
@@ -163,12 +182,12 @@ export class Comparison {
   }
 
   /**
-   * Whether the peers report a digest when a `compare` note asks for one. Releases without that note compare only at
-   * fixed counts of commands, and reports for other indexes would displace theirs.
+   * Whether the peers report a digest when a `compare` note asks for one. A peer with an older release does not. It
+   * reports only at fixed counts of commands, and reports for other indexes would push its own out of the state.
    */
   private get peersRespond(): boolean {
     const { member, machine } = this.parts
-    // At a cluster level with `comparisonOnRequest`, every running member responds, whatever it has published.
+    // Without the rule, this depends on the features that each peer has announced. With it, all peers respond.
     return machine.state.rules.comparisonOnRequest || member.peersRespondTo('compare')
   }
 
@@ -179,7 +198,7 @@ export class Comparison {
       this.unmarkCopyIfAgreed()
       this.judgeAlarm.soon()
     }
-    if (this.neededSince === undefined && !this.isAsking) this.askAlarm.soon()
+    if (this.pauseBeganAt === undefined && !this.isAsking) this.askAlarm.soon()
   }
 
   private onStateChanged(): void {
@@ -189,7 +208,7 @@ export class Comparison {
     this.comparingSince = state.name === 'comparing' ? member.now() : Infinity
     if (state.name !== 'comparing') return
 
-    this.neededSince = atOnce
+    this.pauseBeganAt = atOnce
     this.askAlarm.soon()
     this.judgeAlarm.soon()
   }
@@ -215,7 +234,7 @@ export class Comparison {
       this.doubtedThrough = Infinity
       this.likelySince = undefined
       this.settledCommands = undefined
-      this.neededSince = atOnce
+      this.pauseBeganAt = atOnce
     }
 
     this.askAlarm.soon()
@@ -284,19 +303,19 @@ export class Comparison {
     const { member, machine, reporter, catchUp, state } = this.parts
     if (this.isAsking) return
     if (!catchUp.isComplete || !this.needsComparison) {
-      this.neededSince = undefined
+      this.pauseBeganAt = undefined
       return
     }
 
     const now = member.now()
-    this.neededSince ??= now
+    this.pauseBeganAt ??= now
 
     // A new request would discard the digest in progress.
     if (machine.digests.isComputing) return
 
     const digestMs = (reporter.own?.length ?? 0) / (state.allows.calls ? lengthPerMs : urgentLengthPerMs)
-    const interval = Math.min(intervalMs, member.electionTimeout) + digestMs
-    const due = this.neededSince + (member.status.leading ? interval : 2 * interval)
+    const pauseMs = Math.min(pauseMaxMs, member.electionTimeout) + digestMs
+    const due = this.pauseBeganAt + (member.status.leading ? pauseMs : 2 * pauseMs)
     if (now >= due) void this.ask()
     else this.askAlarm.at(due)
   }
@@ -304,7 +323,7 @@ export class Comparison {
   private async ask(): Promise<void> {
     const { member, reporter, state } = this.parts
     this.isAsking = true
-    this.neededSince = undefined
+    this.pauseBeganAt = undefined
 
     // Catch up first, because the rest of the log may already contain the comparison that this member needs.
     const isDue = (await reporter.catchUp()) && this.needsComparison && this.peersRespond
@@ -324,14 +343,15 @@ export class Comparison {
     const { own } = reporter
     this.lastJudgedReports = machine.state.schedule.reports
 
-    // Leave out this member's own reports on a state that it has since discarded, in a repair or after being overruled.
+    // The log may have reports of this member on a state that it has since thrown away, in a repair or at a restart.
+    // Those say nothing about its present state, so they are left out.
     const discardedThrough = quarantine.doubt === 'repairing' ? this.doubtedThrough : guard.discardedThrough
     const reports = this.reports.all().filter((report) => report.member !== self || report.index > discardedThrough)
     const difference = findDifference(reports, self, own, voters)
     const tally = own && tallyOf(reports, self, own, voters)
 
     if (difference !== undefined) {
-      if (!this.waitsBeforeStop(difference, tally)) return member.enter(() => this.stop(difference, tally))
+      if (!this.waitsBeforeHalt(difference, tally)) return member.enter(() => this.haltAsDiverged(difference, tally))
       this.judgeAlarm.after(retryMs)
     }
 
@@ -342,7 +362,8 @@ export class Comparison {
   /** Confirms or disputes this member's state, as the reports suggest, and decides whether to ask again. */
   private actOnTally(own: ComputedReport, tally: Tally): void {
     const { quarantine, faultModel } = this.parts
-    const { voters, same, different, logged } = tally
+    const { voters, same, different, logged: ownReportInLog } = tally
+    // The number of voters that may be malicious, which is 0 except under PBFT.
     const faultyMax = faultModel.witnesses(voters) - 1
     const finding = findingOf(tally, faultyMax)
 
@@ -354,9 +375,9 @@ export class Comparison {
 
     // Stop asking once a majority has reported on this state, and the log has this member's matching report. A member
     // in doubt must go on asking until it gets a comparison that is recent enough to end the doubt.
-    const isCurrent = quarantine.doubt === undefined || own.index > this.doubtedThrough
+    const isRecentEnough = quarantine.doubt === undefined || own.index > this.doubtedThrough
     const hasMajorityReported = 2 * (same.length + different.length) > voters
-    if (isCurrent && logged === 'same' && hasMajorityReported) this.settledCommands = own.commands
+    if (isRecentEnough && ownReportInLog === 'same' && hasMajorityReported) this.settledCommands = own.commands
 
     this.askAlarm.soon()
   }
@@ -398,6 +419,7 @@ export class Comparison {
     if (isCopy) quarantine.markCopy()
     if (quarantine.doubt !== undefined) return
 
+    // From now on, a majority in this comparison or in a later one ends the doubt.
     this.doubtedThrough = index - 1
     quarantine.suspect()
     signals.progressed.emit()
@@ -422,27 +444,28 @@ export class Comparison {
     signals.progressed.emit()
   }
 
-  // Stopping
+  // Halting
 
   /**
    * Whether a member that differs must keep running for now. It has three reasons to wait:
    *
-   * - All members must stop, and the peers do not know that yet.
+   * - All members must halt, and the peers do not know that yet.
    * - Its report is not in the log yet. Only that report makes the peers prepare a snapshot for its repair.
    * - The members are still voting on a command at which `apply` has thrown.
    */
-  private waitsBeforeStop({ type, index }: Difference, tally: Tally | undefined): boolean {
+  private waitsBeforeHalt({ type, index }: Difference, tally: Tally | undefined): boolean {
     const { member, guard, quarantine } = this.parts
     const now = member.now()
     this.differsSince ??= now
 
-    // In a split, every member stops. The peers must first learn from a heartbeat that the last report is committed.
+    // In a split, every member halts. The peers must first learn from a heartbeat that the last report is committed.
     const stopsAll = type === 'split' && this.peersRespond
     if (stopsAll && now < this.splitSince(index, now) + member.electionTimeout) return true
 
-    const isUnreported = tally !== undefined && tally.logged === undefined && 2 * tally.different.length > tally.voters
-    const awaitsReport = isUnreported && quarantine.doubt !== 'repairing' && this.peersRespond
-    return (awaitsReport || guard.awaitsVerdict) && now < this.differsSince + verdictTimeoutMs
+    const isOutvotedBeforeReporting =
+      tally !== undefined && tally.logged === undefined && 2 * tally.different.length > tally.voters
+    const awaitsOwnReport = isOutvotedBeforeReporting && quarantine.doubt !== 'repairing' && this.peersRespond
+    return (awaitsOwnReport || guard.awaitsVerdict) && now < this.differsSince + verdictTimeoutMs
   }
 
   /**
@@ -455,24 +478,28 @@ export class Comparison {
   }
 
   /**
-   * Halts the member as diverged. Usually it then needs a repair (`quarantine.haltUntilRepaired`). The exception is a
-   * wrong state that arose in this run and has not reached the disk. Such a member only halts (`quarantine.halt`), so
-   * that it can be restarted with the previous code and compared again.
+   * Halts the member, which usually needs a repair afterward. But the wrong state may be due only to the code with
+   * which the member was last started. There are two signs of that:
+   *
+   * - The member's digest differs from the report that it logged for the same index before its restart.
+   * - The member was outvoted before it served any call.
+   *
+   * If such a state has not reached the disk, the member may be restarted with the previous code, and compared again.
    */
-  private stop(difference: Difference, tally: Tally | undefined): void {
+  private haltAsDiverged(difference: Difference, tally: Tally | undefined): void {
     const { member, machine, guard, quarantine } = this.parts
     const message = differenceMessage(difference) + this.hint()
 
-    // If this member's own report in the log differs from its digest, the state has changed in the restart.
-    const isOnlyReplay = tally?.logged === 'different'
+    const hasChangedInRestart = tally?.logged === 'different'
     const hasNeverServed = this.isUnproven && difference.type === 'outvoted' && quarantine.doubt !== 'repairing'
-    if (machine.hasSaved || !(isOnlyReplay || hasNeverServed))
-      return quarantine.haltUntilRepaired({ code: 'diverged', message })
+    const needsRepair = machine.hasSaved || !(hasChangedInRestart || hasNeverServed)
+    if (needsRepair) return quarantine.haltUntilRepaired({ code: 'diverged', message })
 
-    // The next start must not take this run's reports for its own.
-    if (!isOnlyReplay) guard.discardReports(member.applied)
+    // In the second case, the report in the log may describe the wrong state, and the next start must ignore it.
+    if (!hasChangedInRestart) guard.discardReports(member.applied)
     quarantine.suspect()
-    quarantine.halt({ code: 'diverged', message: `${message}. ${isOnlyReplay ? replayRemedy : rollbackRemedy}` })
+    const remedy = hasChangedInRestart ? replayRemedy : rollbackRemedy
+    quarantine.halt({ code: 'diverged', message: `${message}. ${remedy}` })
   }
 }
 

@@ -56,9 +56,13 @@ const silenceMs = {
 /**
  * A member's connection to one client. The `ClientListener` creates it for an authenticated socket.
  *
- * The client sends a hello, and then requests with increasing IDs. For each request, this class checks the limits,
- * waits for memory in its `Share` of the budget, calls the `Service`, and sends back a result or an error. A stream
- * sends items before that.
+ * The client sends a hello, and then requests with increasing IDs. Each request begins a _call_. For each call, this
+ * class checks the limits, asks the `Service`, and sends back a result or an error. A call that is a _stream_ sends
+ * items before that.
+ *
+ * All connections of a member draw on one memory `Budget`, and `share` is this connection's part of it. A call may have
+ * to wait for the budget twice: before its input is decoded, and before its response is produced. When the second wait
+ * ends, the call has a _reservation_ for the response's expected size.
  */
 export class Connection {
   readonly channel: Channel<MemberMessage>
@@ -71,7 +75,7 @@ export class Connection {
    * single member asks for a signed answer.
    */
   private readonly vouchRequests = new Map<number, AbortController>()
-  /** All requests in flight, by ID, including those in the two maps above. */
+  /** All calls in flight, by ID, including those in the two maps above. */
   private readonly calls = new Map<number, IncomingCall>()
   /** The client's ID, once it has sent its hello. */
   private clientId: string | undefined
@@ -131,7 +135,8 @@ export class Connection {
 
   /**
    * Closes the connection if the client has been silent for too long, and otherwise tells it that the member is alive.
-   * Any input counts as a sign of life, because on a slow link a ping may be stuck behind a large command.
+   * Any input counts as a sign of life, because on a slow link a ping may be stuck behind a large command. The
+   * exception is input before the hello is complete, so a client has only a limited time for its hello.
    */
   tick(): void {
     const { channel } = this
@@ -182,9 +187,10 @@ export class Connection {
     const { budget } = this.parts
     if (channel.partialInput <= headLengthMax) return
 
-    // Only the other connections' partial input counts. So if several long messages arrive at once, one always
-    // completes.
-    const isCrowded = budget.partialInput - channel.partialInput >= budget.limits.partialInput
+    // There is no memory if the unfinished messages of the other connections have used up the limit. This connection's
+    // own message does not count, so that one of several long messages that arrive at once can always complete.
+    const partialInputOfOthers = budget.partialInput - channel.partialInput
+    const isCrowded = partialInputOfOthers >= budget.limits.partialInput
     // Once it is decoded, the text will take at least two bytes for each character.
     const rejection = this.rejectionIfTooLarge(2 * channel.partialInput) ?? (isCrowded ? overloaded() : undefined)
     if (rejection === undefined) return
@@ -255,13 +261,13 @@ export class Connection {
 
   private sendError(request: IncomingCall['request'], error: unknown): void {
     const text = writeFailure(isFailure(error) ? error : unexpectedFailure(request, error))
-    const isShort = text.length <= valueLengthMax
 
-    // The error that a command throws takes the place of its result, so it counts toward the size expected next time.
+    // The budget predicts the size of a command's result from its earlier ones. A thrown error counts as a result.
     if (request.type === 'command' && error instanceof Rejected && error.detail.code === 'thrown')
       this.parts.budget.commandResults.record(request.name, heapSizeOf(text))
 
-    this.respond('error', request.id, isShort ? text : writeFailure(unexpectedFailure(request, new TooLong())))
+    const isSendable = text.length <= valueLengthMax
+    this.respond('error', request.id, isSendable ? text : writeFailure(unexpectedFailure(request, new TooLong())))
   }
 
   /** Sends the result, or throws. */
@@ -297,7 +303,7 @@ export class Connection {
   private async serveCommand(call: IncomingCall, request: CommandRequest): Promise<void> {
     const { service, budget } = this.parts
 
-    // The service calls this just before it proposes the command, which waits until there is space for its result.
+    // The service calls `admit` just before it proposes the command. That delays the proposal until the result fits.
     const admit = (): Promise<void> | undefined => {
       call.throwIfCancelled()
       return this.share.reserveResult(call, budget.commandResults.expected(request.name))
@@ -381,7 +387,7 @@ export class Connection {
 
         const text = withinLimit(write(item))
         stream.unconsumed += text.length
-        // The item now counts as unsent output, so its reservation is released.
+        // From now on the budget counts the item as unsent output. So release the reservation, by setting it to 0.
         this.share.reserve(call, 0)
         this.respond('item', id, text)
       }

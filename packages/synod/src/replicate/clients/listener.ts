@@ -35,7 +35,8 @@ export class ClientListener {
   private readonly warnings: ConnectionWarnings
   private readonly connections = new Set<Connection>()
   /**
-   * The sockets that are not authenticated yet, oldest first, by `keyOf`. Each has the tick at which it was accepted.
+   * The sockets that are accepted, but have not become a `Connection`, oldest first, by `endpointsOf`. Usually they are
+   * in their TLS handshake.
    */
   private readonly handshakes = new Map<string, { readonly socket: Socket; readonly acceptedAtTick: number }>()
   private readonly budget = new Budget(limitsFor(oldGenerationBytes()))
@@ -80,13 +81,13 @@ export class ClientListener {
     const { tlsServer, handshakes } = this
     socket.on('error', this.logSocketError)
 
-    const key = keyOf(socket)
+    const endpoints = endpointsOf(socket)
     const [oldest] = handshakes.keys()
     if (oldest !== undefined && handshakes.size >= handshakesMax) this.dropHandshake(oldest)
-    handshakes.set(key, { socket, acceptedAtTick: this.ticks })
+    handshakes.set(endpoints, { socket, acceptedAtTick: this.ticks })
     socket.on('close', () => {
-      // A new connection from the same port may already have taken over the key.
-      if (handshakes.get(key)?.socket === socket) handshakes.delete(key)
+      // A new connection from the same port may already have replaced this entry.
+      if (handshakes.get(endpoints)?.socket === socket) handshakes.delete(endpoints)
     })
 
     if (tlsServer === undefined) {
@@ -128,7 +129,7 @@ export class ClientListener {
     if (connections.size >= connectionsMax)
       return this.refuse(socket, `the member has reached its limit of ${connectionsMax} clients`, { permanent: false })
 
-    this.handshakes.delete(keyOf(socket))
+    this.handshakes.delete(endpointsOf(socket))
     const connection = new Connection(socket, { service, budget, isAdmin, warn: (reason) => this.warn(socket, reason) })
     connections.add(connection)
     socket.on('close', () => connections.delete(connection))
@@ -147,16 +148,16 @@ export class ClientListener {
     this.warnings.warn(`closed a client connection: ${reason}`, { from: socket.remoteAddress })
   }
 
-  private dropHandshake(key: string): void {
-    this.handshakes.get(key)?.socket.destroy()
-    this.handshakes.delete(key)
+  private dropHandshake(endpoints: string): void {
+    this.handshakes.get(endpoints)?.socket.destroy()
+    this.handshakes.delete(endpoints)
   }
 
   private tick(): void {
     this.ticks++
     if (this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
-    for (const [key, { acceptedAtTick }] of this.handshakes)
-      if ((this.ticks - acceptedAtTick) * tickMs > handshakeTimeoutMs) this.dropHandshake(key)
+    for (const [endpoints, { acceptedAtTick }] of this.handshakes)
+      if ((this.ticks - acceptedAtTick) * tickMs > handshakeTimeoutMs) this.dropHandshake(endpoints)
 
     this.announce()
     this.budget.tick()
@@ -166,6 +167,7 @@ export class ClientListener {
       connection.tick()
       buffered += connection.channel.buffered
     }
+    // The budget is stalled if clients that do not read their responses have kept the others waiting for too long.
     if (buffered > this.budget.limits.buffered || this.budget.isStalled) this.dropLargest(buffered)
   }
 
@@ -199,14 +201,14 @@ export class ClientListener {
   async close(): Promise<void> {
     this.closing ??= new Promise<void>((resolve) => {
       this.server.close(() => resolve())
-      for (const key of this.handshakes.keys()) this.dropHandshake(key)
+      for (const endpoints of this.handshakes.keys()) this.dropHandshake(endpoints)
       for (const connection of this.connections) connection.end()
     }).then(() => clearInterval(this.timer))
     return this.closing
   }
 }
 
-/** Identifies a connection. A TCP socket and the TLS socket around it have the same key. */
-function keyOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+/** Identifies a connection. A TCP socket and the TLS socket around it have the same endpoints. */
+function endpointsOf({ localAddress, remoteAddress, remotePort }: Socket): string {
   return `${localAddress} ${remoteAddress} ${remotePort}`
 }

@@ -40,8 +40,8 @@ export interface Service {
    */
   command(request: CommandRequest, client: string, input: unknown, caller: Caller, admit: Admit): Promise<unknown>
   /**
-   * Runs a query. When the state may be read, `step` is called with a function that runs it, and its result is
-   * returned.
+   * Runs a query. Once the state may be read, `step` is called with a function that runs the query, and may decline to
+   * call that function. The promise resolves with whatever `step` returns.
    */
   query(name: string, input: unknown, isLocal: boolean, step: QueryStep): Promise<unknown>
   /** Returns the position at which a new subscription begins. */
@@ -63,14 +63,15 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
       return replica.machine.state.commands
     },
     status: statusReader(replica),
-    command: ({ name, key, sequence, lowest, since }, clientId, input, remote, admit) => {
-      const options = { key, client: { id: clientId, sequence, lowest, since }, remote } satisfies ProposalOptions
+    command: ({ name, key, sequence, lowest, since }, clientId, input, caller, admit) => {
+      const client = { id: clientId, sequence, lowest, since }
+      const options = { key, client, remote: caller } satisfies ProposalOptions
       return calls.command(name, input, options, 'client', admit).catch(rejectUnencodable)
     },
     query: (name, input, isLocal, step) =>
       calls.query(name, input, { consistency: isLocal ? 'local' : 'linearizable' }, 'client', step),
     position: () => replica.subscriptions.start(),
-    // The second argument decodes each event. Here it keeps the text, which the connection decodes when it sends it.
+    // The second argument would decode each event. The events stay encoded here, and the connection decodes them later.
     subscribe: (after, signal) => replica.subscriptions.from({ after, signal }, (text) => text),
     admin: (name, input, signal) => {
       if (Object.hasOwn(admin, name)) return admin[name]?.(input, signal)

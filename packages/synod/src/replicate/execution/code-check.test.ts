@@ -35,7 +35,7 @@ async function forward(input: unknown, sender: Code, leader: Code | Handlers): P
   const handlers = leader instanceof Handlers ? leader : handlersOf(leader)
 
   try {
-    const checked = await checkedCommand(request, { handlers, leader: 'a', codeVersion: senderHandlers.version })
+    const checked = await checkedCommand(request, { handlers, leader: 'a', senderVersion: senderHandlers.version })
     return (decodeValue(checked.text) as unknown[])[1]
   } catch (error) {
     if (!(error instanceof Rejected)) throw error

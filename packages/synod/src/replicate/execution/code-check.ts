@@ -45,22 +45,22 @@ export function ownUseOf(handlers: Handlers, text: string, unvalidated: string |
 }
 
 /** What the leader needs to compare its own code with the sender's. */
-export interface Comparison {
-  /** The commands of the leader's code. */
+export interface CheckContext {
+  /** The commands of the leader's code, and the newest version of the machine that this code has. */
   readonly handlers: Handlers
   /** The name of the leader. */
   readonly leader: string
   /** The newest version of the machine that the sender's code has. */
-  readonly codeVersion: number
+  readonly senderVersion: number
 }
 
 /**
  * On the leader: returns the command to run, whose input is now the output of the leader's own schema. Throws
  * `Rejected` if that schema refuses the input, or if the leader's code is too old for the command.
  */
-export function checkedCommand(request: Request, comparison: Comparison): Eventually<CommandOperation> {
+export function checkedCommand(request: Request, context: CheckContext): Eventually<CommandOperation> {
   const { command, unvalidated, use: senderUse } = request
-  const { handlers, codeVersion: senderVersion } = comparison
+  const { handlers, senderVersion } = context
 
   // If the sender's newest code does not declare the command, there is nothing to compare. Running the command gives
   // the right outcome: a rejection, or the result of the command in an earlier version of the machine.
@@ -70,22 +70,25 @@ export function checkedCommand(request: Request, comparison: Comparison): Eventu
   const [name, decodedInput] = decodeValue(givenText) as NamedCommand
   const handler = handlers.commands.get(name)
 
-  // If the sender's version is at least the leader's, a command that only the sender has is a new one.
-  if (handler === undefined && senderVersion >= handlers.version)
-    throw leaderIsOutdated(comparison, `has no command named ${name}`)
+  if (handler === undefined) {
+    // Only the sender has this command. It is a new one, unless the sender's code is the older of the two.
+    if (senderVersion >= handlers.version) throw leaderIsOutdated(context, `has no command named ${name}`)
+    return command
+  }
 
-  // Fields are compared only within one version. Across versions, the machine's options `rollout` and `previous` say
-  // which calls the other code handles.
-  if (handler === undefined || senderVersion !== handlers.version) return command
+  // Fields are compared only within one version. If the developer has declared a new version, the machine's options
+  // `rollout` and `previous` say which calls the other code handles.
+  if (senderVersion !== handlers.version) return command
 
-  // A schema may transform its input, so it must not be given the output of the sender's schema.
+  // A schema may transform its input, so it must not run twice on the same value. Without `unvalidated`, the only input
+  // at hand has already passed the sender's schema, so the leader's schema is skipped.
   const schema = unvalidated === undefined ? undefined : handler.schema
   // Forwarding turns each `Buffer` into a `Uint8Array`, which a schema may refuse. Only "rich" text can contain bytes.
   const mayNeedBuffers = schema !== undefined && isRichText(givenText)
   const givenInput = mayNeedBuffers ? withBuffers(decodedInput) : decodedInput
 
   const wouldIgnore = (field: string): Rejected =>
-    leaderIsOutdated(comparison, `would ignore the field ${field.slice(0, fieldLengthShown)} of ${name}`)
+    leaderIsOutdated(context, `would ignore the field ${field.slice(0, fieldLengthShown)} of ${name}`)
 
   return andThen(validated(name, schema, givenInput), ({ value: validatedInput }) => {
     // The leader would ignore a field that its schema removes.
@@ -96,8 +99,8 @@ export function checkedCommand(request: Request, comparison: Comparison): Eventu
     const text = validatedInput === givenInput ? givenText : encodeCommand(name, validatedInput)
     const checked = { ...command, text }
 
-    // It would also ignore a field that only the sender's function mentions. But if the leader's schema declares such
-    // a field, the field is not new, and the difference is harmless.
+    // A field that only the sender's function mentions is suspect: it may be new. But if the leader's schema declares
+    // the field, the leader's code knows it too, and merely does not read it.
     const suspects = fieldsNamedOnlyThere(leaderUse, senderUse)
     return andThen(firstUndeclared(suspects, schema, givenInput), (field) => {
       if (field !== undefined) throw wouldIgnore(field)
@@ -154,7 +157,7 @@ function encodeCommand(name: string, input: unknown): string {
   }
 }
 
-function leaderIsOutdated({ leader }: Comparison, difference: string): Rejected {
+function leaderIsOutdated({ leader }: CheckContext, difference: string): Rejected {
   return new Rejected(
     `the code of the leader, member ${leader}, ${difference}: finish the deployment, or make an updated member the leader`,
     { code: 'version-pending' },

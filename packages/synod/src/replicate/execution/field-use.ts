@@ -25,7 +25,7 @@ export function fieldUseOf(handler: Handler, given: unknown, validated: unknown)
   if (given !== validated) findDropped(given, validated, '', dropped)
 
   const named = new Set<string>()
-  findNamed(given, '', { dropped, words: wordsOf(handler) }, named)
+  findNamed(given, '', { dropped, identifiers: identifiersOf(handler) }, named)
   return { dropped: [...dropped], named: [...named] }
 }
 
@@ -73,7 +73,7 @@ interface Search {
   /** The paths to skip, because the schema removes them. */
   readonly dropped: ReadonlySet<string>
   /** The identifiers in the source of the command's function. */
-  readonly words: ReadonlySet<string>
+  readonly identifiers: ReadonlySet<string>
 }
 
 /** Adds to `named` the name of each field of `value`, at any depth, that the command's function mentions. */
@@ -89,7 +89,7 @@ function findNamed(value: unknown, prefix: string, search: Search, named: Set<st
     const isDropped = search.dropped.size > 0 && search.dropped.has(prefix + name)
     if (isDropped) continue
 
-    if (search.words.has(name)) named.add(name)
+    if (search.identifiers.has(name)) named.add(name)
     if (typeof field === 'object') findNamed(field, `${prefix}${name}.`, search, named)
   }
 }
@@ -102,17 +102,17 @@ function itemsOf(value: unknown): readonly unknown[] | undefined {
 }
 
 const identifierPattern = /[\p{ID_Start}$_][\p{ID_Continue}$]*/gu
-const wordsByHandler = new WeakMap<Handler, ReadonlySet<string>>()
+const identifiersByHandler = new WeakMap<Handler, ReadonlySet<string>>()
 
 /**
  * Returns the identifiers in the source of a command's function. The names of fields are among them even in compiled or
  * minified code, since those tools do not rename fields.
  */
-function wordsOf(handler: Handler): ReadonlySet<string> {
-  const known = wordsByHandler.get(handler)
+function identifiersOf(handler: Handler): ReadonlySet<string> {
+  const known = identifiersByHandler.get(handler)
   if (known !== undefined) return known
 
-  const words = new Set(handler.source.match(identifierPattern))
-  wordsByHandler.set(handler, words)
-  return words
+  const identifiers = new Set(handler.source.match(identifierPattern))
+  identifiersByHandler.set(handler, identifiers)
+  return identifiers
 }

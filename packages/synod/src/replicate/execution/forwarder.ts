@@ -31,13 +31,16 @@ interface ForwarderParts {
   readonly signals: Signals
 }
 
+/** The number of the message that carried an attempt. A refusal repeats it, to say which attempt is meant. */
+type AttemptNumber = number
+
 /** A command of this member that has no outcome yet. */
 interface Call {
   readonly command: CommandOperation
   /** Has the command's deadline, and receives its outcome. */
   readonly sent: SentCommand
   /** The attempts that were not refused, each with the term of its leader. Any of them may be applied. */
-  attempts: { readonly number: number; readonly term: Term }[]
+  attempts: { readonly number: AttemptNumber; readonly term: Term }[]
   /** When to send the call again, if it has no outcome by then and the leader is the same. */
   resendAt: number
   /** When to give up. Infinity until `lostLeadersMax` leaders were lost while they had the call. */
@@ -55,8 +58,8 @@ interface Call {
 const abandonAfterTimeouts = 5
 /** Once a message has this size, further calls go into the next one. */
 const messageBytes = 256 * 1024
-/** A large command takes long to arrive. For each this many bytes, the pause before a resend is one interval longer. */
-const bytesPerInterval = 256 * 1024
+/** A large command takes long to arrive. Each this many bytes delay its resend by half an election timeout. */
+const bytesPerHalfTimeout = 256 * 1024
 
 /** The codes of refusals that may be temporary: another leader, or the same one later, may accept the call. */
 const transientCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-pending'])
@@ -81,7 +84,7 @@ export class Forwarder {
   private readonly out = new Writer(1024)
   /** The calls to send at the end of the member's current tick (its step of work), so that they share a message. */
   private outbox: Call[] = []
-  private lastAttempt = 0
+  private lastAttempt: AttemptNumber = 0
   /** The last term with a known leader. */
   private term: Term | undefined
   private isReviewScheduled = false
@@ -129,7 +132,7 @@ export class Forwarder {
     else this.sendSoon(call)
   }
 
-  /** Commands can run on the leader only once the Synod upgrade is finalized. */
+  /** Commands can run on the leader only once all members have a Synod release that can, and the upgrade is final. */
   private get isEnabledInCluster(): boolean {
     return this.parts.machine.rules.runs
   }
@@ -163,8 +166,11 @@ export class Forwarder {
     this.outbox = []
     if (leader === undefined) return
 
-    if (leader !== this.member.self) return this.transmit(calls, leader, term)
-    for (const call of calls) this.handOver(call, term)
+    if (leader === this.member.self) {
+      for (const call of calls) this.handOver(call, term)
+    } else {
+      this.transmit(calls, leader, term)
+    }
   }
 
   /** False if the call has ended, was cancelled, or has lost too many leaders. */
@@ -223,6 +229,7 @@ export class Forwarder {
     // The leader may have older code. `use` lets it check that it would not ignore a field of the input.
     const use = ownUseOf(this.parts.handlers, command.text, unvalidated)
     writeRequest(out, { command, timeLeft: timeLeftOf(call, now), unvalidated, use })
+    // The whole request may exceed the limit for one command by a margin of `messageBytes`.
     if (out.length - start <= largeCommandBytes + messageBytes) return true
 
     this.fail(call, tooLarge(out.length - start))
@@ -230,13 +237,14 @@ export class Forwarder {
     return false
   }
 
-  private noteAttempt(call: Call, number: number, term: Term, now: number): void {
-    // An interval is half an election timeout. The pause doubles with each attempt, so that a leader that is merely
-    // busy gets few copies.
-    const intervals = 2 ** call.attempts.length + Math.floor(call.command.text.length / bytesPerInterval)
+  /** Records that a call was sent, and plans when to send it again. */
+  private noteAttempt(call: Call, number: AttemptNumber, term: Term, now: number): void {
+    // The first pause is half an election timeout. It doubles with each attempt, so that a leader that is merely busy
+    // gets few copies.
+    const halfTimeouts = 2 ** call.attempts.length + Math.floor(call.command.text.length / bytesPerHalfTimeout)
 
     call.attempts.push({ number, term })
-    call.resendAt = now + (intervals * this.member.electionTimeout) / 2
+    call.resendAt = now + (halfTimeouts * this.member.electionTimeout) / 2
     call.refusal = undefined
   }
 
@@ -308,9 +316,7 @@ export class Forwarder {
     this.isReviewScheduled = false
 
     for (const call of this.calls.values()) {
-      const { until } = call.sent
-      if (lostLeaders(call, term) < lostLeadersMax) call.abandonAt = Infinity
-      else call.abandonAt = Math.min(call.abandonAt, now + abandonAfterTimeouts * this.member.electionTimeout, until)
+      this.updateAbandonAt(call, term, now)
 
       if (now >= call.abandonAt) this.fail(call, abandoned())
       else if (this.isOverdue(call, now)) this.fail(call, this.overdueFailure(call))
@@ -320,6 +326,17 @@ export class Forwarder {
     if (!this.calls.isEmpty) this.scheduleReview()
   }
 
+  /**
+   * Starts the countdown to abandoning a call that has lost too many leaders. A late refusal from one of those leaders
+   * shows that it was not lost after all, and stops the countdown.
+   */
+  private updateAbandonAt(call: Call, term: Term, now: number): void {
+    const { until } = call.sent
+    if (lostLeaders(call, term) < lostLeadersMax) call.abandonAt = Infinity
+    else call.abandonAt = Math.min(call.abandonAt, now + abandonAfterTimeouts * this.member.electionTimeout, until)
+  }
+
+  /** Whether it is time to stop trying: the deadline has come, or the caller no longer waits. */
   private isOverdue(call: Call, now: number): boolean {
     const { until, caller } = call.sent
     if (now >= until || (caller !== undefined && hasGivenUp(caller))) return true

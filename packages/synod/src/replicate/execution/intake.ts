@@ -5,7 +5,7 @@ import { nameIn } from '../names.ts'
 import { Signal, type Signals } from '../signals.ts'
 import { CallJob, type Attempt, type CallOwner } from './call-job.ts'
 import { CallMap } from './call-map.ts'
-import { checkedCommand, type Comparison } from './code-check.ts'
+import { checkedCommand, type CheckContext } from './code-check.ts'
 import { notLeading, type Executor } from './executor.ts'
 import { writeRefusal, type Refusal, type Request, type Requests } from './messages.ts'
 
@@ -61,16 +61,16 @@ export class Intake implements CallOwner {
     const unseen = requests.filter(({ command }) => attempt > (this.highestAttempts.get(command.session) ?? 0))
     for (const { command } of unseen) this.highestAttempts.set(command.session, attempt)
 
-    const comparison = { handlers, codeVersion, leader: nameIn(member.self) }
+    const context = { handlers, senderVersion: codeVersion, leader: nameIn(member.self) }
     const now = member.now()
     for (const request of unseen) {
       const { command, timeLeft } = request
-      this.checkAndAccept({ origin, attempt, command, until: now + timeLeft }, request, comparison)
+      this.checkAndAccept({ origin, attempt, command, until: now + timeLeft }, request, context)
     }
   }
 
   /** Accepts or refuses a peer's call, depending on whether the leader's code can run it. */
-  private checkAndAccept(attempt: Attempt, request: Request, comparison: Comparison): void {
+  private checkAndAccept(attempt: Attempt, request: Request, context: CheckContext): void {
     const { member } = this.parts
 
     // If the call has a job, an earlier attempt has passed the check already.
@@ -78,7 +78,7 @@ export class Intake implements CallOwner {
 
     try {
       // The check throws `Rejected` if it fails. It returns a promise only if the command's schema is async.
-      const command = checkedCommand(request, comparison)
+      const command = checkedCommand(request, context)
       if (!isInstance(command, Promise)) return this.accept({ ...attempt, command })
 
       // The promise settles outside the member's own processing, so the result has to go through `member.enter`.

@@ -11,7 +11,7 @@ export interface FileStates {
   readonly stats: readonly (Stats | string)[]
   /** A text that changes whenever a file does. It is made of the files' inodes, sizes and timestamps. */
   readonly fingerprint: string
-  /** Set if the files have not changed since they last failed to load. */
+  /** Set by `check` when it asks for another attempt with files that have not changed since they failed to load. */
   readonly isRetry?: true
 }
 

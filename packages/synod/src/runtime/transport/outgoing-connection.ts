@@ -40,14 +40,15 @@ const probeAfter = {
 type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
 
 /**
- * When a failure is logged as a warning, instead of at the debug level:
+ * When a failure is logged as a warning, instead of at the debug level. A peer that is down makes every attempt on all
+ * three channels fail. So, except with `always`, only the urgent channel warns, and only once until it connects again.
  *
- * - `on every channel`: always.
- * - `once`: only on the urgent channel, and only for the first such failure since the last successful handshake.
- * - `if it lasts`: like `once`, but only if an open connection was lost or several attempts have failed, because
- *   members that start together cannot reach each other at first.
+ * - `always`: each time, and on every channel.
+ * - `at once`: already for the first failed attempt.
+ * - `if it lasts`: only if an open connection was lost, or several attempts have failed. Members that start together
+ *   cannot reach each other at first, and that deserves no warning.
  */
-type WarningPolicy = 'on every channel' | 'once' | 'if it lasts'
+type WarningPolicy = 'always' | 'at once' | 'if it lasts'
 
 /**
  * One channel to one peer. This side opens the connection, reopens it when it breaks, and sends frames on it.
@@ -90,9 +91,12 @@ export class OutgoingConnection {
   private backoff: number
   /** Number of failures since the last successful handshake. */
   private failures = 0
-  /** Whether the current series of failures has been reported. */
-  private isReported = false
-  /** The last attempt did not lead to a connection, and the next one has not begun. */
+  /** Whether one of those failures has already deserved a warning. */
+  private hasDeservedWarning = false
+  /**
+   * Whether this connection waits after a failed attempt, so that `endBackoff` may shorten the wait. It is false after
+   * the loss of an open connection, when the delay is the shortest one anyway.
+   */
   private isBackingOff = false
 
   // Writing and reading.
@@ -241,7 +245,7 @@ export class OutgoingConnection {
     const { authentication } = this.context
     const problem = dialProblem(this.address, authentication?.tls)
     if (problem !== undefined) {
-      this.reconnect(problem, 'once')
+      this.reconnect(problem, 'at once')
       return
     }
 
@@ -275,7 +279,7 @@ export class OutgoingConnection {
       // This side chose whom to dial, so the peer has claimed no contact of its own.
       const problem = this.context.authentication?.identityProblem(socket, { id: this.peer.id, contact: '' })
       if (problem !== undefined) {
-        this.reconnect(`a different member is at this address: ${problem}`, 'once')
+        this.reconnect(`a different member is at this address: ${problem}`, 'at once')
         return
       }
     }
@@ -314,10 +318,11 @@ export class OutgoingConnection {
       const waited = this.unacknowledgedTicks * this.context.limits.tick
       this.reconnect(
         `the peer has read nothing for ${waited} ms (${this.sent - this.acknowledged} bytes unacknowledged)`,
-        'on every channel',
+        'always',
       )
     }
 
+    // Neither kind of probe is sent after a stall: the connection is then neither open nor idle.
     this.measureRoundTrip()
     const isIdle = this.acknowledged === this.sent && this.sent === this.sentAtTick
     if (isIdle) this.probeIdle()
@@ -408,7 +413,7 @@ export class OutgoingConnection {
       if (!(error instanceof Malformed)) throw error
       this.reconnect(
         `the process at this address is not a compatible Synod peer: ${error.message}`,
-        this.state === 'open' ? 'on every channel' : 'once',
+        this.state === 'open' ? 'always' : 'at once',
       )
     }
   }
@@ -442,7 +447,7 @@ export class OutgoingConnection {
     this.state = 'open'
     this.backoff = this.context.limits.backoffMin
     this.failures = 0
-    this.isReported = false
+    this.hasDeservedWarning = false
 
     this.sent = 0
     this.sentAtTick = 0
@@ -458,7 +463,7 @@ export class OutgoingConnection {
 
   /** Only the urgent channel reports a refusal: otherwise the member, and its log, would get it three times. */
   private onRefused(refusal: Refusal): void {
-    this.reconnect(`refused (${refusal.code}): ${refusal.message}`, refusal.code === 'busy' ? 'if it lasts' : 'once')
+    this.reconnect(`refused (${refusal.code}): ${refusal.message}`, refusal.code === 'busy' ? 'if it lasts' : 'at once')
     if (this.channel === 'urgent') this.context.host.refused(this.peer.id, refusal)
   }
 
@@ -486,6 +491,8 @@ export class OutgoingConnection {
     this.traffic.roundTrip.record(took / 1000)
     this.traffic.lastRoundTrip = took / 1000
     this.traffic.shortestRoundTrip = this.probes.shortest / 1000
+
+    // One long round trip may be an accident. If this one was such an outlier, measure again at once.
     if (this.probes.needsConfirmation) this.sendTimedProbe()
   }
 
@@ -516,10 +523,9 @@ export class OutgoingConnection {
   }
 
   private logFailure(reason: string, policy: WarningPolicy, wasOpen: boolean): void {
-    const deservesWarning = wasOpen || policy === 'once' || this.failures >= failuresBeforeWarning
-    const isFirstToDeserveIt = deservesWarning && !this.isReported
-    const isWarning = policy === 'on every channel' || (this.channel === 'urgent' && isFirstToDeserveIt)
-    this.isReported ||= deservesWarning
+    const deservesWarning = wasOpen || policy === 'at once' || this.failures >= failuresBeforeWarning
+    const isWarning = policy === 'always' || (this.channel === 'urgent' && deservesWarning && !this.hasDeservedWarning)
+    if (deservesWarning) this.hasDeservedWarning = true
 
     const message = `${wasOpen ? 'lost' : 'no'} connection to ${this.peer.name}, retrying: ${reason}`
     if (isWarning) this.context.log.warn(message, this.logFields())

@@ -68,8 +68,8 @@ function batchStatement(signedText: string): Uint8Array {
 }
 
 /** The statement includes the question's digest, so that an answer cannot be replayed for another question. */
-function answerStatement({ about, digest }: Question, text: string): Uint8Array {
-  return Buffer.from(`synod answer 1 ${about} ${digest} ${digestOf(text)}`)
+function answerStatement({ about, digest: questionDigest }: Question, signedText: string): Uint8Array {
+  return Buffer.from(`synod answer 1 ${about} ${questionDigest} ${digestOf(signedText)}`)
 }
 
 /** Returns the client's signature for an encoded batch of commands. */
