@@ -45,9 +45,9 @@ export class Locks {
     this.namespace = namespace
   }
 
-  /** Waits for the lock. With `retry`, it also waits through an outage at the start, instead of failing. */
-  async acquire(claim: Claim, retry: boolean): Promise<Lock> {
-    const held = await this.waitInQueue(claim, retry)
+  /** Waits for the lock. With `retryAtStart`, it does not fail if the cluster is unreachable at first. */
+  async acquire(claim: Claim, retryAtStart: boolean): Promise<Lock> {
+    const held = await this.waitInQueue(claim, retryAtStart)
     if (held === undefined) throw claim.stop.reason
     return held.lock
   }
@@ -64,8 +64,8 @@ export class Locks {
 
       // Otherwise wait in the queue for the rest of `waitMs`.
       if (held === undefined && waitMs > 0) {
-        const retry = true
-        held = await this.waitInQueue({ ...claim, stop: AbortSignal.any([stop, timedOut.signal]) }, retry)
+        const retryAtStart = true
+        held = await this.waitInQueue({ ...claim, stop: AbortSignal.any([stop, timedOut.signal]) }, retryAtStart)
       }
 
       // Running out of time is a normal result, but a cancellation by the caller is an error.
@@ -80,15 +80,15 @@ export class Locks {
    * Campaigns, and runs `work` as the leader. If leadership is lost meanwhile, it campaigns again and runs `work`
    * again. It ends when `work` finishes while this client still leads, or when `stop` is aborted.
    *
-   * `retry` says whether the first campaign waits through an outage. Later campaigns always do.
+   * `retryAtStart` says whether the first campaign waits through an outage. Later campaigns always do.
    */
-  async lead(claim: Claim, retry: boolean, work: (lock: Lock) => unknown): Promise<void> {
+  async lead(claim: Claim, retryAtStart: boolean, work: (lock: Lock) => unknown): Promise<void> {
     const { stop } = claim
-    let held = await this.waitInQueue(claim, retry)
+    let held = await this.waitInQueue(claim, retryAtStart)
     while (held !== undefined) {
       const { lease, lock } = held
-      // Resigning only aborts the lock's signal. The key stays until the work has ended, so that the next leader does
-      // not overlap with it.
+      // When `stop` is aborted, `lease.lose` aborts the lock's signal, which asks `work` to end. The leader's key stays
+      // until the lease is released below, so that the next leader does not overlap with the work.
       const resign = (): void => lease.lose('the leader was asked to stop')
       stop.addEventListener('abort', resign)
       if (stop.aborted) resign()
@@ -115,13 +115,14 @@ export class Locks {
    * Waits in the lock's queue. An expired lease costs the client its place, so it then joins again with a new lease.
    * Returns undefined if `stop` is aborted first.
    *
-   * Without `retry`, a failure to join the queue is thrown, so that a wrong address is noticed. Once the client has
-   * been in the queue, outages and lost leases are retried in any case.
+   * Without `retryAtStart`, errors are thrown at first, so that a wrong address or too short a TTL is noticed. That
+   * changes once the client has lost a place in the queue, which proves that it was able to join. From then on, outages
+   * and lost leases are always retried.
    */
-  private async waitInQueue(claim: Claim, retry: boolean): Promise<Held | undefined> {
-    let mayRetry = retry
-    // This is `takeTurn`, except that it notes when the client loses its place in the queue. That proves that the
-    // cluster can be reached. A lease that expires before it gets here proves only that its TTL is too short.
+  private async waitInQueue(claim: Claim, retryAtStart: boolean): Promise<Held | undefined> {
+    let mayRetry = retryAtStart
+    // This wrapper notices a lease that is lost in the queue. The loop below cannot tell that from a lease that expired
+    // before the client could join, because both throw `LeaseLost`.
     const tryForLock: typeof takeTurn = async (cluster, lease, options) => {
       try {
         return await takeTurn(cluster, lease, options)

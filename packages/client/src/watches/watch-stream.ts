@@ -31,7 +31,7 @@ interface WatchStreamOwner {
   idsIgnored(): void
   /** The stream has ended although it had watches, so the client should prefer another member. */
   failed(): void
-  /** Discards the stream's token. Returns false if there is no user to log in again. */
+  /** Discards the login token with which the stream was opened. Returns false if there is no user to log in again. */
   renewLogin(): boolean
 }
 
@@ -76,7 +76,8 @@ export class WatchStream {
       { metadata: requireLeader },
     )
     // A frozen member keeps its connections open and sends nothing, just like one whose keys do not change. Only a
-    // health check tells them apart.
+    // health check tells them apart. The client's channel runs one in `ready`, unless it has heard from the member
+    // recently.
     this.healthTimer = setInterval(() => void channel.ready().catch(() => this.fail(undefined)), healthCheckMs)
   }
 

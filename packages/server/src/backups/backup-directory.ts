@@ -54,11 +54,11 @@ export class BackupDirectory {
   }
 
   /**
-   * When the newest successful backup began. A wrong clock may have left files that are dated after `now`. Those are
-   * ignored, or they would postpone the next backup.
+   * When the newest successful backup began. A wrong clock may have left files that are dated after `currentTime`.
+   * Those are ignored, or they would postpone the next backup.
    */
-  async newestTime(now: number): Promise<number | undefined> {
-    return (await this.list(this.path)).find(({ time }) => time <= now)?.time
+  async newestTime(currentTime: number): Promise<number | undefined> {
+    return (await this.list(this.path)).find(({ time }) => time <= currentTime)?.time
   }
 
   /** The successful backups, newest first. */
@@ -74,6 +74,7 @@ export class BackupDirectory {
     })
   }
 
+  /** Creates the directory in which `partial` is written. */
   async prepare(): Promise<void> {
     await mkdir(this.pendingPath, { recursive: true, mode: 0o700 })
   }

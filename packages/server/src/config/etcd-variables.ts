@@ -47,9 +47,11 @@ function wouldChangeMember(command: Command, { flag, value }: Variable): boolean
   const option = optionOf(command, ownFlagOf(flag))
   if (option === undefined || isGiven(command, option)) return false
 
-  // Nothing has set the option, so it holds its default. A boolean flag counts as off by default.
+  // Nothing has set the option, so it holds its default. Check whether the variable asks for something else.
   const defaultValue: unknown = command.getOptionValue(option.attributeName())
-  return takesValue(option) ? String(defaultValue) !== value : yesOrNo(value) !== false
+  if (takesValue(option)) return String(defaultValue) !== value
+  // A boolean flag counts as off by default, so anything but a clear "no" would be a change.
+  return yesOrNo(value) !== false
 }
 
 /**

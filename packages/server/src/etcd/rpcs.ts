@@ -39,8 +39,7 @@ import * as locks from './locks/lock-service.ts'
 import * as health from './cluster/health-service.ts'
 import * as maintenance from './maintenance/maintenance-service.ts'
 
-// The table of all RPCs that a member serves. routes.ts turns its rows into routes. rpc-row.ts explains every column,
-// and these are the ones that all rows have:
+// The table of all RPCs that a member serves. routes.ts turns its rows into routes. All rows have these columns:
 //
 //   kind      'read' or 'write' for a unary call, or 'stream'
 //   right     who may call while authentication is enabled: 'anybody', any 'user', a user with permission for the
@@ -51,6 +50,9 @@ import * as maintenance from './maintenance/maintenance-service.ts'
 //   handler   the function or class that serves the call
 //   json      the call's paths in the JSON gateway, after /v3/
 //   summary   picks the parts of the request that may be logged
+//
+// The other columns are optional. They say how a call is limited, timed and logged, and whether the web console may
+// make it. rpc-row.ts explains each one.
 
 /** The service in a gRPC path: 'etcdserverpb.KV' for '/etcdserverpb.KV/Put'. */
 type ServiceOf<Path> = Path extends `/${infer Service}/${string}` ? Service : never
@@ -84,7 +86,7 @@ const standardService = {
   skipsAudit: true,
 } as const
 
-/** Every RPC. rpc-row.ts explains the columns. No other code that serves calls may name an RPC. */
+/** Every RPC. Whatever is special about one belongs in its row: the code that serves calls never tests their names. */
 const table: Table = {
   'etcdserverpb.KV': {
     Range: {

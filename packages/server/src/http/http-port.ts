@@ -9,7 +9,7 @@ import { headerBytesMax } from '../config/client-limits.ts'
 import { answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 import { Http1Exchange } from './http1-exchange.ts'
-import type { ClientIdentity, ExchangeKeeper } from './http1-exchange.ts'
+import type { ClientIdentity, ReceivingPort } from './http1-exchange.ts'
 
 /** The limits for HTTP/1.1 clients. The number of connections is limited by the listener that accepts them. */
 export interface HttpLimits {
@@ -18,9 +18,12 @@ export interface HttpLimits {
    */
   readonly pipelinedMax: number
   readonly headerBytesMax: number
-  /** The time allowed from connecting, or from the last response, to the end of a request's headers. */
+  /**
+   * The time allowed from connecting to the end of the first request's headers. A later request has this time plus
+   * `keepAliveTimeoutMs`, counted from the last response.
+   */
   readonly headersTimeoutMs: number
-  /** How long a connection may be idle. */
+  /** How long a connection may be idle between requests. */
   readonly keepAliveTimeoutMs: number
   /** The time allowed from the end of the headers to the end of the body. */
   readonly bodyTimeoutMs: number
@@ -80,7 +83,10 @@ const smallBodyBytes = 64 * 1024
 interface Client extends ClientIdentity {
   /** This connection's share of the memory budget. */
   readonly account: MemoryAccount
-  /** The number of requests whose response is not complete, including those that are being refused. */
+  /**
+   * The number of requests whose response is not complete. It counts those in `pipeline`, and also those that were
+   * refused because the pipeline was full.
+   */
   inFlight: number
   /** When the client connected or last got a response. */
   idleSince: number
@@ -101,7 +107,7 @@ interface Client extends ClientIdentity {
  * Large request bodies and unread responses count against the member's memory budget. Each has a claim on the budget.
  * When memory is short, the budget makes new claims wait, and aborts those whose clients make no progress.
  */
-export class HttpPort implements ExchangeKeeper {
+export class HttpPort implements ReceivingPort {
   readonly counters: HttpCounters = {
     connections: 0,
     connectionsTotal: 0,
@@ -156,7 +162,7 @@ export class HttpPort implements ExchangeKeeper {
     }
     this.server.on('request', onRequest)
     // curl waits for "100 Continue" before it sends a large body. With a listener for this event, Node.js does not send
-    // that by itself, so `body` can first check the announced size.
+    // that by itself, so `readBody` can first check the announced size.
     this.server.on('checkContinue', onRequest)
   }
 
@@ -197,10 +203,11 @@ export class HttpPort implements ExchangeKeeper {
     this.counters.requestsTotal++
     client.inFlight++
 
-    let ended = false
+    // A response closes when it has been sent, or when the client disconnects. The flag counts its end only once.
+    let hasClosed = false
     response.on('close', () => {
-      if (ended) return
-      ended = true
+      if (hasClosed) return
+      hasClosed = true
       client.inFlight--
       client.idleSince = performance.now()
       this.finishRequest(client, request.socket, handle)
@@ -221,12 +228,13 @@ export class HttpPort implements ExchangeKeeper {
   /** Removes a finished request, and handles the next one if the client is still connected. */
   private finishRequest(client: Client, socket: Socket, handle: () => void): void {
     const position = client.pipeline.indexOf(handle)
+    // A refused request was never in the pipeline.
     if (position < 0) return
 
     client.pipeline.splice(position, 1)
-    // Only the first request was being handled. If another has ended, the first is still running.
-    if (position > 0) return
-    if (!socket.destroyed) client.pipeline[0]?.()
+    // Only the first request in the pipeline is being handled, so only its end lets the next one start.
+    const wasBeingHandled = position === 0
+    if (wasBeingHandled && !socket.destroyed) client.pipeline[0]?.()
   }
 
   /**
@@ -253,7 +261,8 @@ export class HttpPort implements ExchangeKeeper {
   }
 
   /**
-   * Called when a connection has sent and received nothing for a while. Closes it, unless the silence is legitimate.
+   * Called when a connection has sent and received nothing for a while. Closes it if it has no requests, or if the
+   * client has stopped reading a response. Only the second case counts as a stall.
    */
   private onSilence(socket: Socket): void {
     const hasRequests = (this.clients.get(socket)?.inFlight ?? 0) > 0
@@ -277,7 +286,7 @@ export class HttpPort implements ExchangeKeeper {
    * Reads the body, and passes it to `done`. If the body is too large, the client gets an error instead, and `done` is
    * not called. Nor is it called if the client disconnects.
    */
-  body(exchange: Http1Exchange, done: (body: Buffer) => void): void {
+  readBody(exchange: Http1Exchange, done: (body: Buffer) => void): void {
     const { request } = exchange
     const { bodyBytesMax } = this.limits
     const client = this.clients.get(request.socket)
@@ -286,6 +295,7 @@ export class HttpPort implements ExchangeKeeper {
     // 0 if the client has announced no length.
     const announced = Number(request.headers['content-length'] ?? 0)
     if (announced > bodyBytesMax) return this.refuseTooLarge(exchange, announced)
+    // With the header `Expect`, the client waits for "100 Continue" before it sends the body.
     if (request.headers.expect !== undefined) exchange.response.writeContinue()
 
     const chunks: Buffer[] = []
@@ -359,7 +369,7 @@ export class HttpPort implements ExchangeKeeper {
     const message = `the request is larger than max (${length} vs. ${this.limits.bodyBytesMax} bytes of JSON)`
     const refuse = (): void => this.refuse(exchange, 413, message)
 
-    // A client that waits for "100 Continue" has not sent the body.
+    // If the client waits for "100 Continue" and no bytes of the body are buffered, there is nothing to discard.
     if (request.headers.expect !== undefined && request.readableLength === 0) refuse()
     else this.afterDiscardingBody(request, refuse)
   }

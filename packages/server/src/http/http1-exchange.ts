@@ -7,10 +7,10 @@ import type { AnswerInParts, Exchange } from './exchange.ts'
 import { GuardedExchange } from './guarded-exchange.ts'
 
 /** What a request needs from the `HttpPort` that received it. */
-export interface ExchangeKeeper {
+export interface ReceivingPort {
   readonly log: Logger
   /** Reads the body, and passes it to `done`, unless the body is too large or the client disconnects. */
-  body(exchange: Http1Exchange, done: (body: Buffer) => void): void
+  readBody(exchange: Http1Exchange, done: (body: Buffer) => void): void
   /** Opens a claim on the member's memory budget, which limits the total size of unread responses. */
   claimResponse(socket: Socket): MemoryClaim
 }
@@ -30,10 +30,10 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
   readonly addedHeaders: Record<string, string> = {}
   readonly request: IncomingMessage
   readonly response: ServerResponse
-  private readonly port: ExchangeKeeper
+  private readonly port: ReceivingPort
   private claim: MemoryClaim | undefined
 
-  constructor(request: IncomingMessage, response: ServerResponse, client: ClientIdentity, port: ExchangeKeeper) {
+  constructor(request: IncomingMessage, response: ServerResponse, client: ClientIdentity, port: ReceivingPort) {
     super(port.log)
     const { path, query } = targetOf(request.url ?? '/')
     this.method = request.method ?? ''
@@ -46,7 +46,7 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
     this.port = port
   }
 
-  /** True as soon as a response has begun, also a streamed one. */
+  /** Whether it is too late to respond: a response has begun, or the client has disconnected. */
   get isOver(): boolean {
     return this.response.headersSent || this.response.destroyed
   }
@@ -69,10 +69,10 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
   }
 
   readBody(done: (body: Buffer) => void): void {
-    this.port.body(this, (body) => this.guard(() => done(body)))
+    this.port.readBody(this, (body) => this.guard(() => done(body)))
   }
 
-  /** Sends the content length, so that the connection can be reused. */
+  /** Sends a whole response. It includes the content length, so that the connection can be reused. */
   respond(status: number, headers: Readonly<Record<string, string>>, body: string): void {
     if (this.isOver) return
 
@@ -83,6 +83,7 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
     this.response.end(this.method === 'HEAD' ? undefined : body)
   }
 
+  /** Begins a streamed response. `writable` is called whenever the socket has room for more. */
   begin(status: number, headers: Readonly<Record<string, string>>, writable: () => void): AnswerInParts {
     const { response } = this
     response.writeHead(status, { ...this.addedHeaders, ...headers })

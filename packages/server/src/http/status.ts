@@ -19,6 +19,7 @@ const statuses: readonly number[] = [
   401, // unauthenticated
 ]
 
-export function statusOf(code: number): number {
-  return statuses[code] ?? 500
+/** The HTTP status for a gRPC status code. */
+export function statusOf(grpcCode: number): number {
+  return statuses[grpcCode] ?? 500
 }

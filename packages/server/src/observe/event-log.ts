@@ -22,14 +22,14 @@ const conditionIntervalMs = 1000
 /** Conditions that are not logged here. The transport already logs lost connections. */
 const unloggedConditions: ReadonlySet<Condition> = new Set(['unreachable', 'stopping', 'unknown'])
 
-type Context = Pick<LocalMember, 'replica' | 'store' | 'identity'>
+type WatchedMember = Pick<LocalMember, 'replica' | 'store' | 'identity'>
 
 /**
  * Logs changes of the leader, the membership, the peers' conditions, alarms, compactions and users. It polls the
  * member's state, and compares it with what it saw the last time.
  */
 export class EventLog {
-  private readonly member: Context
+  private readonly member: WatchedMember
   /** The members' names from `--initial-cluster`, by ID. */
   private readonly initialNames: ReadonlyMap<NodeId, string>
   /** Logs the changes of the leader and the quorum. */
@@ -216,7 +216,7 @@ interface AuthState {
   readonly roles: ReadonlyMap<string, Role>
 }
 
-function authStateOf({ store }: Context): AuthState {
+function authStateOf({ store }: WatchedMember): AuthState {
   const { enabled, revision, users, roles } = store.users
   return { enabled, revision, users: new Map(users), roles: new Map(roles) }
 }

@@ -24,8 +24,8 @@ export class LeaderLog {
   /** Returns the name by which the log refers to a member. */
   private readonly titleOf: (id: NodeId) => string
   /** The leader at the last check, or undefined if there was none. */
-  private lastLeader: NodeId | undefined
-  /** The most recent leader and its term. Unlike `lastLeader`, this stays set while there is no leader. */
+  private leaderAtLastCheck: NodeId | undefined
+  /** The most recent leader and its term. This stays set while there is no leader, to recognize one that returns. */
   private lastElected: { readonly leader: NodeId; readonly term: number } | undefined
   /** Why the last leader was lost, until the next one is known. */
   private lossCause: string | undefined
@@ -49,17 +49,18 @@ export class LeaderLog {
     if (gap >= Math.max(shortestPauseMs, this.etcd.config.electionTimeout)) this.lastPause = { ms: gap, ended: now }
 
     const { leader, term } = this.etcd.member.replica.status
-    const hasChanged = leader !== this.lastLeader || (leader !== undefined && term !== this.lastElected?.term)
+    const hasChanged = leader !== this.leaderAtLastCheck || (leader !== undefined && term !== this.lastElected?.term)
     if (hasChanged) this.logChange(log, now)
     this.checkQuorum(log, now)
   }
 
   private logChange(log: Logger, now: number): void {
     const { leader, term } = this.etcd.member.replica.status
-    const previous = this.lastLeader
+    const previous = this.leaderAtLastCheck
     // A leader is usually lost at one check, and its successor appears at a later one. Both lines give the same cause.
     const cause = previous === undefined ? this.lossCause : this.causeOfLoss(previous, now)
-    const { terms: words } = this.etcd.member.faultModel
+    // The engine's vocabulary: "leader" and "term", or "primary" and "view".
+    const words = this.etcd.member.faultModel.terms
     const fields = { [words.leader]: leader ?? previous, [words.term]: term }
 
     if (leader !== undefined) {
@@ -74,7 +75,7 @@ export class LeaderLog {
       log.info(`lost ${words.leader} ${this.titleOf(previous)}`, { ...fields, cause })
     }
 
-    this.lastLeader = leader
+    this.leaderAtLastCheck = leader
     if (leader !== undefined) this.lastElected = { leader, term }
     this.lossCause = cause
   }
@@ -115,14 +116,17 @@ export class LeaderLog {
 
   /** Logs a warning, with reminders, while this member has no quorum, and one line when the quorum is back. */
   private checkQuorum(log: Logger, now: number): void {
-    const { member, leader, config } = this.etcd
+    const { member, config } = this.etcd
     const { voters } = member.replica.status.membership
-    // With Raft and Paxos, having a leader implies a quorum, because a leader without one steps down. A PBFT primary
-    // stays in place even then. So the connections are counted if there is no leader, and always with PBFT.
-    const needsConnections = !leader.isPresent || member.faultModel.isByzantine
-    const isCutOff = needsConnections && !this.isQuorum((id) => this.isConnected(id))
+    const hasLeader = this.etcd.leader.isPresent
+
+    // With Raft and Paxos, a leader that loses its quorum steps down, so having a leader proves that there is a quorum.
+    // A PBFT primary stays in place without one. Where a leader is no proof, count the connected voters.
+    const leaderProvesQuorum = hasLeader && !member.faultModel.isByzantine
+    const isCutOff = !leaderProvesQuorum && !this.isQuorum((id) => this.isConnected(id))
+
     // The only voter of a cluster is a quorum by itself.
-    const hasQuorum = voters.length <= 1 || (leader.isPresent && !isCutOff)
+    const hasQuorum = voters.length <= 1 || (hasLeader && !isCutOff)
     if (hasQuorum) {
       // An outage that was too short for a warning ends without a message too.
       if (this.outage?.warned !== undefined) log.info(`quorum restored after ${seconds(now - this.outage.began)}`)

@@ -12,8 +12,8 @@ import type { Decoded, Encodable, MessageName, RequestOf, ResponseOf, UnaryPath 
 
 /** Byte fields of the result are views into `bytes`: copy them to keep them. Throws `WireError`. */
 export function decode<Name extends MessageName>(name: Name, bytes: Uint8Array): Decoded<Name> {
-  // `RequestReader` enforces the limits on a client's request. A transaction is exempt here, because it has limits of
-  // its own, which the KV service applies.
+  // `RequestReader` enforces the limits on a client's request. A transaction is read without them, because it has
+  // limits of its own, which the KV service applies.
   const isLimited = name.endsWith('Request') && name !== 'TxnRequest'
   const input = isLimited ? new RequestReader(bytes) : new ProtoReader(bytes)
   return readMessage(input, message(name), 0) as Decoded<Name>
@@ -162,6 +162,7 @@ const scalarCodecs: Readonly<Record<Scalar['name'], ScalarCodec>> = {
   bool: { zero: false, read: (input) => input.flag(), write: (out, field, value) => out.flag(field, value) },
   bytes: { zero: noBytes, read: (input) => input.bytes(), write: (out, field, value) => out.bytes(field, value) },
   string: { zero: '', read: (input) => input.text(), write: (out, field, value) => out.text(field, value) },
+  // On the wire, an enum is an `int32`, so one method reads both.
   int32: { zero: 0, read: (input) => input.enumeration(), write: writeNumber },
   uint32: { zero: 0, read: (input) => input.uint32(), write: writeNumber },
   int64: { zero: 0, read: (input) => input.number(), write: writeNumber },

@@ -31,7 +31,8 @@ export function pagesFor(bytes: number): number {
 
 /**
  * A buffer that is filled with consecutive pages. In the methods that add a page, `usedBytes` is the length of the
- * page's contents, including its head. The page takes up that length rounded up to whole pages.
+ * page's contents, including its head. Contents that are longer than `pageBytes` continue in overflow pages, and the
+ * rest of the last page stays empty.
  */
 export class Chunk {
   private readonly buffer: Buffer
@@ -53,11 +54,11 @@ export class Chunk {
   }
 
   /** Appends a page with `count` elements, and writes its head. Returns the offset of its first element. */
-  addPage(id: number, kind: number, count: number, usedBytes: number): number {
+  addPage(id: number, pageKind: number, count: number, usedBytes: number): number {
     const { view, length: at } = this
     const overflowPages = pagesFor(usedBytes) - 1
     view.setBigUint64(at, BigInt(id), true)
-    view.setUint16(at + 8, kind, true)
+    view.setUint16(at + 8, pageKind, true)
     view.setUint16(at + 10, count, true)
     view.setUint32(at + 12, overflowPages, true)
 
@@ -67,14 +68,14 @@ export class Chunk {
 
   /**
    * Appends a leaf page. Each element has the row's kind, the distance from the element to the key, and the lengths of
-   * key and value. `kind` is 0 for ordinary rows, and `bucketRow` for the rows that describe buckets.
+   * key and value. `rowKind` is 0 for ordinary rows, and `bucketRow` for the rows that describe buckets.
    */
-  addLeaf(id: number, rows: readonly SizedRow[], usedBytes: number, kind = 0): void {
+  addLeaf(id: number, rows: readonly SizedRow[], usedBytes: number, rowKind = 0): void {
     const { buffer, view } = this
     let elementAt = this.addPage(id, pageKinds.leaf, rows.length, usedBytes)
     let dataAt = elementAt + rows.length * elementBytes
     for (const row of rows) {
-      view.setUint32(elementAt, kind, true)
+      view.setUint32(elementAt, rowKind, true)
       view.setUint32(elementAt + 4, dataAt - elementAt, true)
       view.setUint32(elementAt + 8, row.keyLength, true)
       view.setUint32(elementAt + 12, row.valueLength, true)
@@ -111,6 +112,7 @@ export class Chunk {
   addMeta(id: 0 | 1, pages: number): void {
     const at = this.addPage(id, pageKinds.meta, 0, pageBytes)
     const meta = this.buffer.subarray(at, at + metaBytes)
+    // The fields at the offsets 12 and 24 stay 0.
     meta.writeUInt32LE(magic, 0)
     meta.writeUInt32LE(version, 4)
     meta.writeUInt32LE(pageBytes, 8)

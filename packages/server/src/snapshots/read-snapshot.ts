@@ -30,7 +30,10 @@ export interface ReadSnapshot {
 
 /** The length of the SHA-256 that ends a saved snapshot. */
 const digestBytes = 32
-/** A database's size is a multiple of this, so the remainder of a file's size shows whether a SHA-256 follows it. */
+/**
+ * A database consists of whole pages, so its size is a multiple of this. If a file is 32 bytes longer than such a
+ * multiple, it ends with a SHA-256.
+ */
 const smallestPage = 512
 
 /**
@@ -62,8 +65,8 @@ function open(path: string): BboltFile {
 }
 
 /**
- * Returns the database's SHA-256. Unless `skipHashCheck` is set, it throws if the checksum at the end of the file is
- * missing or differs.
+ * Computes the database's SHA-256, and returns it. Unless `skipHashCheck` is set, it throws if the SHA-256 that is
+ * stored at the end of the file, its "checksum", is missing or differs.
  */
 async function checkedDigest({ path, end }: BboltFile, skipHashCheck: boolean): Promise<string> {
   const { size } = statSync(path)
@@ -171,8 +174,8 @@ class StateReader {
       const revision = readRevision(key)
       if (revision === undefined) throw this.damaged('a revision of a key cannot be read')
       this.revision = Math.max(this.revision, revision.modRevision)
-      // `keepsDeletions` alone is not enough, because etcd before 3.5.16 drops the deletions of the compacted revision
-      // nevertheless. So that revision counts as complete only if the file still has one of its changes.
+      // `keepsDeletions` may be wrong, because etcd before 3.5.16 drops the deletions of the compacted revision anyway.
+      // So it is believed only if the file still has a change from that revision.
       if (revision.modRevision === this.compacted) this.hasCompactedRevision = keepsDeletions
       this.changeCount++
     }
@@ -189,33 +192,38 @@ class StateReader {
     this.hasCompactedRevision = false
   }
 
-  /** The fate of each change, indexed by its number, starting at 1. */
+  /**
+   * Returns the fate of each change, indexed by the change's number, starting at 1.
+   *
+   * Suppose that a key was put at the revisions 3, 5 and 9, and the store was compacted at 7. The put at 3 is obsolete.
+   * The put at 5 is kept, because it was the key's value at the compaction. The put at 9 is kept, like every change
+   * after the compaction. Had the change at 5 been a deletion, it would be obsolete too.
+   */
   private decideFates(): Uint8Array {
     const fateByChange = new Uint8Array(this.changeCount + 1)
     const newest = new NewestChanges(this.changeCount)
 
-    // All changes after the revision `partialThrough` are imported. From the revisions up to it, the "partial" ones,
-    // only the values that were still current at the compaction survive.
-    const partialThrough = this.hasCompactedRevision ? this.compacted - 1 : this.compacted
-    // The changes come in the order of their revisions, so those up to this number are in partial revisions.
-    let lastPartial = 0
+    // The store's history begins at this revision: every change from there on is imported.
+    const historyStart = this.hasCompactedRevision ? this.compacted : this.compacted + 1
+    // The number of the last change before the history, so far. The changes come in the order of their revisions.
+    let lastBeforeHistory = 0
 
     let changeNumber = 0
     for (const { kv, modRevision, isDeletion } of this.changes()) {
       changeNumber++
       // The number of the key's previous change. For a new key it is 0, whose slot in `fateByChange` is never imported.
       const previous = newest.replace(kv.key, changeNumber)
-      const isPartial = modRevision <= partialThrough
-      if (isPartial) lastPartial = changeNumber
+      const isBeforeHistory = modRevision < historyStart
+      if (isBeforeHistory) lastBeforeHistory = changeNumber
 
-      // This change replaces the previous one, whose fate is now final. If the previous one is in a partial revision
-      // and was already replaced at the compaction, it is obsolete. Otherwise it stays as history, and keeps its lease
-      // ID.
-      if (modRevision <= this.compacted && previous <= lastPartial) fateByChange[previous] = fates.obsolete
+      // First settle the fate of the key's previous change, which this one replaces. If it stays, it is no longer the
+      // key's current value, so it keeps its lease ID even if that lease is gone.
+      const wasReplacedAtCompaction = modRevision <= this.compacted
+      if (wasReplacedAtCompaction && previous <= lastBeforeHistory) fateByChange[previous] = fates.obsolete
       else if (fateByChange[previous] === fates.detached) fateByChange[previous] = fates.kept
 
-      // Decide about this change as if it were the key's last. A later change may revise that, as above.
-      if (isPartial && isDeletion) fateByChange[changeNumber] = fates.obsolete
+      // Then decide about this change as if it were the key's last. A later change may revise that, as above.
+      if (isBeforeHistory && isDeletion) fateByChange[changeNumber] = fates.obsolete
       else if (kv.lease !== 0n && !this.leases.has(kv.lease)) fateByChange[changeNumber] = fates.detached
     }
     return fateByChange

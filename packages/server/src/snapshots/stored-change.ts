@@ -21,7 +21,7 @@ export class StoredChange implements SizedRow {
   readonly valueLength: number
   /** The page of the store's log that holds the change. It is not a page of the database. */
   private readonly page: ReturnType<Store['log']['pageOf']>
-  /** The change's position in the store's log. */
+  /** The change's address in the store's log. The page's methods take it to look up the change's fields. */
   private readonly place: number
   private readonly version: number
   private readonly createRevision: number
@@ -54,7 +54,9 @@ export class StoredChange implements SizedRow {
   }
 
   writeKey(out: Buffer, at: number): void {
-    writeRevision(out, at, this.modRevision, this.page.position(this.place))
+    // A revision may have several changes, which are numbered from 0.
+    const numberInRevision = this.page.position(this.place)
+    writeRevision(out, at, this.modRevision, numberInRevision)
     if (this.version === 0) out[at + revisionBytes] = letterT
   }
 
@@ -77,7 +79,7 @@ export class StoredChange implements SizedRow {
 // their length, and the bytes follow. A field whose number is 0 is omitted. Each writer returns the offset after its
 // field.
 
-/** The length of a field with a number: one byte for the tag, and one for each power of 128 up to the number. */
+/** The length of a field with a number: one byte for the tag, and one for every seven bits, or 0 if it is omitted. */
 function numberLength(number: number): number {
   let length = number === 0 ? 0 : 1
   for (let limit = 1; limit <= number; limit *= 128) length++

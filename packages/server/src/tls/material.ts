@@ -55,7 +55,7 @@ export function readMaterial(
   // Read the member's own certificate and key. `cert`, `key` and `ca` are PEM texts, named as Node.js wants them.
   const { certificate: certificateFile, key: keyFile, authority: authorityFile } = settings
   const cert = pemOf(read(certificateFile))
-  const chain = certificatesOf(certificateFile, cert)
+  const chain = parseCertificateFile(certificateFile, cert)
   const [certificate] = chain
   const key = pemOf(read(keyFile))
   if (!certificate.checkPrivateKey(keyIn(key, keyFile)))
@@ -68,22 +68,13 @@ export function readMaterial(
   const problem = checkCertificate(certificate)
   if (problem !== undefined) throw fileError(certificateFile, problem)
 
+  // Read the CAs that the port trusts.
   const ca = authorityFile === undefined ? undefined : pemOf(read(authorityFile))
   const authorities =
     authorityFile === undefined || ca === undefined ? [] : readAuthorities(ca, authorityFile, checkDates)
 
-  // The other members trust the same CAs as this one, so we can tell now whether they would accept a peer certificate.
-  // We cannot tell that for clients, who may trust other CAs. The peer port is the one that also makes outgoing
-  // connections: with this certificate, which then has the purpose `client`, or with a separate one.
-  const isForPeers = purposes.includes('client') || settings.outgoing !== undefined
-  const isTrusted = (link: X509Certificate): boolean => authorities.some((authority) => isOf(link, authority))
-  if (isForPeers && authorityFile !== undefined && !chain.some(isTrusted)) {
-    const authority = `${authorityFile.flag} ${authorityFile.path}`
-    throw fileError(
-      certificateFile,
-      `is not signed by a CA in ${authority}: the other members, which trust the same CAs, would refuse it`,
-    )
-  }
+  if (isPeerPort(settings, purposes) && authorityFile !== undefined)
+    checkTrustedByPeers(certificateFile, chain, authorityFile, authorities)
 
   const options = { cert, key, ...(ca === undefined ? {} : { ca }), ...protocolOptions(settings) }
   const revoked = readRevoked(settings.revocations, read)
@@ -95,6 +86,34 @@ export function readMaterial(
   }
 }
 
+/**
+ * Only the peer port also makes outgoing connections. It uses either its own certificate for them, which then needs the
+ * purpose `client`, or a separate one in `settings.outgoing`.
+ */
+function isPeerPort(settings: TlsSettings, purposes: readonly Purpose[]): boolean {
+  return purposes.includes('client') || settings.outgoing !== undefined
+}
+
+/**
+ * Throws if the other members would refuse this member's certificate. They trust the same CAs as this member, so it can
+ * check that itself. There is no such check for the client port, because clients may trust other CAs.
+ */
+function checkTrustedByPeers(
+  certificateFile: NamedFile,
+  chain: readonly X509Certificate[],
+  authorityFile: NamedFile,
+  authorities: readonly X509Certificate[],
+): void {
+  // `isOf(a, b)` is true if `a` was issued by `b`, or is `b` itself.
+  const isTrusted = (link: X509Certificate): boolean => authorities.some((authority) => isOf(link, authority))
+  if (chain.some(isTrusted)) return
+
+  throw fileError(
+    certificateFile,
+    `is not signed by a CA in ${authorityFile.flag} ${authorityFile.path}: the other members, which trust the same CAs, would refuse it`,
+  )
+}
+
 function checkPurposes(file: NamedFile, certificate: X509Certificate, purposes: readonly Purpose[]): void {
   // For a certificate that lists no extended key usages, `purposesOf` gives undefined. It is valid for all of them.
   const missing = purposes.find((purpose) => purposesOf(certificate)?.includes(purpose) === false)
@@ -104,7 +123,7 @@ function checkPurposes(file: NamedFile, certificate: X509Certificate, purposes: 
 
 /**
  * Returns the certificates in `chain` that lead from `certificate` up to a trusted CA. Of several copies of an issuer,
- * the one that expires last counts. `isOf(a, b)` is true if `a` was issued by `b`, or is `b` itself.
+ * the one that expires last counts.
  */
 function intermediatesOf(
   certificate: X509Certificate,
@@ -147,10 +166,11 @@ function readAuthorities(
   file: NamedFile,
   checkDates: (file: NamedFile, certificate: X509Certificate) => void,
 ): X509Certificate[] {
-  const all = certificatesOf(file, text)
+  const all = parseCertificateFile(file, text)
   const unexpired = all.filter((authority) => new Date(authority.validTo) > new Date())
 
-  // An expired CA is a problem only if there is no valid one: during a rotation, the old CA may stay in the file.
+  // During a rotation, the old CA may stay in the file. So an expired CA is a problem only if all have expired, and
+  // then the first one is reported.
   if (unexpired.length === 0) checkDates(file, all[0])
 
   // The file needs a CA certificate, or a self-signed one, which can be trusted by itself. If it has neither, the
@@ -164,7 +184,10 @@ function throwError(error: CommandError): never {
   throw error
 }
 
-/** Throws a `CommandError` that lists all unreadable files at once, because they often share one wrong directory. */
+/**
+ * Checks that the ports' certificate, key and CA files can be read. Throws a `CommandError` that lists all unreadable
+ * files at once, because they often share one wrong directory.
+ */
 export function mustBeReadable(ports: readonly (TlsSettings | undefined)[]): void {
   const files = ports.flatMap((port) => [
     port?.certificate,
@@ -188,7 +211,7 @@ function readNamedFile({ flag, path }: NamedFile): Buffer {
   return readTlsFile(path, `${flag} ${path}`)
 }
 
-function certificatesOf(file: NamedFile, text: string): [X509Certificate, ...X509Certificate[]] {
+function parseCertificateFile(file: NamedFile, text: string): [X509Certificate, ...X509Certificate[]] {
   let all: X509Certificate[]
   try {
     all = certificatesIn(text)

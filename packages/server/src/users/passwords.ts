@@ -102,8 +102,8 @@ export class Passwords {
     const key = `hash ${this.hashJobCount}`
     this.hashJobCount++
 
-    const hash = await this.run(key, task, requester, password.length)
-    return Buffer.from(String(hash))
+    const newHash = await this.run(key, task, requester, password.length)
+    return Buffer.from(String(newHash))
   }
 
   /**

@@ -11,7 +11,7 @@ export interface MachineObserver {
 
   /** Called when a command or a snapshot has changed the state. */
   changed(): void
-  /** Called when a snapshot has replaced the state. */
+  /** Called after `changed` if a snapshot was the cause, so that the whole state is new. */
   replaced?(): void
   /** Called when the machine has finished applying a log entry, or has paused in the middle of a long one. */
   applied?(): void
@@ -23,9 +23,10 @@ export interface MachineObserver {
   /** Called when a command has emitted events. */
   emitted?(): void
   /**
-   * Only for a machine whose commands run on the leader alone (`execution: 'leader'`). Called when a call's outcome is
-   * known, whether the leader has just run the command or the call was a retry. The outcome is undefined if the session
-   * of the member that proposed the call has expired.
+   * Called when a call's outcome is known, because the leader has run its command or because the call was a retry. It
+   * is used only with `execution: 'leader'`, where the other members do not run commands themselves.
+   *
+   * `outcome` is undefined if the session of the member that proposed the call has expired.
    */
   concluded?(call: CallIdentity, outcome: Outcome | undefined): void
   /**
@@ -41,19 +42,22 @@ export interface MachineObserver {
   /** Called when the command that a timer has fired is rejected. */
   timerRejected?(name: string, command: unknown, error: Rejected): void
   /**
-   * Timers whose commands were rejected are kept as "failed". Called when one is dropped, because there are too many.
+   * A timer whose command was rejected is kept, and marked as failed. Called when a failed timer is dropped, because
+   * there are too many.
    */
   timerDropped?(name: string): void
 
   // Upgrades
 
   /**
-   * Called after a migration to this version of the user's machine. `failure` is set if it has thrown on this member.
+   * Called after a migration to this version of the user's machine. `failure` is set if the migration has thrown on
+   * this member.
    */
   migrated(version: number, failure?: { readonly error: unknown }): void
   /**
-   * Reports the format of the state, such as `sqlite`. Called whenever the state gets a version, from the log, a
-   * snapshot or the storage's files. It is not called for version 0, which is a machine that declares no version.
+   * Reports which kind of machine the state belongs to, such as `sqlite`. Called whenever the state is set to a version
+   * of the user's machine, whether by a log entry, a snapshot or the storage's files. A machine that declares no
+   * version reports no kind.
    */
   reachedKind(kind: string): void
   /** Called when the cluster level rises, which enables the behaviors of a newer release of Synod on all members. */

@@ -21,7 +21,7 @@ export interface Valid {
  * Validates the input of the command or query `name`. Returns the validated input, or throws `Rejected`.
  *
  * If the schema is async, this returns the schema's promise instead, so that synchronous schemas cost no promise. The
- * caller must then pass its result to `validOutput`, or its error to `validationFailure`.
+ * caller must await that promise. It passes the result to `validOutput`, or an error to `validationFailure`.
  */
 export function beginValidation(
   name: string,
@@ -39,7 +39,9 @@ export function beginValidation(
   return isThenable(result) ? result : validOutput(name, result)
 }
 
-/** Returns the validated input from a schema's result. Throws `Rejected` if the schema has found issues. */
+/**
+ * Returns the schema's output, which is the input after validation. Throws `Rejected` if the schema has found issues.
+ */
 export function validOutput(name: string, result: Validation): Valid {
   if (result.issues) throw invalidInput(name, result.issues)
   return result

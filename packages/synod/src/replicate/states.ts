@@ -33,21 +33,23 @@ export type StateName =
    * `repairFromPeers` has set its data aside, and a majority has yet to confirm the new data. This survives a restart.
    */
   | 'repairing'
-  /** It was serving when `close` was called. The member completes the calls in flight, and rejects new ones. */
+  /** `close` was called, and nothing else holds it back. It completes the calls in flight, and rejects new ones. */
   | 'closing'
   /** It was closed, or has halted. */
   | 'stopped'
 
 // The causes that several transitions share. All causes are only documentation: the code checks just that a transition
-// is listed. In these texts, "state" means the machine's data, and "as for `serving`" means "the same cause as for the
-// transition to `serving`".
+// is listed.
 const upgradeDue = 'the level or the version must change first'
-const unconfirmed = 'its state is not confirmed yet'
-const differenceFound = 'a comparison finds a different state, and no majority for this one'
-const closedMeanwhile = 'as for `serving`, but `close` was called meanwhile'
+const unconfirmed = 'its data is not confirmed yet'
+const differenceFound = 'a comparison finds different data, and no majority for this replica’s'
+const doubtEnded = 'a majority has the same data, or a member has gone back to a build that cannot compare'
+const snapshotInstalled = 'a peer’s snapshot has replaced its data'
+const closedMeanwhile = 'it could begin serving, but `close` was called meanwhile'
 /**
- * Releases before commit 467ed4c1 do not respond to a request to compare. While one of them is a member, a repair could
- * never be confirmed, so the file `repairing`, which marks a repair, is ignored until that member is upgraded.
+ * A repair is marked by the file `repairing`, and ends when the peers confirm the new data. The earliest releases
+ * cannot compare data on request, so a repair could never end while one of them is a member. The replica therefore
+ * ignores the file until that member is upgraded.
  */
 const peersUpgraded = 'it has the file `repairing`, and the last member that could not compare has been upgraded'
 const memberStopped = 'the member has stopped'
@@ -56,7 +58,7 @@ const transitions: { readonly [From in StateName]: { readonly [To in StateName]?
   catchingUp: {
     awaitingUpgrade: `it has caught up, and ${upgradeDue}`,
     comparing: `it has caught up, and ${unconfirmed}`,
-    serving: 'it has caught up, and has no state to compare',
+    serving: 'it has caught up, and has no data to compare',
     disputed: `an earlier run has left the file \`unconfirmed\`, or ${differenceFound}`,
     repairing: 'a repair has left the file `repairing`',
     closing: closedMeanwhile,
@@ -71,38 +73,38 @@ const transitions: { readonly [From in StateName]: { readonly [To in StateName]?
     stopped: memberStopped,
   },
   comparing: {
-    serving: 'a majority has the same state',
+    serving: 'a majority has the same data',
     awaitingUpgrade: upgradeDue,
     disputed: differenceFound,
     closing: closedMeanwhile,
-    stopped: 'a majority has another state, or the member has stopped',
+    stopped: `a majority has other data, or ${memberStopped}`,
   },
   serving: {
     awaitingUpgrade: upgradeDue,
-    comparing: 'a peer’s snapshot has replaced its state',
+    comparing: snapshotInstalled,
     disputed: differenceFound,
     repairing: peersUpgraded,
     closing: '`close` is called',
-    stopped: 'a majority has another state, or the member has stopped',
+    stopped: `a majority has other data, or ${memberStopped}`,
   },
   disputed: {
-    serving: 'a majority has the same state, or a member has gone back to a build that cannot compare',
-    awaitingUpgrade: `as for \`serving\`, but ${upgradeDue}`,
-    catchingUp: 'as for `serving`, but it has not caught up',
+    serving: doubtEnded,
+    awaitingUpgrade: `${doubtEnded}, but ${upgradeDue}`,
+    catchingUp: `${doubtEnded}, but the replica has not caught up`,
     closing: closedMeanwhile,
-    stopped: 'a majority has another state, no majority agrees, or the member has stopped',
+    stopped: `a majority has other data, no majority agrees, or ${memberStopped}`,
   },
   repairing: {
-    serving: 'a majority has the same state, or a member has gone back to a build that cannot compare',
-    awaitingUpgrade: `as for \`serving\`, but ${upgradeDue}`,
-    catchingUp: 'as for `serving`, but it has not caught up',
+    serving: doubtEnded,
+    awaitingUpgrade: `${doubtEnded}, but ${upgradeDue}`,
+    catchingUp: `${doubtEnded}, but the replica has not caught up`,
     closing: closedMeanwhile,
-    stopped: 'a majority has another state, or the member has stopped',
+    stopped: `a majority has other data, or ${memberStopped}`,
   },
   closing: {
     repairing: peersUpgraded,
     disputed: differenceFound,
-    comparing: 'a peer’s snapshot has replaced its state',
+    comparing: snapshotInstalled,
     stopped: memberStopped,
   },
   stopped: {},
@@ -140,7 +142,8 @@ export class ReplicaState {
   name: StateName = 'catchingUp'
   allows: Allowances = allowances[this.name]
   /**
-   * Emitted after each transition. The member may be in the middle of an event then, so a listener must not call it.
+   * Emitted after each transition. The member may be in the middle of an event then, so a listener must not call the
+   * member.
    */
   readonly changed: Signal = new Signal()
 

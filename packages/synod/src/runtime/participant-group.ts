@@ -15,10 +15,11 @@ interface Join {
 }
 
 /**
- * A participant's place in its group, which `runParticipant` derives from its options.
+ * A participant's place in its group, which `runParticipant` derives from its options. A participant is one node of a
+ * protocol such as a blockchain.
  *
  * The founding members are the nodes in the option `members`. Any other node is a joiner. A joiner has the role
- * 'signer' if it may sign blocks and votes, and otherwise the role 'observer'.
+ * 'signer' if it may sign the blockchain's blocks and votes, and otherwise the role 'observer'.
  *
  * A contact is the text in which a node publishes its name and address.
  */
@@ -37,7 +38,7 @@ export interface Group {
 const defaultJoinersMax = 16
 /**
  * The largest value allowed for the option `joinersMax`. There is a limit because each joiner costs a member six
- * connections (three channels in each direction), and each signer also an entry in a file of the member's directory.
+ * connections (three channels in each direction). A member also keeps a record of each signer on disk.
  */
 const largestJoinersMax = 1000
 /** The longest name that the transport's handshake can carry. */
@@ -71,7 +72,9 @@ export function groupOf(options: GroupOptions): Group {
   if (join === undefined) return { ...common, role: 'member', ownContact: contactOf(node), joinersMax }
   if (join.signs !== true) return { ...common, role: 'observer', ownContact: contactOf(node), joinersMax: 0 }
 
-  // A signer says in its contact that it signs, so that the members remember its disk.
+  // A signer that loses its data directory forgets what it has signed, so it must not come back under the same name.
+  // It therefore marks itself as a signer in its contact. The members then record the ID of its directory, and refuse
+  // it if that ID ever changes.
   const ownContact = writeContact({ name: node, peerUrls: [urls[node] ?? ''], features: [signerFeature] })
   return { ...common, role: 'signer', ownContact, joinersMax: 0 }
 }

@@ -31,19 +31,26 @@ const bytesPerDraw = 8
  *   it calls our _authorizer_ for each table, column and function. The authorizer refuses what the role may not do.
  * - After some errors, SQLite rolls back the whole transaction, including the earlier commands in it. The _redo log_
  *   keeps every step of the transaction as a function, so that those commands can be brought back.
- * - Checksums follow each change, so that members can compare their data.
+ * - Checksums follow each change, so that members can compare their data. There is one for the ordinary tables, one for
+ *   the virtual tables, and one for the rows that a migration writes.
  * - SQL's date and random functions take their values from the running command's `Inputs`.
  *
- * `rules.cluster` says which behaviors all members have agreed to switch on. Until then, this class must behave exactly
- * as earlier releases do.
+ * If a change fails through the fault of the user's SQL, only that change is rejected (see `runAs`). On any other
+ * error, the storage has _failed_, and the connection refuses all further work (see `orFailStorage`).
+ *
+ * Members may run different releases of Synod. `rules.cluster` says which new behaviors they have all agreed to switch
+ * on. While a behavior is off, this class must act exactly as earlier releases do.
  */
 export class Connection {
   readonly db: DatabaseSync
-  /** The checksum of the ordinary tables. */
+  /** The checksum of the ordinary tables. Its `mark` saves its sums, and `rewind` goes back to them. */
   readonly checksum: ChangeChecksum
   /** The names of the columns with REAL affinity, in any table. */
   floatColumns: ReadonlySet<string> = new Set()
-  /** The migrations that have run here, and that use SQL which the earliest release of Synod refuses. */
+  /**
+   * The migrations that have run here, and that use SQL which the earliest release of Synod refuses. A cluster has to
+   * finish its upgrade of Synod before it may run them.
+   */
   readonly scriptsNeedingUpgrade: Set<string> = new Set()
   /** The checksum of the virtual tables, such as full-text indexes. */
   private readonly virtualChecksum: VirtualChecksum
@@ -69,7 +76,7 @@ export class Connection {
   private refusal: string | undefined
   /** Set once the storage has failed. Earlier commands may be lost then, so nothing runs any more. */
   private failure: StorageFailure | undefined
-  /** SQLite has rolled back the transaction, or refuses to commit it. */
+  /** Whether the open transaction is lost, because SQLite has rolled it back or refuses to commit it. */
   private isTransactionLost = false
   /** The checksums and the redo log at the beginning of the current change. */
   private sumsBefore: RowSums = { sum: 0, wholeSum: 0, correction: 0 }
@@ -77,7 +84,7 @@ export class Connection {
   /** The checksums at the beginning of each open nested transaction. */
   private readonly nestedSums: RowSums[] = []
   /** Whether the current change is a migration. */
-  private hasMigrated = false
+  private isMigration = false
   /**
    * Whether the current change may have written settings that SQLite caches in memory, such as the planner's
    * statistics. SQLite does not reliably notice that, so they have to be reloaded.
@@ -132,19 +139,25 @@ export class Connection {
 
       const refusal = refusalOfAccess(access, this.role, this.tables)
 
-      // A plain ANALYZE also visits Synod's own tables, which is refused. The migrations of a new cluster cannot be
-      // rejected, so there those tables are just skipped. In a later migration, the refusal must stay: released builds
-      // refuse it too, and all members must agree.
-      if (refusal !== undefined && action === SQLITE_ANALYZE && this.inputs.isInitial === true) return SQLITE_IGNORE
+      // A plain ANALYZE visits all tables, including Synod's own, which the user's SQL must not touch. What happens
+      // then depends on the migration:
+      // - A new cluster's initial migrations cannot be rejected, so Synod's tables are skipped.
+      // - A later migration is refused, because earlier releases refuse it too, and all members must agree.
+      const isInitialAnalyze = action === SQLITE_ANALYZE && this.inputs.isInitial === true
+      if (refusal !== undefined && isInitialAnalyze) return SQLITE_IGNORE
 
       this.refusal ??= refusal
       return refusal === undefined ? SQLITE_OK : SQLITE_DENY
     })
   }
 
-  /** Returns the checksum of the changes that `checksum.sum` does not cover, or null if some changes were missed. */
+  /**
+   * Returns a second checksum, for the data that the main one, `checksum.sum`, misses. That is the virtual tables, and
+   * the rows that the main hash handles badly, which `checksum.wholeSum` covers. Returns null if the checksum of the
+   * virtual tables is unknown, because some of their changes were missed.
+   */
   extraSum(): number | null {
-    const virtualSum = this.orFail(() => this.virtualChecksum.read())
+    const virtualSum = this.orFailStorage(() => this.virtualChecksum.read())
     return virtualSum === null ? null : (this.checksum.wholeSum + virtualSum) >>> 0
   }
 
@@ -153,29 +166,30 @@ export class Connection {
    * of once per row. Changing the setting is costly, because SQLite then prepares all statements again.
    */
   private setDateHoisting(isAllowed: boolean): void {
-    if (isAllowed !== this.hoistsDates) this.orFail(() => replaceDateFunctions(this.db, () => this.inputs, isAllowed))
+    if (isAllowed !== this.hoistsDates)
+      this.orFailStorage(() => replaceDateFunctions(this.db, () => this.inputs, isAllowed))
     this.hoistsDates = isAllowed
   }
 
-  /** Calls `work`, for which any error is a failure of the storage. */
-  private orFail<Result>(work: () => Result): Result {
+  /** Calls `work`. If that throws, the storage counts as failed. */
+  private orFailStorage<Result>(work: () => Result): Result {
     this.check()
     try {
       return work()
     } catch (error) {
-      throw this.fail(error)
+      throw this.failStorage(error)
     }
   }
 
   /** Marks the storage as failed, and returns the error to throw. */
-  private fail(error: unknown): StorageFailure {
+  private failStorage(error: unknown): StorageFailure {
     this.failure = failureOf(error)
     return this.failure
   }
 
   /** Runs Synod's own SQL. */
   private runInternal<Result>(sql: string, use: (statement: StatementSync) => Result): Result {
-    return this.orFail(() => {
+    return this.orFailStorage(() => {
       const statement = this.cached.internal.get(sql) ?? this.cacheStatement('internal', sql, this.db.prepare(sql))
       return use(statement)
     })
@@ -206,7 +220,7 @@ export class Connection {
    * one that writes a setting.
    */
   private reload(): void {
-    this.orFail(() => reloadSettings(this.db))
+    this.orFailStorage(() => reloadSettings(this.db))
     this.reloadCount++
     this.readSchema()
   }
@@ -217,7 +231,7 @@ export class Connection {
     this.redoBefore = this.redo.mark()
     this.redo.add(this.openSavepoint)
     this.sumsBefore = this.checksum.mark()
-    this.hasMigrated = false
+    this.isMigration = false
   }
 
   /** Ends the current change, and keeps its effects. */
@@ -229,17 +243,17 @@ export class Connection {
   /** Ends the current change, and rolls it back. */
   undo(): void {
     // Undoing a migration changes the schema, so the virtual tables are not watched until that is done.
-    if (this.hasMigrated) this.orFail(() => this.virtualChecksum.unwatch())
+    if (this.isMigration) this.orFailStorage(() => this.virtualChecksum.unwatch())
 
     this.nestedSums.length = 0
     this.exec('ROLLBACK TO change')
     this.releaseSavepoint()
     this.redo.rewind(this.redoBefore)
     this.checksum.rewind(this.sumsBefore)
-    if (!this.hasMigrated) return
+    if (!this.isMigration) return
 
     this.readSchema()
-    this.orFail(() => this.virtualChecksum.watch())
+    this.orFailStorage(() => this.virtualChecksum.watch())
   }
 
   /**
@@ -252,9 +266,10 @@ export class Connection {
     const redo = this.redo.mark()
     const reloadsBefore = this.reloadCount
 
+    // Inside an open transaction, the speculation is a savepoint. Otherwise it is a transaction of its own.
     const open = (): void => {
-      // The redo log may call this again after the transaction was lost. It then needs BEGIN too, or else releasing
-      // the savepoint would commit.
+      // If the transaction is lost, the redo log calls this again with no transaction open. BEGIN is then needed even
+      // before the savepoint, because releasing a savepoint outside a transaction would commit.
       if (!this.db.isTransaction) this.exec('BEGIN')
       if (wasInTransaction) this.exec('SAVEPOINT speculation')
     }
@@ -312,7 +327,7 @@ export class Connection {
       finish(this.db)
       this.redo.clear()
     } catch (error) {
-      throw this.fail(error)
+      throw this.failStorage(error)
     }
   }
 
@@ -323,6 +338,7 @@ export class Connection {
 
   /** Runs a read, or only prepares a statement. */
   query<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
+    // A migration leaves hoisting off. Switch it on again, if the cluster has agreed to use it.
     if (this.rules.cluster.hoistedDates) this.setDateHoisting(true)
     try {
       return this.run(role, inputs, sql, use)
@@ -373,7 +389,7 @@ export class Connection {
     }
 
     // A repetition must end as the first attempt did: with the same error, or with none.
-    let thrown: string | undefined
+    let firstError: string | undefined
     const repeat = (): void => {
       let nextDraw = 0
       try {
@@ -383,10 +399,11 @@ export class Connection {
           random: () => present(draws[nextDraw++], 'a repeated statement draws the same random numbers'),
         })
       } catch (error) {
-        if (String(error) === thrown) return
+        if (String(error) === firstError) return
         throw error
       }
-      assert(thrown === undefined, 'a repeated statement fails again')
+      // The repetition has succeeded, so the first attempt must have succeeded too.
+      assert(firstError === undefined, 'a repeated statement fails again')
     }
 
     try {
@@ -394,7 +411,7 @@ export class Connection {
       this.redo.add(repeat, bytes + bytesPerDraw * draws.length)
       return result
     } catch (error) {
-      thrown = String(error)
+      firstError = String(error)
       if (this.isTransactionLost) this.restoreTransaction(error)
       else this.redo.add(repeat, bytes + bytesPerDraw * draws.length)
       throw error
@@ -403,10 +420,11 @@ export class Connection {
 
   /** Brings back the steps of a transaction that SQLite has rolled back. */
   private restoreTransaction(cause: unknown): void {
-    // Repeating the steps fires the triggers again. The checksums already include those rows, so they are restored.
+    // The checksums already include the lost steps. Repeating the steps adds their rows a second time, so the current
+    // sums are saved here and put back at the end.
     const sums = this.checksum.mark()
     this.isTransactionLost = false
-    if (!this.redo.isComplete) throw this.fail(cause)
+    if (!this.redo.isComplete) throw this.failStorage(cause)
 
     try {
       if (this.db.isTransaction) this.exec('ROLLBACK')
@@ -414,7 +432,7 @@ export class Connection {
       this.virtualChecksum.rollback()
       this.redo.repeat()
     } catch (error) {
-      throw this.fail(error)
+      throw this.failStorage(error)
     }
 
     this.checksum.rewind(sums)
@@ -437,9 +455,9 @@ export class Connection {
 
   /** Runs all statements of a migration, between `begin` and `keep` or `undo`. Returns a checksum of its rows. */
   migrate(sql: string, inputs: Inputs): number {
-    this.hasMigrated = true
+    this.isMigration = true
     this.runWithRedo(inputs, 0, (given) => this.runScript(sql, given))
-    return this.orFail(() => this.migrationChecksum.finish())
+    return this.orFailStorage(() => this.migrationChecksum.finish())
   }
 
   private runScript(sql: string, inputs: Inputs): void {
@@ -447,8 +465,8 @@ export class Connection {
     this.hasChangedSettings = true
 
     // The checksums' triggers and recordings would get in the way of changes to the schema.
-    this.runAs(undefined, inputs, () => this.checksum.unwatch())
-    this.orFail(() => {
+    this.runMigrationChore(inputs, () => this.checksum.unwatch())
+    this.orFailStorage(() => {
       this.virtualChecksum.unwatch()
       this.migrationChecksum.begin()
     })
@@ -462,36 +480,44 @@ export class Connection {
       while (firstWordOf(rest) !== undefined) {
         // Pragmas for foreign keys do not work inside a transaction, so `runPragma` emulates them. For any other
         // statement, it does nothing and returns 0.
-        const pragmaLength = this.orFail(() => keys.runPragma(rest))
+        const pragmaLength = this.orFailStorage(() => keys.runPragma(rest))
         const length = pragmaLength > 0 ? pragmaLength : this.runMigrationStatement(rest, inputs, keys)
         rest = rest.slice(length)
       }
 
       // The earliest release allows neither suspended foreign keys nor a byte-order mark.
       if (keys.isSuspended || sql !== withoutByteOrderMark(sql)) this.scriptsNeedingUpgrade.add(sql)
-      if (keys.isSuspended) this.runAs(undefined, inputs, () => checkForeignKeys(this.db))
+      if (keys.isSuspended) this.runMigrationChore(inputs, () => checkForeignKeys(this.db))
     } finally {
       this.foreignKeys = undefined
-      this.orFail(() => keys.resume())
+      this.orFailStorage(() => keys.resume())
     }
 
-    this.runAs(undefined, inputs, () => this.checksum.watch())
-    this.orFail(() => this.virtualChecksum.watch())
+    this.runMigrationChore(inputs, () => this.checksum.watch())
+    this.orFailStorage(() => this.virtualChecksum.watch())
   }
 
   /** Runs the next statement of a migration, and returns its length. */
   private runMigrationStatement(sql: string, inputs: Inputs, keys: MigrationForeignKeys): number {
     const statement = this.runAs('migration', inputs, () => this.prepareFirst(sql, 'migration'))
-    this.runAs(undefined, inputs, () => keys.beforeStatement(statement.sourceSQL))
+    this.runMigrationChore(inputs, () => keys.beforeStatement(statement.sourceSQL))
     this.runAs('migration', inputs, () => statement.all())
 
     // The migrations of a new cluster are exempt from this check, because they cannot be rejected.
     if (this.rules.cluster.virtualRowidLimit && inputs.isInitial !== true) refuse(this.rowids.refusalAfter(statement))
 
-    this.runAs(undefined, inputs, () => keys.afterStatement())
+    this.runMigrationChore(inputs, () => keys.afterStatement())
     this.readSchema()
-    this.orFail(() => this.migrationChecksum.afterStatement())
+    this.orFailStorage(() => this.migrationChecksum.afterStatement())
     return statement.sourceSQL.length
+  }
+
+  /**
+   * Runs Synod's own SQL on behalf of a migration, with no role, so that the authorizer allows everything. Unlike with
+   * `orFailStorage`, an error may be the migration's fault, and then only the migration is rejected.
+   */
+  private runMigrationChore(inputs: Inputs, work: () => void): void {
+    this.runAs(undefined, inputs, work)
   }
 
   /** Refreshes what this class knows about the tables. Called whenever the schema may have changed. */
@@ -514,7 +540,7 @@ export class Connection {
       ),
     }
 
-    this.rowids.setSchema(this.orFail(() => tablesOf(this.db)))
+    this.rowids.setSchema(this.orFailStorage(() => tablesOf(this.db)))
     // `rowids` has noted which tables each cached statement writes to. New triggers may have changed that.
     this.cached.apply.clear()
   }
@@ -530,6 +556,7 @@ export class Connection {
 
   /**
    * Calls `work` with the authorizer set to this role, and with this time and these random numbers for SQL's functions.
+   * If `work` throws, this decides whether only the statement has failed, or the storage.
    */
   private runAs<Result>(role: Role | undefined, inputs: Inputs, work: () => Result): Result {
     this.check()
@@ -546,10 +573,11 @@ export class Connection {
       this.role = undefined
       const statementError = this.statementError(error, role)
 
-      // The failed statement's rows are gone, so its effect on the checksums has to go too.
+      // After a report of corruption, the transaction may still be open, but SQLite refuses to commit it.
       this.isTransactionLost = wasInTransaction && (!this.db.isTransaction || isCorruption(error))
+      // The failed statement's rows are gone, so its effect on the checksums has to go too.
       if (this.isTransactionLost) this.checksum.rewind(sums)
-      else this.orFail(() => this.checksum.rewindStatement(sums))
+      else this.orFailStorage(() => this.checksum.rewindStatement(sums))
 
       // If the authorizer has caused the error, its reason is more helpful than SQLite's message.
       refuse(this.refusal)
@@ -565,9 +593,9 @@ export class Connection {
       const statementError = statementErrorOf(error, role, this.db, this.disk)
       if (statementError !== undefined) return statementError
     } catch (failure) {
-      throw this.fail(failure)
+      throw this.failStorage(failure)
     }
-    throw this.fail(error)
+    throw this.failStorage(error)
   }
 
   /** Caches a prepared statement, in place of the oldest one if the cache is full. */

@@ -54,8 +54,9 @@ function sequenceErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSyn
   const hasSequences = hasRow(db, `sqlite_master WHERE name = 'sqlite_sequence'`)
   const isExhausted = hasSequences && hasRow(db, 'sqlite_sequence WHERE CAST(seq AS INTEGER) = 9223372036854775807')
 
-  // The failed statement may itself have used up the numbers, which leaves no trace after its rollback. Assume so if
-  // the disk has enough space, and a sequence exists or a migration may have just created one.
+  // The failed statement may itself have used up the numbers. It was rolled back, so the table no longer shows that.
+  // Assume that this has happened if the disk has enough space, and there is a sequence that could have run out. In a
+  // migration, even the sequence may have been created and rolled back.
   const mayHaveBeenExhausted = (hasSequences || role === 'migration') && disk.mayLackSpace?.() !== true
   if (!isExhausted && !mayHaveBeenExhausted) return undefined
 

@@ -32,20 +32,25 @@ const walBytesMax = 64 * 2 ** 20
  */
 const settings = `${durability}; PRAGMA journal_size_limit = ${walBytesMax}; PRAGMA cache_size = -${32 * 1024}`
 
-/** This many bytes of the database are verified before it serves anything. The background scan reads the rest. */
-const verifiedAtStart = 256 * 2 ** 20
-/** How many bytes one step of the background scan reads. */
-const verifiedPerStep = 2 ** 20
+// A _scan_ reads the database file and checks it against its checksum. Scans run in the background, one after another.
+
+/** The first scan reads this many bytes before the database serves anything, and the rest in the background. */
+const scannedAtStart = 256 * 2 ** 20
+/** How many bytes one step of a background scan reads. */
+const scannedPerStep = 2 ** 20
 /**
- * The pause between two background scans, counted in calls of `verify`. There are 20 calls a second, so the pause is
- * five seconds, plus nine times as long as the last scan took.
+ * The pause between two scans, counted in calls of the periodic method `verify`. There are 20 calls a second, so the
+ * pause is five seconds, plus nine times as long as the last scan took.
  */
 const scanPause = { base: 100, perStep: 9 }
+
 /** The disk counts as possibly full unless it has room for twice the database, plus this many bytes. */
 const spareBytes = 256 * 2 ** 20
 
 interface Opened {
+  /** The database with its checksum. `file.files` gives direct access to the database file and the WAL. */
   readonly file: CheckedFile
+  /** Runs checkpoints in the background. */
   readonly checkpointer: Checkpointer
 }
 
@@ -57,7 +62,7 @@ export class FileMedium implements Medium {
   /** The snapshots that may still be being read. */
   private snapshots: PageSource[] = []
   private incoming: IncomingFile | undefined
-  /** Whether this start has created the file, and has saved nothing in it yet. Such a file is deleted on closing. */
+  /** Whether the constructor created the file, and nothing is saved in it yet. Such a file is deleted on closing. */
   private isUnused: boolean
   /** How many steps the current background scan has taken. */
   private scanSteps = 0
@@ -83,7 +88,7 @@ export class FileMedium implements Medium {
     try {
       const { file } = this.opened
       // A file without a checksum is read completely, which computes one.
-      const isScanComplete = file.verify(file.hasChecksum ? verifiedAtStart : Infinity)
+      const isScanComplete = file.verify(file.hasChecksum ? scannedAtStart : Infinity)
       if (isScanComplete) this.pauseLeft = scanPause.base
       this.releaseTemporaryFiles = keepTemporaryFilesIn(dirname(this.path))
     } catch (error) {
@@ -96,7 +101,7 @@ export class FileMedium implements Medium {
     return this.opened.file.db
   }
 
-  /** Whether commands should wait for a checkpoint. */
+  /** Whether commands should wait, so that the running checkpoint can finish and the WAL can start over. */
   get isBusy(): boolean {
     return this.opened.checkpointer.isDraining
   }
@@ -159,8 +164,8 @@ export class FileMedium implements Medium {
   }
 
   /**
-   * Called periodically. Runs one step of the background scan, and one of shrinking. Unless a transaction is open, it
-   * may reopen the database, which replaces `db`.
+   * Called periodically. Runs one step of the background scan. Between transactions, it also runs one step of
+   * shrinking, and checks that the files still exist. That check may reopen the database, which replaces `db`.
    */
   verify(): void {
     this.opened.file.throwIfFailed()
@@ -172,7 +177,7 @@ export class FileMedium implements Medium {
     if (this.pauseLeft-- > 0) return
 
     this.scanSteps++
-    const isScanComplete = this.opened.file.verify(verifiedPerStep)
+    const isScanComplete = this.opened.file.verify(scannedPerStep)
     if (!isScanComplete) return
 
     this.pauseLeft = scanPause.base + scanPause.perStep * this.scanSteps
@@ -222,7 +227,7 @@ export class FileMedium implements Medium {
    */
   install(adjust: Edit): SnapshotSink {
     this.incoming?.close()
-    // If a crash leaves this file behind, the member deletes it at its next start, because of its suffix.
+    // If a crash leaves this file behind, it is cleaned up: at startup, a member deletes all files that end in -aside.
     const incoming = new IncomingFile(`${this.path}-aside`)
     this.incoming = incoming
 
@@ -252,7 +257,8 @@ export class FileMedium implements Medium {
 
     return {
       write: (bytes) => orFail(() => incoming.write(bytes)),
-      // Each of the three is true while it has work left.
+      // There is work left until the copy is verified and adjusted, the copy is synced, and the old database's
+      // checkpoint has ended.
       prepare: () => verifyMore() || incoming.sync() || this.opened.checkpointer.isBusy,
       finish: () => {
         while (verifyMore()) continue

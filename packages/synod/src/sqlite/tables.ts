@@ -31,8 +31,8 @@ export function columnsOf(db: DatabaseSync, table: string): string[] {
 }
 
 /**
- * A shadow table that members can compare. Other shadow tables hold the index itself, whose layout may differ between
- * SQLite versions even for the same data.
+ * Describes only those shadow tables that members can compare. The others hold the index itself, whose layout may
+ * differ between SQLite versions even for the same data.
  */
 export interface Shadow {
   readonly name: string

@@ -14,8 +14,8 @@ interface QueuedText {
   /** Called when all of it has been written. */
   readonly onWritten: () => void
   /**
-   * Whether the text's writer already knows that the text is delayed: either it was passed to `onFailure`, or `error`
-   * was set when it was queued. Such a text is not passed to `onFailure` (again).
+   * Whether the caller already knows that this text is delayed, in which case `onFailure` does not receive it. That is
+   * so if `onFailure` has received it before, or if the caller queued it while `error` was set.
    */
   isReported: boolean
 }
@@ -135,6 +135,7 @@ export class Output {
   private retryLater(error: unknown): void {
     if (this.isClosed) return
 
+    // EAGAIN means that the output works, and its reader is only behind.
     if ((error as NodeJS.ErrnoException).code === 'EAGAIN') this.error = undefined
     else this.fail(messageOf(error))
 

@@ -23,16 +23,16 @@ type Feature = (typeof features)[keyof typeof features]
 
 const releasePrefix = 'release:'
 
-/** The list of features that this member publishes. */
+/** The list that this member publishes. Besides the `features` above, it has entries for the level and the release. */
 export function publishedFeatures(): string[] {
-  // The highest cluster level that this member supports is published in the same list. Older releases do not understand
-  // that entry, and look for a name for each level instead.
-  const highestLevel = levelSupport.feature
+  // The highest supported cluster level is published in two forms. Current releases read one entry with the level's
+  // number. Releases before 0.2.0 know no numbers, and look for a name for each level, such as `users`.
+  const highestLevelEntry = levelSupport.feature
   const levelNames = levels.flatMap(({ feature }) => feature ?? [])
 
   // The release is published only so that it can be displayed.
-  const release = `${releasePrefix}${synodVersion()}`
-  return [...levelNames, ...Object.values(features), highestLevel, release]
+  const releaseEntry = `${releasePrefix}${synodVersion()}`
+  return [...levelNames, ...Object.values(features), highestLevelEntry, releaseEntry]
 }
 
 /** The Synod version in a member's metadata, or undefined if the member has published none. */

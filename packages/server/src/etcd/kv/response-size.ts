@@ -46,7 +46,8 @@ function pairsAtMost(store: Store, { key, rangeEnd, limit, revision, countOnly }
   const isSingleKey = rangeEnd.length === 0
   if (isSingleKey) return 1
 
-  // A `revision` of 0 means the newest. The store's log has one position for each change.
+  // A `revision` of 0 means the newest. The store's log has one position for each change, so the later changes lie
+  // between the end of that revision and the end of the log.
   const laterChanges = revision > 0 ? store.log.end - store.log.endOf(revision) : 0
   if (laterChanges > laterChangesMax) return Infinity
 

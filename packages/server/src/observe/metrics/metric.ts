@@ -19,8 +19,8 @@ export interface MetricDefinition {
   readonly name: string
   readonly help: string
   /**
-   * `untyped` is for a counter whose name without `_total` is the name of a gauge. OpenMetrics identifies a counter by
-   * that shorter name, so the two would collide.
+   * `untyped` is for a counter whose name would collide with a gauge's. OpenMetrics identifies a counter `x_total` as
+   * `x`, so there cannot also be a gauge `x`.
    */
   readonly type: 'counter' | 'gauge' | 'histogram' | 'untyped'
   read(sources: Sources): readonly Sample[]

@@ -2,7 +2,7 @@ import { WireError } from 'synod/internal/wire'
 import type { Access, Asking } from '../../etcd/auth/access.ts'
 import { decode } from '../../proto/codec.ts'
 
-// Reads from a call what the monitors need to know about it, without decoding more than necessary.
+// Extracts the details of a call that logging, sampling and rate limits need, and decodes no more than necessary.
 
 /** The protobuf tags of the fields `key` and `range_end`, with which requests for a range begin. */
 const keyTag = 0x0a

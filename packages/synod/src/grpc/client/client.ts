@@ -111,6 +111,9 @@ interface CachedHeaders {
 /**
  * The client's side of an HTTP/2 connection, which `connect` returns as a `GrpcChannel`.
  *
+ * Every call, whether unary or streaming, travels on an HTTP/2 stream of its own. So `streams` and the stream IDs are
+ * about both kinds of call, while an `OutgoingStream` is always a streaming call.
+ *
  * A call waits in `queue` until it can be opened. It then gets a stream ID and an entry in `streams`. Every failure
  * says whether the server may have received the request, because a write is safe to retry only if it has not.
  *
@@ -129,7 +132,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
   /** The encoded request headers for each method path. */
   private readonly headerCache = new Map<string, CachedHeaders>()
   private readonly queue = new Map<Call, QueuedCall>()
-  /** Streams whose handlers will be told at the next flush that they may send again. */
+  /** Streaming calls whose handlers will be told at the next flush that they may send again. */
   private writableStreams: OutgoingStream[] = []
   private nextStreamId = 1
   private concurrentStreamsMax = Number.POSITIVE_INFINITY
@@ -155,8 +158,8 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     })
     socket.on('error', (error) => {
       const wasReset = 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE')
-      // A reset before the handshake often means that the TLS settings do not match. The generic reason is kept in that
-      // case, so that `onLost` replaces it with a hint, which helps more than the name of the error.
+      // A reset before the HTTP/2 handshake often means that the TLS settings do not match, and "ECONNRESET" would not
+      // tell the user so. In that case keep the generic reason, which `onLost` replaces with a hint about TLS.
       const socketReason = wasReset && !this.hasPeerSettings ? genericCloseReason : error.message
       this.closeReason = tlsFailure(error) ?? socketReason
     })
@@ -229,9 +232,9 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     if (timeout !== undefined) stream.timer = startTimeout(() => this.expire(stream), timeout)
 
     if (this.canOpenCall) {
-      this.openStream(stream, path, options)
+      this.openStreaming(stream, path, options)
     } else {
-      const open = (remaining: CallOptions): void => this.openStream(stream, path, remaining)
+      const open = (remaining: CallOptions): void => this.openStreaming(stream, path, remaining)
       this.queue.set(stream, { call: stream, options, since: performance.now(), open })
     }
     return stream
@@ -263,7 +266,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
     this.scheduleFlush()
   }
 
-  private openStream(stream: OutgoingStream, path: string, options: CallOptions): void {
+  private openStreaming(stream: OutgoingStream, path: string, options: CallOptions): void {
     const id = this.takeStreamId()
     stream.receiveWindow = receiveStreamWindow
     this.streams.set(id, stream)
@@ -327,7 +330,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
   /** Aborts a call from this side, and reports the failure to its caller. */
   abortCall(call: Call, code: number, message: string): void {
     const mayHaveBeenSent = call.mayHaveBeenSent
-    this.resetCall(call)
+    this.abandonCall(call)
     call.fail(code, message, mayHaveBeenSent)
   }
 
@@ -335,7 +338,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
    * The first half of `abortCall`: stops the call without telling its caller. Nothing more is sent for it, and the
    * server's later frames for it are ignored.
    */
-  private resetCall(call: Call): void {
+  private abandonCall(call: Call): void {
     // A call has the ID 0 while it is queued, so the server does not know it.
     if (call.id === 0) {
       this.queue.delete(call)
@@ -348,13 +351,13 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
       if (!call.remoteClosed) this.rememberClosed(call.id)
     }
 
-    this.releaseStream(call)
+    this.releaseCall(call)
     call.isOver = true
     this.scheduleFlush()
   }
 
   /** Forgets a call that was opened, and gives its place to a queued one. */
-  private releaseStream(call: Call): void {
+  private releaseCall(call: Call): void {
     this.streams.delete(call.id)
     this.sender.abandon(call)
     this.openQueuedCalls()
@@ -416,7 +419,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
   private finish(call: Call, fields: ReadonlyMap<string, string>): void {
     // The server may respond before it has the whole request. RST_STREAM then says that the rest will not be sent.
     if (!call.isSent) this.sendRstStream(call.id, ErrorCode.cancel)
-    this.releaseStream(call)
+    this.releaseCall(call)
 
     const status = fields.get('grpc-status')
     // A streaming call reports its status through `conclude`, after the messages that it has not delivered yet.
@@ -432,11 +435,12 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
   }
 
   protected override onData(call: Call, bytes: Buffer, from: number, to: number, endStream: boolean): void {
-    if (call.isStreaming) this.onStreamData(call, bytes, from, to, endStream)
+    if (call.isStreaming) this.onStreamingData(call, bytes, from, to, endStream)
     else this.onUnaryData(call, bytes, from, to, endStream)
   }
 
-  private onStreamData(stream: OutgoingStream, bytes: Buffer, from: number, to: number, endStream: boolean): void {
+  private onStreamingData(stream: OutgoingStream, bytes: Buffer, from: number, to: number, endStream: boolean): void {
+    // A stream that ends here has no trailers, so the call fails, and this frame's bytes are not delivered.
     if (endStream) {
       this.finishWithoutTrailers(stream)
       return
@@ -449,7 +453,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
   private onUnaryData(call: OutgoingCall, bytes: Buffer, from: number, to: number, endStream: boolean): void {
     const isWithinLimit = call.collect(bytes, from, to, this.messageBytesMax)
     if (!isWithinLimit) {
-      this.resetCall(call)
+      this.abandonCall(call)
       const message = `grpc: received message larger than max (${this.messageBytesMax})`
       call.fail(Code.resourceExhausted, message, possiblySent)
       return
@@ -467,7 +471,7 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
    * The server has ended one call with RST_STREAM. `code` is an HTTP/2 error code, which is mapped to a gRPC status.
    */
   protected override onReset(call: Call, code: number): void {
-    this.releaseStream(call)
+    this.releaseCall(call)
     call.isOver = true
 
     if (code === ErrorCode.refusedStream) {
@@ -490,11 +494,12 @@ class ClientConnection extends Connection<Call, undefined> implements GrpcChanne
 
     for (const call of this.streams.values()) {
       if (call.id <= lastStreamId) continue
-      this.releaseStream(call)
+      this.releaseCall(call)
       call.fail(Code.unavailable, this.closeReason, certainlyNotSent)
     }
 
     this.failQueuedCalls(Code.unavailable)
+    // After a GOAWAY with an error code, the server closes the connection itself (RFC 9113 §5.4.1).
     if (this.streams.size === 0 && code === ErrorCode.noError) this.hangUpIfOpen()
   }
 

@@ -56,9 +56,9 @@ export interface ConnectionLimits extends FrameRates {
   readonly headerTimeoutMs: number
 }
 
-/** The size of the connection's receive window in bytes. It is larger than any one read from the socket. */
+/** The size of the connection's receive window in bytes. */
 const connectionWindowSize = 4 * 1024 * 1024
-/** A stream starts with HTTP/2's default receive window, which the first WINDOW_UPDATE raises to this size. */
+/** The full size of a stream's receive window. `replenishWindow` raises a smaller window to this size. */
 export const receiveStreamWindow: number = 1024 * 1024
 /** A WINDOW_UPDATE for fewer bytes than this is of little use, so it counts toward the peer's rate limit. */
 const smallIncrement = 1024
@@ -192,7 +192,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     writeWindowUpdate(this.output, connectionStreamId, connectionWindowSize - defaultWindow)
   }
 
-  /** Whether the connection has ended, so that the frame reader must stop. */
+  /** The public view of `ended`. The frame reader checks it after each frame, and stops once it is true. */
   get isDone(): boolean {
     return this.ended
   }
@@ -251,7 +251,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     }
   }
 
-  /** Resumes a socket that the subclass has paused, unless `applySocketBackPressure` wants it paused too. */
+  /** Resumes a socket that the subclass has paused, unless the connection is congested with unread output. */
   protected resumeUnlessCongested(): void {
     if (!this.isReadingPaused) this.socket.resume()
   }
@@ -293,8 +293,8 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     const streamId = readUint31(bytes, at + 5)
     const from = at + frameHeaderLength
 
-    // Nothing may come between the frames of a header block (RFC 9113 §6.10). Any frame outside a block counts as
-    // progress for `checkProgress`.
+    // A frame outside a header block begins something new, so it counts as progress for `checkProgress`. Inside a
+    // block, only that block's CONTINUATION frames are allowed (RFC 9113 §6.10).
     const blockStreamId = this.headerBlock.streamId
     if (blockStreamId === 0) this.frameProgress.begun++
     else if (type !== FrameType.continuation || streamId !== blockStreamId) {
@@ -365,7 +365,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     if (stream === undefined) return this.handleLateData(streamId, endStream)
     if (stream.remoteClosed) return this.failStream(stream, ErrorCode.streamClosed)
 
-    // `arrived` counts the stream's bytes since its last window update.
+    // `arrived` counts the bytes of the stream's window that the peer has used, and has not been given back yet.
     stream.arrived += length
     if (stream.arrived > stream.receiveWindow) return this.failStream(stream, ErrorCode.flowControlError)
 
@@ -375,15 +375,18 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   }
 
   /**
-   * Sends a WINDOW_UPDATE for a stream, once the application has consumed half of the stream's window. Bytes that have
-   * `arrived` but are still `held` for the application are not given back, which is what slows a fast peer down.
+   * Sends a WINDOW_UPDATE for a stream, once the application has consumed half of the stream's window.
+   *
+   * Only consumed bytes are given back to the peer. If 700 KiB have `arrived`, and 100 KiB of them are still `held` for
+   * the application, the update is for 600 KiB. A slow application thus slows a fast peer down.
    */
   replenishWindow(stream: S): void {
     const consumed = stream.arrived - stream.held
     if (consumed < stream.receiveWindow / 2 || stream.remoteClosed || stream.isOver) return
 
-    // The first update also grows the window from HTTP/2's default to `receiveStreamWindow`. Later, the two are equal.
-    writeWindowUpdate(this.output, stream.id, consumed + receiveStreamWindow - stream.receiveWindow)
+    // A stream may start with HTTP/2's small default window. Its first update then also grows the window to full size.
+    const growth = receiveStreamWindow - stream.receiveWindow
+    writeWindowUpdate(this.output, stream.id, consumed + growth)
     stream.receiveWindow = receiveStreamWindow
     stream.arrived -= consumed
   }
@@ -611,7 +614,10 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     this.end(ErrorCode.enhanceYourCalm, 'timed out waiting for the rest of a frame or header block')
   }
 
-  /** Counts a response. Each raises the peer's rate limits, because clients send a few control frames per call. */
+  /**
+   * Counts a response that this side has sent. A client normally sends a few control frames for each call, so each
+   * response allows the peer a few more frames under its rate limits.
+   */
   countResponse(): void {
     this.frameRateLimit.requestAnswered()
   }

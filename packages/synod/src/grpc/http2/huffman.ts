@@ -69,7 +69,7 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number): stri
     if ((step & invalid) !== 0) break
   }
 
-  // This also catches an `invalid` step, which has no other flag.
+  // If the loop has stopped at an `invalid` step, this throws too, because such a step never has `mayEndHere`.
   if ((step & mayEndHere) === 0) {
     throw new ConnectionError(ErrorCode.compressionError, 'a Huffman-coded string is invalid')
   }

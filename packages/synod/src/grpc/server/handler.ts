@@ -60,8 +60,8 @@ export interface Streaming {
   /** The number of this call's message bytes that are waiting for flow control or for the socket. */
   readonly unsentBytes: number
   /**
-   * Sends a copy of the message. Messages are sent in order. Returns false if more than `streamUnsentBytesMax` bytes
-   * are unsent, in which case the handler should wait for `writable`.
+   * Sends a copy of the message. Messages are sent in order. Returns false if `unsentBytes` exceeds the server's limit
+   * `streamUnsentBytesMax`, in which case the handler should wait for `writable`.
    *
    * `tail`, which may be a list of parts, is appended to the message without being copied, so that many calls can share
    * it. It must never be modified afterward.

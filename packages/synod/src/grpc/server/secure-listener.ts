@@ -25,12 +25,11 @@ const plaintextErrorCodes: ReadonlySet<string> = new Set([
   'ERR_SSL_WRONG_VERSION_NUMBER',
   'ERR_SSL_PACKET_LENGTH_TOO_LONG',
 ])
-/**
- * Anyone can cause failed handshakes at any rate, which must not flood the log. So a period has at most `warningsMax`
- * warnings, and none of them twice. All other failures are logged at the debug level.
- */
-const periodMs = 60_000
-const warningsMax = 10
+
+// Anyone can cause failed handshakes at any rate, which must not flood the log. So each period has a limited number of
+// warnings, and none of them twice. All other failures are logged at the debug level.
+const warningPeriodMs = 60_000
+const warningsPerPeriodMax = 10
 
 /** The gRPC server's listener if TLS is enabled. It passes the connections whose handshake succeeded to `onSecured`. */
 export class SecureListener {
@@ -78,7 +77,7 @@ export class SecureListener {
 
     this.server.on('secureConnection', (socket) => {
       this.handshakes.delete(connectionKeyOf(socket))
-      const refusal = tls.requiresCertificate ? refusalOf(socket, tls) : undefined
+      const refusal = tls.requiresCertificate ? clientCertificateProblem(socket, tls) : undefined
       if (refusal === undefined) {
         onSecured(socket)
         return
@@ -145,11 +144,11 @@ export class SecureListener {
   private takeWarningSlot(warning: string): boolean {
     const now = performance.now()
     if (now >= this.periodEnd) {
-      this.periodEnd = now + periodMs
+      this.periodEnd = now + warningPeriodMs
       this.warningsInPeriod.clear()
     }
 
-    if (this.warningsInPeriod.has(warning) || this.warningsInPeriod.size >= warningsMax) return false
+    if (this.warningsInPeriod.has(warning) || this.warningsInPeriod.size >= warningsPerPeriodMax) return false
     this.warningsInPeriod.add(warning)
     return true
   }
@@ -164,7 +163,7 @@ function connectionKeyOf(socket: Socket): unknown {
 }
 
 /** Returns why the client's certificate is refused, or undefined if it is accepted. */
-function refusalOf(socket: TLSSocket, tls: ServerTls): string | undefined {
+function clientCertificateProblem(socket: TLSSocket, tls: ServerTls): string | undefined {
   const certificate = verifiedCertificate(socket)
   return certificate === undefined ? 'it presented no certificate' : tls.refuses(certificate)
 }

@@ -27,7 +27,7 @@ const levels = [
 
   // 2: release 0.2.0.
   [
-    'plainEncoding', // Operations and snapshots use a direct format, without disguises for earlier builds.
+    'plainEncoding', // Operations and snapshots use a simpler format, which earlier builds cannot read.
     'virtualRowidLimit', // A virtual table of SQLite may not have the largest 64-bit integer as a rowid.
     'comparisonOnRequest', // Members compare their states when one asks, and report whether theirs is a peer's copy.
     'keptTimers', // A timer is kept if its command throws, and waits if the code lacks its command.

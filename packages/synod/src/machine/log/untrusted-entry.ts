@@ -18,7 +18,7 @@ import { encodingOfKind } from './plain-encoding.ts'
 
 /** What the members can read, given the state of the cluster before the entry. */
 export interface Readers {
-  /** The features that all members have turned on. Together they make up the _cluster level_. */
+  /** The new formats and behaviors that all members have turned on, by raising the _cluster level_. */
   readonly rules: Rules
   /** The version of the user's machine, or 0 if it has none. */
   readonly version: number
@@ -47,8 +47,8 @@ export function readUntrustedEntry(entry: Uint8Array, readers: Readers): Operati
     if (written.type === 'signedCommands') readCommandBatch(written.text)
     if (written.type === 'orderedQueries') readQueryBatch(written.text)
 
-    // Low levels disguise some operations as commands. An earlier build checks those as commands, so they are checked
-    // here before the disguise is removed.
+    // At low cluster levels, newer kinds of operation are disguised as commands, so that earlier builds can get past
+    // them. Such a build checks them like any command, so this one checks them too, before it removes the disguise.
     const operation = written.type === 'command' ? checkedCommand(written, readers) : written
     operations.push(undisguised(operation))
   }
@@ -67,7 +67,8 @@ function checkedCommand(command: CommandOperation, { rules, version, allKnowStri
   if (key !== undefined && !isName(key.name)) throw new Malformed('a command has an invalid key')
   if (client !== undefined && !isClientCall(client)) throw new Malformed('a command has an invalid client')
 
-  // A build without strict commands can be a member only while the machine has no version, and the level is low.
+  // An old build, which knows no strict commands, cannot run once the machine has a version or the cluster has
+  // reached the level with `plainEncoding`. From then on, it no longer matters what the members claim.
   const mayHaveOldBuild = !allKnowStrict && version === 0 && !rules.plainEncoding
   if (!mayHaveOldBuild) return command
 

@@ -10,10 +10,13 @@ import type { CallIdentity } from '../log/operations.ts'
  *
  * - `text`, the encoded command.
  * - The idempotency key.
- * - `client.since`, the cluster's count of commands as the client knew it before its first attempt. Members refuse a
- *   call if they have evicted outcomes from after that count, because they may have applied it already. A faulty member
- *   could get around this by raising `since`, and so have the call applied twice. With `since` in the hash, that second
- *   outcome is not reported to the client.
+ * - `client.since`, which protects a call against being applied twice. It is the cluster's count of commands as the
+ *   client knew it before its first attempt.
+ *
+ * Why `since` is included: members remember only recent outcomes. If they have forgotten some from after `since`, they
+ * cannot tell whether they have applied the call, so they refuse it. A faulty member could propose the call with a
+ * higher `since`, and so have it applied a second time. That call has another hash, so the client never gets its
+ * outcome.
  *
  * The hash is neither replicated nor stored, so it may change between releases.
  */

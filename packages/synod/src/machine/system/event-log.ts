@@ -37,7 +37,7 @@ export class EventLog {
   readonly pages: Pages
   /** The position of the newest event. */
   position: string = positionOf(0, 0)
-  /** The running hash of all events so far and their times. */
+  /** The running hash of all events so far and their times. It is the second part of `position`. */
   sum = 0
   /** The number of all events so far, including those that are no longer kept. */
   private count = 0
@@ -107,7 +107,8 @@ export class EventLog {
     const page = this.pages.load(id, text)
     if (!validPage.test(text)) throw new Malformed('it has an invalid row')
 
-    if (this.count === 0) this.firstPage = page
+    const isFirstLoaded = this.count === 0
+    if (isFirstLoaded) this.firstPage = page
     else if (!text.startsWith(this.position)) throw new Malformed('the events before it are missing')
 
     // The page's last line has the newest position.

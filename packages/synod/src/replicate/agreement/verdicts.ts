@@ -10,8 +10,11 @@ interface Tally {
 }
 
 /**
- * Counts the members' votes on commands at which `apply` has thrown somewhere. A command is rejected once a majority
- * says so, and applied once that has become impossible. Only a member's first vote counts, and a verdict is final.
+ * When the user's `apply` throws on some member, the members vote on whether that command counts as rejected or as
+ * applied. This class counts those votes. Commands are numbered in log order.
+ *
+ * A command is rejected once a majority says so, and applied once such a majority has become impossible. Only a
+ * member's first vote counts, and a verdict is final.
  */
 export class Verdicts {
   /** For each command's number: a `Tally` while the vote is open, and the `Verdict`, a string, once it has ended. */
@@ -44,7 +47,7 @@ export class Verdicts {
     tally.voters = Math.max(tally.voters, voters)
 
     const equalVotes = [...tally.votes.values()].filter((other) => other === vote).length
-    // A rejection needs more than half of the voters, so exactly half is enough to rule it out.
+    // A rejection needs more than half of the voters. So once half have voted `applied`, a rejection is impossible.
     const isFinal = vote === 'rejected' ? 2 * equalVotes > tally.voters : 2 * equalVotes >= tally.voters
     this.commands.set(command, isFinal ? vote : tally)
   }
@@ -74,6 +77,7 @@ export class Verdicts {
     if (tally.votes.size === 0) this.commands.delete(command)
   }
 
+  /** Forgets the votes and verdicts on all commands up to and including this one. */
   forgetThrough(command: number): void {
     for (const number of this.commands.keys()) if (number <= command) this.commands.delete(number)
   }

@@ -12,7 +12,7 @@ import { createDirectory, lockDirectory, nativeChecksum, NodeDisk } from '../../
 import { initialIdentity } from '../identity.ts'
 import { restoredMarker } from '../lineage.ts'
 import { checkOptions, type ReplicateOptions } from '../options.ts'
-import { check, readBackup, reportingErrors } from './backup-file.ts'
+import { check as throwIfError, readBackup, reportingErrors } from './backup-file.ts'
 
 /**
  * Implements `restoreFromBackup`. It checks that the machine can load the backup, copies it into the empty directory as
@@ -27,25 +27,28 @@ export async function restore<State, Command, Result, Piece, Effect>(
   if (options.join === true)
     throw new TypeError('join: a joining member gets its data from its peers, not from a backup')
 
-  // The first pass only verifies the file, and computes its digest.
-  const digest = await readBackup(file, () => undefined)
-  const newIdentity = initialIdentity({ node, engine, urls, publicKeys: options.signing?.publicKeys })
+  // Read the whole file once without using its chunks. This verifies the file, and computes its digest.
+  const backupDigest = await readBackup(file, () => undefined)
+
+  // The ID and the membership that a cluster with these options would have if it started empty.
+  const freshCluster = initialIdentity({ node, engine, urls, publicKeys: options.signing?.publicKeys })
 
   // The cluster ID includes the backup's digest. Members of the old cluster, and members that were restored from
   // another backup, thus have another ID, and are refused as peers.
-  const cluster = sha256(encodeUtf8(`${newIdentity.cluster} ${digest}`)).slice(0, 16)
+  const cluster = sha256(encodeUtf8(`${freshCluster.cluster} ${backupDigest}`)).slice(0, 16)
 
-  // Ask the engine what its log looks like if it consists of nothing but this snapshot.
+  // Each consensus engine has its own way to start from a snapshot. `restored` returns the snapshot's ID and the
+  // journal's first record. It asks for the digest of the state only if the engine needs one.
   const { codec, restored, faultModel } = engines[engine]
-  const snapshot = restoredSnapshot(present(newIdentity.membership, 'there are members'))
-  const initialLog = restored(snapshot, () => digest)
+  const snapshot = restoredSnapshot(present(freshCluster.membership, 'there are members'))
+  const initialLog = restored(snapshot, () => backupDigest)
 
   await inEmptyDirectory(data, async (disk) => {
     await checkLoadable(file, new MachineCode(options.machine), join(data, 'trial'), faultModel.isByzantine)
 
     // The old cluster may have run on after the backup, and used further IDs for its effects. This empty file tells the
     // new cluster that it was restored, so that it skips those IDs.
-    check(disk.write(restoredMarker, 0, new Uint8Array()))
+    throwIfError(disk.write(restoredMarker, 0, new Uint8Array()))
     await completed((done) => disk.sync(restoredMarker, done))
 
     // Copy the backup into a snapshot file. After a failed write, the remaining chunks are skipped.
@@ -54,21 +57,21 @@ export async function restore<State, Command, Result, Piece, Effect>(
     const copiedDigest = await readBackup(file, (chunk) => {
       failure ??= writer.piece(chunk)
     })
-    if (copiedDigest !== digest) throw new Error(`${file} was replaced during the restore: try again`)
-    check(failure ?? writer.end())
+    if (copiedDigest !== backupDigest) throw new Error(`${file} was replaced during the restore: try again`)
+    throwIfError(failure ?? writer.end())
     await completed((done) => disk.sync(writer.name, done))
 
     // Write the member's identity, and a journal that begins after the snapshot.
     const identity = { cluster, self: node, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
-    const journal = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
-    const member = { ...initialLog, ...journal, disk, checksum: nativeChecksum, identity }
-    await completed((done) => formatRestored(member, done))
+    const journalOptions = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
+    const restoredMember = { ...initialLog, ...journalOptions, disk, checksum: nativeChecksum, identity }
+    await completed((done) => formatRestored(restoredMember, done))
   })
 }
 
 /** Starts a disk operation that takes a callback, waits for it, and throws if it has failed. */
 async function completed(start: (done: (error: DiskError | undefined) => void) => void): Promise<void> {
-  check(await new Promise<DiskError | undefined>(start))
+  throwIfError(await new Promise<DiskError | undefined>(start))
 }
 
 /**

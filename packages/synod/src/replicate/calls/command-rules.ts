@@ -5,9 +5,12 @@ import { membersWithout } from '../upgrade/features.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
 import { perMembership } from '../upgrade/per-membership.ts'
 
-/** For a cluster whose members run different versions of SQLite, and so speak different dialects of SQL. */
+/**
+ * For a cluster whose members run versions of SQLite that behave differently, which are called dialects. Under these
+ * rules, a command is rejected if its result would depend on the dialect.
+ */
 const amongDialects: CommandRules = { isStrict: true, isAmongDialects: true }
-/** For a cluster with an outdated member. */
+/** For a cluster with an outdated member, as `commandRulesFor` explains. */
 const lenient: CommandRules = { isStrict: false, isAmongDialects: false }
 
 /** The result is cached for each membership, because it is needed for every command. */
@@ -24,14 +27,16 @@ const describeMembers = perMembership((membership) => ({
  * release does not know those checks. While there is one, commands are lenient, and may contain only JSON values.
  * Throws `Rejected` for a command that the outdated member could not read.
  */
-export function commandRulesFor(text: string, membership: Membership, version: number): CommandRules {
+export function commandRulesFor(text: string, membership: Membership, machineVersion: number): CommandRules {
   const { isAmongDialects, outdatedMember } = describeMembers(membership)
   if (isAmongDialects) return amongDialects
 
-  // An outdated release supports only version 0 of a machine. If the machine has a later `version`, a member that looks
-  // outdated has halted or is Byzantine, so it is ignored.
-  if (outdatedMember === undefined || version > 0) return usualCommandRules
-  if (!isRichText(text)) return lenient
+  // An outdated release can run only version 0 of the user's machine. Once the machine has a later version, a member
+  // that really is outdated has halted, and a running one that claims to be is Byzantine. Neither needs lenient rules.
+  if (outdatedMember === undefined || machineVersion > 0) return usualCommandRules
+
+  const hasOnlyJsonValues = !isRichText(text)
+  if (hasOnlyJsonValues) return lenient
 
   throw new Rejected(
     `the command contains a Map, Set, Date, BigInt or Uint8Array, which member ${nameIn(outdatedMember)} cannot ` +

@@ -19,14 +19,17 @@ export class Proposal implements Caller {
   client: ClientCall | undefined
   /** The client in another process that waits for the result. */
   remote: Caller | undefined
-  /** The command as it was sent to the log. Undefined while it is still in the proposer's queue. */
+  /**
+   * The current attempt to put the command into the log, which knows whether the command may have been applied.
+   * Undefined while the command waits in the proposer's queue.
+   */
   sentAs: { readonly mayBeApplied: boolean } | undefined
-  /** Whether the caller has its response. */
+  /** Whether the caller's promise has been resolved or rejected. */
   isSettled = false
   private readonly began: number
   private readonly now: () => number
   private readonly stats: CallStats
-  private readonly resolvePromise: (answer: unknown) => void
+  private readonly resolvePromise: (result: unknown) => void
   private readonly rejectPromise: (failure: Failure) => void
   private signal: AbortSignal | undefined
 
@@ -36,7 +39,7 @@ export class Proposal implements Caller {
     until: number,
     now: () => number,
     stats: CallStats,
-    resolve: (answer: unknown) => void,
+    resolve: (result: unknown) => void,
     reject: (failure: Failure) => void,
   ) {
     this.text = text
@@ -77,10 +80,10 @@ export class Proposal implements Caller {
   }
 
   /** `now` is passed in, so that a batch of commands can share one reading of the clock. */
-  resolve(answer: unknown, now: number): void {
+  resolve(result: unknown, now: number): void {
     if (!this.isSettled) this.stats.succeeded(now - this.began)
     this.settle()
-    this.resolvePromise(answer)
+    this.resolvePromise(result)
   }
 
   reject(failure: Failure): void {

@@ -50,11 +50,12 @@ export const differingLibraries: (membership: Membership) => string | undefined 
 })
 
 /**
- * Whether the members' libraries are known to behave differently, which a different version number alone does not
- * imply.
+ * Whether the members' libraries are known to behave differently. Unlike `differingLibraries`, this ignores version
+ * numbers, and compares only _dialects_. A dialect is the description of a library's behavior that ends its name, such
+ * as the part in parentheses in `SQLite 3.50.4 (15-digit floats, text keeps NUL)`.
  *
- * A library's name ends with a description of its behavior in parentheses, called its _dialect_. The result is false if
- * any started member publishes no library, because that member's release would ignore the difference.
+ * The result is false if a member has started but publishes no library. Such a member runs a Synod release that knows
+ * nothing of dialects, and so could not treat commands as the other members would.
  */
 export const hasDialects: (membership: Membership) => boolean = perMembership((membership) => {
   const started = membersOf(membership).filter((member) => hasStarted(membership, member))
@@ -62,7 +63,7 @@ export const hasDialects: (membership: Membership) => boolean = perMembership((m
   return dialects.size > 1 && !dialects.has(undefined)
 })
 
-/** Removes everything before the first parenthesis from a library's name. */
+/** Returns the part of a library's name from the first parenthesis on. */
 function dialectOf(library: string | undefined): string | undefined {
   return library?.replace(/^[^(]*/, '')
 }

@@ -26,7 +26,8 @@ interface DataDirectories {
 export const dataDirectories: DataDirectories = {
   nativePath: (directory) => directory,
   async lock(directory, log) {
-    refuseForeignData(directory, log)
+    refuseForeignData(directory)
+    warnOfStrayFiles(directory, log)
     createDirectory(directory)
     const lock = await lockDirectory(directory)
     return { openDisk: (enter, mayBlock) => new NodeDisk(directory, enter, mayBlock), release: () => lock.release() }
@@ -38,15 +39,18 @@ const listedFilesMax = 10
 
 /**
  * Throws if the directory holds the data of another store, such as etcd. A new member would ignore that data and start
- * empty, as if the data were lost. Files that are not recognized cause only a warning.
+ * empty, as if the data were lost.
  */
-function refuseForeignData(directory: string, log: Logger): void {
+function refuseForeignData(directory: string): void {
   const found = findForeignData(directory)
   if (found !== undefined) {
     const message = `${directory} is not an empty directory: found ${found.description} at ${found.path}. Use another directory`
     throw new StartFailed(message, { code: 'directory', directory })
   }
+}
 
+/** Warns if a new member's directory has unknown files. Once a member has run there, no file counts as stray. */
+function warnOfStrayFiles(directory: string, log: Logger): void {
   const stray = strayEntries(directory)
   if (stray.length > 0)
     log.warn(`${directory} has no Synod data, so this member starts empty and leaves the other files untouched`, {

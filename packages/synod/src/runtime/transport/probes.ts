@@ -13,7 +13,7 @@ const longerRoute = {
   samples: 3,
   /** A sample is slow if it exceeds the shortest one by this factor. */
   factor: 1.5,
-  /** The slow samples are alike if they differ from each other by at most this factor. */
+  /** The slow samples are alike if the longest is at most this many times the shortest. */
   spread: 1.15,
 }
 
@@ -70,12 +70,12 @@ export class Probes {
   }
 
   /**
-   * Records that the peer has read this many bytes of the stream. Returns the round trip of the newest probe that this
+   * Records that the peer has read the stream up to `offset`. Returns the round trip of the newest probe that this
    * acknowledges, or undefined if it acknowledges none.
    */
-  acknowledged(bytes: number): Milliseconds | undefined {
+  acknowledged(offset: number): Milliseconds | undefined {
     let newest: SentProbe | undefined
-    while (this.inFlight[0] !== undefined && this.inFlight[0].end <= bytes) newest = this.inFlight.shift()
+    while (this.inFlight[0] !== undefined && this.inFlight[0].end <= offset) newest = this.inFlight.shift()
     if (newest === undefined) return undefined
 
     const took = performance.now() - newest.at

@@ -10,24 +10,25 @@ import { newNonce, questionOf, type Answer } from './statements.ts'
 import { agreedIn, tally } from './tally.ts'
 
 /**
- * What one member says about the events after the subscription's position. Each field is an encoded event, or a
- * rejection if the member cannot continue from that position.
+ * What one member claims the next events to be. The member's answer is a list of text fields. Each field is either an
+ * event, written as `POSITION TEXT`, or a rejection, which says that the member cannot continue from the position that
+ * it was asked for.
  */
 interface Claim {
   readonly fields: readonly string[]
-  /** The index of the first field that the subscription has not passed. */
-  next: number
+  /** The index of the field that comes right after the subscription's position. */
+  cursor: number
 }
 
-/** How the last question on a link has ended. */
-interface LastResponse {
+/** How the last question on a link has ended: with a signed answer, or with an error. */
+interface LastAttempt {
   /** The public key of the member that has answered. Undefined after an error. */
   readonly key?: string
   /** When the link may be asked again. */
   readonly askAt: number
 }
 
-/** The pause before a member is asked again after an error. */
+/** The pause before a member is asked again after an error or a rejection. */
 const retryMs = 200
 
 /**
@@ -44,7 +45,7 @@ export class VouchedEvents {
   private readonly claims = new Map<string, Claim>()
   /** The ID of the question in flight on each link. */
   private readonly asked = new Map<Link, number>()
-  private readonly lastResponses = new WeakMap<Link, LastResponse>()
+  private readonly lastAttempts = new WeakMap<Link, LastAttempt>()
 
   /** `changed` is called when `next` may have an event. */
   constructor(panel: Panel, after: string, changed: () => void) {
@@ -59,16 +60,17 @@ export class VouchedEvents {
    */
   next(): Emitted<unknown> | undefined {
     const { voters } = this.panel
-    const nextFields = Array.from(this.claims, ([key, { fields, next }]) => [key, fields[next]] as const)
+    // Each claim is one vote for the next field. `agreedIn` returns the field that has f + 1 votes, if there is one.
+    const nextFields = Array.from(this.claims, ([key, { fields, cursor }]) => [key, fields[cursor]] as const)
     const field = agreedIn(tally(nextFields, voters), voters)
     if (field === undefined) return undefined
     if (isRejection(field)) throw rejectionIn(field)
 
     // Move every claim past this event. Drop a claim that had another event here, or that has no more.
     for (const [key, claim] of this.claims) {
-      const agrees = claim.fields[claim.next] === field
-      claim.next++
-      if (!agrees || claim.next === claim.fields.length) this.claims.delete(key)
+      const agrees = claim.fields[claim.cursor] === field
+      claim.cursor++
+      if (!agrees || claim.cursor === claim.fields.length) this.claims.delete(key)
     }
 
     const { position, text } = eventIn(field)
@@ -79,19 +81,19 @@ export class VouchedEvents {
   /** Asks the members whose events are used up. */
   ask(now: number): void {
     for (const link of this.panel.links) {
-      // A link without an answer has no key, and may be asked at once.
-      const { key = '', askAt = 0 } = this.lastResponses.get(link) ?? {}
+      // A member's key is known only from its answer. Without one, the empty key stands in, which has no claim.
+      const { key = '', askAt = 0 } = this.lastAttempts.get(link) ?? {}
       if (!this.asked.has(link) && now >= askAt && !this.hasEventsOf(key)) this.askOne(link)
     }
   }
 
   /**
-   * Whether this member's claim still has events. A rejection does not count, so the member is asked again: the
-   * position may only be unknown to it while it is being restored.
+   * Whether this member's claim still has events. A rejection does not count, so the member is asked again: a member
+   * that is still being restored may know the position later.
    */
   private hasEventsOf(key: string): boolean {
     const claim = this.claims.get(key)
-    return claim !== undefined && !isRejection(claim.fields[claim.next] ?? '')
+    return claim !== undefined && !isRejection(claim.fields[claim.cursor] ?? '')
   }
 
   private askOne(link: Link): void {
@@ -100,21 +102,22 @@ export class VouchedEvents {
 
     // On a closed link, the question fails before `panel.ask` returns. It must then not be recorded as in flight.
     let isPending = true
-    const end = (response: LastResponse): void => {
+    const endAttempt = (attempt: LastAttempt): void => {
       isPending = false
       this.asked.delete(link)
-      this.lastResponses.set(link, response)
+      this.lastAttempts.set(link, attempt)
       this.changed()
     }
 
     // A question about events has nothing to put into the log.
     const proposes = false
     const id = this.panel.ask(link, question, proposes, {
+      // The panel may drop an answer that nobody waits for. A subscription wants every answer.
       isWaiting: () => true,
-      failed: () => end({ askAt: performance.now() + retryMs }),
+      failed: () => endAttempt({ askAt: performance.now() + retryMs }),
       answered: (answer) => {
         const mayAskAtOnce = this.storeClaim(answer, after)
-        end({ key: answer.key, askAt: mayAskAtOnce ? 0 : performance.now() + retryMs })
+        endAttempt({ key: answer.key, askAt: mayAskAtOnce ? 0 : performance.now() + retryMs })
       },
     })
     if (isPending) this.asked.set(link, id)
@@ -126,16 +129,18 @@ export class VouchedEvents {
    */
   private storeClaim({ key, fields }: Answer, after: string): boolean {
     if (after === this.position) {
-      this.claims.set(key, { fields, next: 0 })
+      this.claims.set(key, { fields, cursor: 0 })
     } else {
-      // The subscription has moved on since it asked. Keep the answer only if it goes beyond the current position.
+      // The subscription has moved on since it asked. Find the event at its current position in the answer, and keep
+      // the answer only if more events follow that one.
       const current = fields.findIndex((field) => field.startsWith(`${this.position} `))
-      const next = current + 1
-      if (current >= 0 && next < fields.length) this.claims.set(key, { fields, next })
+      const cursor = current + 1
+      if (current >= 0 && cursor < fields.length) this.claims.set(key, { fields, cursor })
     }
     return !isRejection(fields[0] ?? '')
   }
 
+  /** Ends the subscription, and cancels the questions in flight. */
   end(): void {
     for (const [link, id] of this.asked) link.cancel(id)
   }
