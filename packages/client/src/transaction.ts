@@ -110,8 +110,11 @@ export type Outcome<Do extends readonly Operation[], Else extends readonly Opera
   | { readonly succeeded: true; readonly revision: number; readonly answers: AnswersOf<Do> }
   | { readonly succeeded: false; readonly revision: number; readonly answers: AnswersOf<Else> }
 
-// The fields that a transaction and its operations may have. `anyValue` only declares a field's name. For an unknown
-// field, `checkOptions` throws, while `checkReleasedOptions` only warns, because earlier releases ignored it.
+// These tables list the fields that a transaction and each kind of operation may have, so that a misspelled field is
+// noticed. A field with `aBoolean` must be a boolean, and the value of a field with `anyValue` is not checked.
+//
+// `checkOptions` throws if it finds an unknown field. `checkReleasedOptions` only warns. It is used where earlier
+// releases ignored unknown fields, so that existing programs keep working.
 const transactionRules = { if: anyValue, do: anyValue, else: anyValue }
 const putRules: Rules<Put> = { put: anyValue, value: anyValue, lease: anyValue, previous: aBoolean }
 const getRules: Rules<Get> = { get: anyValue, limit: anyValue, keysOnly: aBoolean }
@@ -131,7 +134,9 @@ export function requestOf(
   }
 }
 
-/** etcd's code for each value of `Condition.is`. etcd calls that code the `result` of a comparison. */
+/**
+ * etcd's code for each value of `Condition.is`. In a request, the code goes into the field that etcd names `result`.
+ */
 const comparisonCodes = {
   equal: compareResults.equal,
   greater: compareResults.greater,
@@ -192,15 +197,15 @@ export function deleteRequestOf({ delete: keys, previous = false }: Delete, name
 }
 
 /**
- * Returns `value`, which was taken from the condition or operation `given`. Throws `TypeError` if it is undefined,
- * because a misspelled field would otherwise change the transaction's meaning.
+ * Returns `value`, or throws a `TypeError` that shows `given` if the value is undefined. An undefined value means that
+ * the caller has misspelled something in `given`, and carrying on would change the transaction's meaning.
  */
 function required<Value>(value: Value | undefined, kind: string, given: Condition | Operation): Value {
   if (value === undefined) throw new TypeError(`invalid transaction ${kind}: ${inspect(given)}`)
   return value
 }
 
-/** Converts etcd's response to the result that the caller gets. */
+/** Converts etcd's response for the whole transaction to what the caller gets. */
 export function outcomeOf(
   { succeeded, header, responses }: TxnResponse,
   namespace: Namespace,
@@ -208,6 +213,7 @@ export function outcomeOf(
   return { succeeded, revision: header.revision, answers: responses.map((response) => answerOf(response, namespace)) }
 }
 
+/** Converts etcd's response for one operation to an element of `Outcome.answers`. */
 function answerOf(response: ResponseOp, namespace: Namespace): AnswerOf<Operation> {
   if (response?.type === 'range')
     return { entries: response.kvs.map((kv) => namespace.entry(kv)), count: response.count }

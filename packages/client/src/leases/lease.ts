@@ -40,22 +40,24 @@ export class Leases {
     // The ID 0 lets the cluster choose one.
     const write = (out: Parameters<typeof writeLeaseGrant>[0]): void => writeLeaseGrant(out, { ttl: seconds, id: 0n })
     const path = '/etcdserverpb.Lease/LeaseGrant'
-    // `checking` makes the decoder also notice if the cluster has been recovered or replaced.
+
+    // A _timeline_ is one unbroken history of the cluster. It ends when a response shows that the cluster was recovered
+    // from older data, or replaced by another. `checking` wraps the decoder so that this response is examined too.
     const { timelines } = this.cluster
     const read = timelines.checking(readLeaseAnswer)
     const defaultTimeout = undefined
     const { id, ttl, header } = await this.cluster.ask(path, write, read, defaultTimeout, signal)
     clock.renewed(sentAt, ttl)
 
-    // A recovered cluster may have the lease but not all of its keys, so the lease counts as lost after a recovery.
-    // `listeners` are called when the client notices one.
+    // A recovered cluster may have the lease but not all of its keys. So the lease counts as lost as soon as the
+    // current timeline ends, which is when the timeline calls its listeners.
     const { listeners } = timelines.current
-    const replaced = ({ message }: Error): void => lease.lose(message)
-    listeners.add(replaced)
+    const loseOnRecovery = ({ message }: Error): void => lease.lose(message)
+    listeners.add(loseOnRecovery)
 
     // The callback cleans up when the lease is lost or released.
     const lease = new Lease(this.cluster, id, clock, () => {
-      listeners.delete(replaced)
+      listeners.delete(loseOnRecovery)
       this.renewer.drop(id)
       this.held.delete(lease)
     })
@@ -64,8 +66,9 @@ export class Leases {
     this.renewer.keep(id, {
       seconds: ttl,
       clock,
+      // Each renewal checks that it has reached the cluster that granted the lease. Another cluster has another ID, and
+      // one that was recovered from reverted disks has a higher _generation_.
       clusterId: header.clusterId,
-      // The generation rises when the cluster recovers from reverted disks, which a renewal can then detect.
       generation: generationIn(header),
       ended: (why) => lease.lose(why),
     })
@@ -91,7 +94,8 @@ export class Lease implements AsyncDisposable {
   private readonly cluster: Cluster
   /** Tells how long the lease is still certainly valid. Each renewal extends that time. */
   private readonly clock: LeaseClock
-  private readonly onLost: () => void
+  /** Called once, when the lease is lost or released. */
+  private readonly onOver: () => void
   private readonly loss = new AbortController()
   private isLost = false
   private timer: NodeJS.Timeout | undefined
@@ -103,7 +107,7 @@ export class Lease implements AsyncDisposable {
     this.cluster = cluster
     this.id = id
     this.clock = clock
-    this.onLost = over
+    this.onOver = over
     this.readClockOnAccess(this.loss.signal)
   }
 
@@ -160,7 +164,7 @@ export class Lease implements AsyncDisposable {
 
     this.isLost = true
     clearTimeout(this.timer)
-    this.onLost()
+    this.onOver()
     this.loss.abort(new LeaseLost(why))
   }
 
@@ -183,9 +187,11 @@ export class Lease implements AsyncDisposable {
       await this.cluster.ask('/etcdserverpb.Lease/LeaseRevoke', (out) => writeLeaseId(out, this.id), readLeaseAnswer)
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
-      // The revocation has failed only if the lease still exists. An earlier attempt may have revoked it, and once its
-      // time has run out, it expires anyway.
-      if (!isLeaseGone(error) && this.clock.left > 0) throw error
+
+      // Two failures are harmless: the lease is gone already, perhaps revoked by an earlier attempt, or its time has
+      // run out, so that it expires anyway. Only a lease that may live on is an error for the caller.
+      const mayLiveOn = !isLeaseGone(error) && this.clock.left > 0
+      if (mayLiveOn) throw error
     }
   }
 
@@ -201,9 +207,6 @@ export function leaseIdOf(lease: Lease | bigint): bigint {
   throw new TypeError(`lease must be a Lease or its bigint ID, but got ${inspect(lease, { depth: 0 })}`)
 }
 
-/** How long `releaseWithShortWait` waits for a lease to be revoked. This is enough for a responsive member. */
-const revokeWaitMs = 100
-
 /** Releases the lease. If no member can revoke it, it expires after its TTL, which is not an error for the caller. */
 export async function releaseOrExpire(lease: Lease): Promise<void> {
   try {
@@ -212,6 +215,9 @@ export async function releaseOrExpire(lease: Lease): Promise<void> {
     if (!(error instanceof Rejected)) throw error
   }
 }
+
+/** How long `releaseWithShortWait` waits for a lease to be revoked. This is enough for a responsive member. */
+const revokeWaitMs = 100
 
 /** Like `releaseOrExpire`, but waits only briefly, so that an outage does not hold up the caller. */
 export async function releaseWithShortWait(lease: Lease): Promise<void> {

@@ -6,8 +6,8 @@ import type { Namespace } from '../namespace.ts'
 export interface Change extends Entry {
   readonly type: 'put' | 'delete'
   /**
-   * The entry before the change, from a mirror or from a watch with `previous: true`. It is missing for a new key, and
-   * in a watch also if the revision before the change has been compacted.
+   * The entry before the change. `Client.mirror` always reports it, and `Client.watch` does with `previous: true`. It
+   * is missing if the key is new. A watch also omits it if the revision before the change has been compacted.
    */
   readonly previous?: Entry
 }

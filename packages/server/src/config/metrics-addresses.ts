@@ -29,7 +29,8 @@ export function metricsAddresses(
       throw new UsageError(`${flag}: ${url} is already used for clients or peers: choose another port`)
     }
 
-    // Plaintext that other machines can reach must be asked for by writing http://.
+    // Plaintext that other machines can reach must be asked for explicitly, with `http://` instead of a bare
+    // `host:port`.
     if (secure || isLoopback(address)) continue
     if (!address.explicit) {
       throw new UsageError(

@@ -76,8 +76,10 @@ export function createEtcdParts(
   const watches = new MemberWatches(member.store)
   const corruption = new CorruptionCheck(member, config)
 
-  // These objects are told of the store's changes. `MemberWatches` is an observer itself, and contains a second one.
-  member.machine.observe(lessor, watches.watches, watches, corruption, observe?.(member))
+  // These objects are told of the store's changes. The index of all watches needs the changes of keys, and
+  // `MemberWatches`, which contains that index, needs the changes of permissions.
+  const watchIndex = watches.watches
+  member.machine.observe(lessor, watchIndex, watches, corruption, observe?.(member))
 
   const responses = new Responses(member, config.storeHeapBytes)
   return {
@@ -91,6 +93,7 @@ export function createEtcdParts(
     compactor: new AutoCompactor(member, config.autoCompaction),
     deletions: new LargeDeletions(),
     leader,
+    // While `LeaderLoss` needs its timer, it adds itself to this set, which keeps disk syncs off the main thread.
     leaderLoss: new LeaderLoss(leader, electionTimeout, opened.needResponsiveness ?? new Set()),
     lessor,
     watches,
@@ -104,7 +107,10 @@ export function createEtcdParts(
 function createLessor(member: LocalMember, electionTimeout: number, now: (() => number) | undefined): Lessor {
   // Clients cannot renew their leases during an election, so a new leader extends every lease by this much.
   const graceMs = 2 * electionTimeout
-  if (!member.faultModel.isByzantine) return new Lessor(member, lessorPorts(now ?? clockWithoutPauses()), graceMs)
+  if (!member.faultModel.isByzantine) {
+    // If all members are paused together, no client can renew its lease. This clock does not count such a pause.
+    return new Lessor(member, lessorPorts(now ?? clockWithoutPauses()), graceMs)
+  }
 
   // In Byzantine mode the leader may be faulty, so the other members watch the leases too. They expire a lease
   // themselves if it is still active this long after its TTL.

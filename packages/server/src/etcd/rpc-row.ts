@@ -37,25 +37,25 @@ export interface UnaryRow<Request> extends Row<Request> {
   /** A `read` may be repeated whatever its outcome. A `write` that times out is reported as possibly applied. */
   readonly kind: 'read' | 'write'
   /**
-   * While authentication is disabled, everyone is admitted. But a member that lags behind may not know yet that
-   * authentication has been enabled through another member. This column says what the member does if its own state
-   * shows authentication as disabled. (That state always has the changes that the member has acknowledged itself.)
+   * While authentication is disabled, everyone is admitted. But authentication may just have been enabled through
+   * another member, and this member may not know yet. This column says what the member does if its own state shows
+   * authentication as disabled:
    *
    * - `confirmed`: it asks the leader first. This is always safe, and costs a round trip.
-   * - `local`: it trusts its own state. Choose this only if the caller is checked again later, by the store when it
-   *   applies the operation or by the handler after its read, or if the call is as harmless as Status.
+   * - `local`: it trusts its own state. Choose this only if the call is as harmless as Status, or if the caller is
+   *   checked again later: by the store when it applies the operation, or by the handler after its read.
    */
   readonly check: 'confirmed' | 'local'
   /**
-   * Operators follow the repair of a member's data with this call. The member cannot check logins meanwhile, so it
-   * serves the call to anybody, unless its store shows that users were ever configured.
+   * Marks a call with which operators watch the progress of a member that is repairing its data. Such a member cannot
+   * check logins. It serves this call to anybody, unless its store shows that users were ever configured.
    */
   readonly reportsRepair?: true
   /** `message` is valid only until the handler returns. */
   readonly handler: (etcd: EtcdParts, call: Unary, message: Uint8Array) => void
   /**
-   * Extracts the call's result for the audit log. It receives a reader for field 2 of the response, the field after the
-   * header, which holds for example the number of deleted keys. `field` is undefined if the response omits it.
+   * Extracts the call's result for the audit log, such as the number of deleted keys. Field 1 of a response is its
+   * header, and the result is in field 2. `field` reads field 2, and is undefined if the response omits it.
    */
   readonly result?: (field: ProtoReader | undefined) => Fields & { readonly succeeded?: boolean }
   /**

@@ -28,7 +28,8 @@ async function listenOnTcp(
         `${flag}: port ${address.port} on ${host} is in use: stop the process that uses it, or choose another port`,
       )
     }
-    // The table has an explanation for each other error code that the operator can fix.
+
+    // `whyUnusable` maps each other error code that the operator can fix to an explanation.
     const why = whyUnusable[code]
     if (why !== undefined) throw new CommandError(`${flag}: ${address.url} ${why}`)
     throw error

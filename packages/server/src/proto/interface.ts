@@ -1,12 +1,11 @@
 import type { MethodPath } from './message-types.ts'
 import { enums, firstOwnField, messages, methods, renamedFields, scalars, unlistedMessages } from './schema.ts'
 
-// schema.ts defines etcd's API in compact tables, where types refer to each other by name. This file turns the tables
-// into linked objects, for the codec, the JSON gateway and gRPC reflection. A message is converted when it is first
-// used.
+// schema.ts defines etcd's API in compact tables, where types refer to each other by name. This file converts the
+// tables into linked objects, for the codec, the JSON gateway and gRPC reflection. Each message is converted when it is
+// first used.
 //
-// Some messages have fields that Synod has added to etcd's. The codec uses them, but JSON and reflection leave them
-// out.
+// Synod has added fields to some of etcd's messages. The codec uses those fields, but JSON and reflection omit them.
 
 export interface Message {
   /** The fully qualified name. */
@@ -73,7 +72,7 @@ const definitions: Readonly<Record<string, Readonly<Record<string, FieldDefiniti
 }
 const propertyNames: Readonly<Record<string, string>> = renamedFields
 /** The messages that have been converted so far. */
-const resolved = new Map<string, Message>()
+const converted = new Map<string, Message>()
 
 // Reflection has two versions, whose messages differ only in their package. The schema defines them once, for v1, and
 // the v1alpha messages are derived by replacing the package in their names.
@@ -90,9 +89,9 @@ export const apiEnums: readonly EnumType[] = Object.entries(enums).map(([name, v
 /** The messages that reflection describes. */
 export function apiMessages(): Message[] {
   const names = Object.keys(messages)
-  // Only the names of reflection's messages change. The set removes the duplicates of all others.
-  const withV1alpha = names.map((name) => name.replace(v1, v1alpha))
-  return [...new Set([...names, ...withV1alpha])].map(message)
+  // Reflection's own messages are listed twice, for v1 and for v1alpha.
+  const v1alphaNames = names.filter((name) => name.includes(v1)).map((name) => name.replace(v1, v1alpha))
+  return [...new Set([...names, ...v1alphaNames])].map(message)
 }
 
 export function apiMethods(): Method[] {
@@ -113,8 +112,8 @@ export function method(path: MethodPath): Method {
 
 /** The message with this name. The default package is `etcdserverpb`. */
 export function message(name: string): Message {
-  const found = resolved.get(name) ?? resolve(name)
-  resolved.set(name, found)
+  const found = converted.get(name) ?? convertMessage(name)
+  converted.set(name, found)
   return found
 }
 
@@ -123,7 +122,7 @@ function fullName(name: string): string {
   return /^[a-z]/.test(name) ? name : `etcdserverpb.${name}`
 }
 
-function resolve(name: string): Message {
+function convertMessage(name: string): Message {
   const definition = definitions[name.replace(v1alpha, v1)]
   if (definition === undefined) throw new Error(`the schema has no message ${name}`)
 

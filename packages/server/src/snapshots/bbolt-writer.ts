@@ -6,7 +6,10 @@ import type { Row } from './bbolt-format.ts'
 /** A named table of the database. */
 export interface Bucket {
   readonly name: string
-  /** In the order of their keys. Called twice, and must yield the same rows both times. */
+  /**
+   * Yields the rows in the order of their keys. It is called twice, and must yield the same rows both times. A `Row`
+   * holds its bytes. A `SizedRow` has only their lengths, and produces the bytes when its page is written.
+   */
   readonly rows: () => Iterable<Row | SizedRow>
 }
 
@@ -30,15 +33,16 @@ const noRow = sized({ key: new Uint8Array(0), value: new Uint8Array(0) })
 
 /**
  * Writes a bbolt database, the file format of etcd's data, as a stream. The file has two meta pages, an empty list of
- * free pages, the root page that lists the buckets, and then one B+ tree for each bucket.
+ * free pages, the _root page_, and then one B+ tree for each bucket. The root page lists the buckets, each with the ID
+ * of the _top page_ of its tree.
  *
  * The first pages must say how long the file is and where each tree has its top, and a stream cannot go back to fill
  * that in. So the rows are read twice: first run `layOut` to its end, and then `chunks`.
  */
 export class BboltWriter {
   private readonly buckets: readonly Bucket[]
-  /** For each bucket, its name and the page at the top of its tree. */
-  private readonly roots: SizedRow[] = []
+  /** The rows of the root page: for each bucket, its name and the ID of its top page. */
+  private readonly bucketRows: SizedRow[] = []
   /** The ID of the first unused page. After `layOut`, this is the number of pages in the file. */
   private nextPageId = rootPage + 1
 
@@ -60,7 +64,7 @@ export class BboltWriter {
     for (const { name, rows } of this.buckets) {
       const tree = new Tree(this.nextPageId)
       for (const _ of tree.pages(rows())) yield undefined
-      this.roots.push(sized({ key: new TextEncoder().encode(name), value: bucketValue(tree.root) }))
+      this.bucketRows.push(sized({ key: new TextEncoder().encode(name), value: bucketValue(tree.topPageId) }))
       this.nextPageId = tree.nextPageId
     }
   }
@@ -71,10 +75,12 @@ export class BboltWriter {
    */
   *chunks(): Generator<Uint8Array, void> {
     let chunk = new Chunk(chunkBytes)
-    chunk.addMeta(0, this.nextPageId)
-    chunk.addMeta(1, this.nextPageId)
+    const pageCount = this.nextPageId
+    chunk.addMeta(0, pageCount)
+    chunk.addMeta(1, pageCount)
     chunk.addPage(freeListPage, pageKinds.freeList, 0, pageBytes)
-    chunk.addLeaf(rootPage, this.roots, leafBytes(this.roots), bucketRow)
+    // The last argument is a flag that marks each of these rows as a bucket.
+    chunk.addLeaf(rootPage, this.bucketRows, leafBytes(this.bucketRows), bucketRow)
 
     let nextPageId = rootPage + 1
     for (const { rows } of this.buckets) {
@@ -102,8 +108,8 @@ export class BboltWriter {
 class Tree {
   /** The ID of the first unused page. */
   nextPageId: number
-  /** The page that was laid out last. When the tree is complete, this is its root. */
-  root = 0
+  /** The ID of the page that was laid out last. When the tree is complete, that is its top page. */
+  topPageId = 0
   /** The unfinished branch of each level. Level 0 is just above the leaves. */
   private readonly branches: OpenBranch[] = []
 
@@ -121,7 +127,7 @@ class Tree {
     }
 
     // Emit the branches that are still open, from the bottom up. That may add a level, which this loop visits too. A
-    // top branch with only one child is not needed, because that child can be the root itself.
+    // top branch with only one child is not needed, because that child can be the top page itself.
     for (const [level, branch] of this.branches.entries()) {
       const isTop = branch === this.branches.at(-1)
       if (!isTop || branch.children.length > 1) yield* this.emitBranch(level, branch)
@@ -131,7 +137,7 @@ class Tree {
   /**
    * Adds a child to the branch of this level, after emitting that branch if it is full. A branch gets at least two
    * children even if they overflow a page. Otherwise, with very long keys, the levels would never narrow down to one
-   * root.
+   * top page.
    */
   private *addChild(level: number, child: Child): Generator<Page, void> {
     const branch = (this.branches[level] ??= { children: [], bytes: pageHeadBytes })
@@ -152,11 +158,11 @@ class Tree {
     yield* this.addChild(level + 1, { id, first: children[0]?.first ?? noRow })
   }
 
-  /** Assigns the next free pages, and returns the ID of the first. That page is the root, unless another follows. */
+  /** Reserves enough consecutive pages for `bytes`, and returns the ID of the first. */
   private allocate(bytes: number): number {
     const id = this.nextPageId
     this.nextPageId += pagesFor(bytes)
-    this.root = id
+    this.topPageId = id
     return id
   }
 }
@@ -193,8 +199,8 @@ function leafBytes(rows: readonly SizedRow[]): number {
 }
 
 /** The value of a bucket's row in the root page: the ID of the top page of its tree, followed by zeros. */
-function bucketValue(root: number): Uint8Array {
+function bucketValue(topPageId: number): Uint8Array {
   const value = Buffer.alloc(bucketBytes)
-  value.writeBigUInt64LE(BigInt(root))
+  value.writeBigUInt64LE(BigInt(topPageId))
   return value
 }

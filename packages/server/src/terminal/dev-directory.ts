@@ -17,8 +17,9 @@ export interface DevShape {
   /** Missing in files from releases that did not record it. Any engine is then accepted. */
   readonly engine?: string
   /**
-   * The name of a member that was told to misbehave (`--adversary`), and has sent conflicting requests. It used up
-   * request numbers for those that it cannot continue from after a restart, so the cluster cannot be restarted.
+   * The name of a member that was told to send conflicting requests (`--adversary`). Those requests have used up
+   * request numbers, and after a restart the member could not continue its numbering. So such a cluster cannot be
+   * restarted.
    */
   readonly equivocator?: string
 }

@@ -4,14 +4,21 @@
  *
  * Terms:
  * - A _command_ runs the user's code against the _storage_, which holds the user's data. The change is tentative until
- *   it is committed, and is rolled back if the code throws. A command may request _effects_, which are outside work.
- * - The _guard_ has the last word on whether a command is applied or rejected, so that all members agree even after the
- *   code has changed. It may postpone a command until the members have voted on it, or halt the member.
+ *   it is committed. If the code throws, the change is rolled back, and the command is _rejected_. Commands are
+ *   numbered from 1 in log order, whether they are applied or rejected.
+ * - The _outcome_ of a command is what its caller gets: the code's `answer`, or for a rejection, the error (`Thrown`).
+ * - A command may request _effects_, which are work outside the cluster, and may set _timers_, which run a later
+ *   command.
+ * - The _guard_ has the last word on whether a command is applied or rejected. Members may have different code, so a
+ *   command could throw on only some of them. The guard then postpones the command until the members have voted on its
+ *   outcome, or halts this member.
  * - A _run_ is a command that only the leader has executed. The log holds its writes, which every member replays.
- * - The _version_ is that of the user's machine. Version 0 is a machine that declares none.
- * - The _cluster level_ says which behaviors of Synod itself are enabled. It rises once all members support more.
- * - A command is _strict_ unless it has the format of the earliest releases, which allow only JSON and check for fewer
- *   mistakes.
+ * - The _version_ is that of the user's machine. Version 0 is a machine that declares none. An _upgrade_ switches to a
+ *   later version, and runs the user's _migration_ to convert the state.
+ * - The _cluster level_ says which behaviors of Synod itself, called _rules_, are enabled. A _raise_ increases it, once
+ *   all members run a release that supports the new level.
+ * - Commands are normally _strict_: they may contain values beyond JSON, and are checked for mistakes in the user's
+ *   code. Only the earliest releases of Synod proposed commands that are not strict.
  *
  * @module
  */
@@ -58,7 +65,7 @@ const noRecorderMessage =
 /** The operation has changed nothing, and must be performed again once the guard stops waiting. */
 export class Postponed extends Error {}
 
-/** A command to apply, which comes from a caller or from a timer. */
+/** A command to apply, which comes from a caller or from a timer. `CommandRules` adds flags such as `isStrict`. */
 type GivenCommand = Pick<CommandOperation, 'text' | 'time'> & CommandRules
 
 /** The replicated state, which is the user's storage with sessions, effects and a version, and its operations. */
@@ -76,10 +83,7 @@ export class MachineState {
   effects: Map<number, unknown> = new Map()
   /** The ID of the newest effect. */
   lastEffect = 0
-  /**
-   * Identifies the cluster's history. It changes when the cluster is restored from a backup, or recovered from one
-   * member.
-   */
+  /** Names the cluster's history. It changes when a restore or a recovery has lost the end of that history. */
   lineage: string | undefined
   /** When members next compare checksums of their states, and the checksums that they have reported. */
   schedule: DigestSchedule = { next: 1, reports: [] }
@@ -90,7 +94,10 @@ export class MachineState {
   readonly deduplicator: Deduplicator
   readonly signedBatches: SignedBatches
   readonly storage: Storage<unknown, unknown, unknown, unknown>
-  /** The rules of the cluster level, and those of the current command. The storage reads them from this same object. */
+  /**
+   * What the storage must know while it runs a command: the rules of the cluster level, and the command's own flags.
+   * The storage keeps a reference to this object, and so sees every change of its two fields.
+   */
   readonly inForce: { cluster: Rules; command: CommandRules } = { cluster: rulesAt(0), command: usualCommandRules }
   private readonly parts: StateParts
   /** The `stamp` after the last run. Undefined if something else has changed the state since. */
@@ -119,9 +126,11 @@ export class MachineState {
   }
 
   /**
-   * A number that identifies the current state, so that a run is applied only to the state on which the leader ran it.
-   * It is the stamp of the last run, or the count of commands if something else has changed the state since. No number
-   * is used twice: the count only grows, and each run has a new stamp that is larger than any count.
+   * A number that identifies the current state. A run records the stamp of the state on which the leader executed it
+   * (`basis`), and is applied only if the state still has that stamp.
+   *
+   * After a run, the stamp is a new number that the leader has chosen. After any other change, it is the count of
+   * commands. No stamp is used twice: the count only grows, and the leader's numbers are larger than any count.
    */
   get stamp(): number {
     return this.lastRun ?? this.commands
@@ -172,12 +181,13 @@ export class MachineState {
         this.sessions.open(operation.member, operation.opening)
         return undefined
       case 'inputs':
-        // The time and the random seed for the entry's commands. They count only as its first operation.
+        // The time and the random seed for the entry's commands. They count only if they come first in the entry, that
+        // is, if none of its operations is done yet.
         if (entry.done === 0) entry.inputs = operation
         if (operation.lineage !== undefined) this.enterLineage(operation.lineage, operation.time)
         return undefined
-      // A command as the caller gave it, which every member executes.
       case 'command':
+        // A command may be in the log several times. `once` runs it the first time, and later repeats its outcome.
         return this.deduplicator.once(entry.index, operation, operation.text, () => this.applyCommand(entry, operation))
       case 'run':
         this.performRun(entry, operation)
@@ -189,13 +199,16 @@ export class MachineState {
         this.applyBatch(entry, operation.text, operation.time)
         return undefined
       case 'orderedQueries':
+        // A client wants every member to run its queries at this point in the log. They do not change the state.
         this.parts.observer?.queriesOrdered?.(operation.text, entry.index)
         return undefined
       case 'attemptTimers':
+        // A leader is about to run these timers' commands. If one crashes it, the next leader can tell from this
+        // record.
         for (const name of operation.names) this.system.timers.attempt(name, operation.executor)
         return undefined
-      // `isAmongDialects` is set if the members' libraries, such as SQLite, were known to behave differently.
       case 'fire':
+        // `isAmongDialects` is set if the members' libraries, such as SQLite, were known to behave differently.
         this.fireTimer(entry, operation.time, operation.isAmongDialects)
         return undefined
       case 'fireInVersion':
@@ -228,7 +241,8 @@ export class MachineState {
         // The members are about to compare their contents. A storage's incremental checksum may have to start afresh.
         if (operation.resetsSum) extraSumsKeeperOf(this.storage)?.resetRunningSum()
         return undefined
-      // These change no state. The first three are messages between members, which are read elsewhere.
+      // These change no state. `clock`, `votes` and `content` are messages between members, which other code reads from
+      // the log. `nothing` stands for such a message that is malformed or unknown.
       case 'clock':
       case 'votes':
       case 'content':
@@ -240,9 +254,11 @@ export class MachineState {
   private raiseLevel({ index }: Entry, level: number): void {
     if (level > newestLevel) throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
 
-    // Members of release 0.1.0 must stop here. To them a raise looks like a migration that they lack, and they stop at
-    // one only if its command number was not rejected. So a raise takes its own number, as a migration does, and tells
-    // the guard that it has succeeded. Before the first command, migrations take no number.
+    // A member of release 0.1.0 must stop at a raise. It does not know raises, so to that release, a raise is disguised
+    // as a migration that it lacks. It stops there unless the command number of that migration was rejected.
+    //
+    // A raise must therefore be counted exactly like a successful migration. It takes a command number, and reports to
+    // the guard an attempt that has not thrown. Before the first command, a migration takes no number.
     if (this.commands > 0) {
       this.commands++
       this.parts.guard?.outcomeOf(this.commands, () => undefined, { index, version: this.version })
@@ -254,9 +270,9 @@ export class MachineState {
   }
 
   /**
-   * Handles a new lineage, which means that the cluster was restored from a backup. The history that was lost may have
-   * used any number of effect IDs, and those must not be used again. So the IDs jump to `time * effectIdsPerMs`. The
-   * lost history cannot have got that far, because no cluster requests that many effects in a millisecond.
+   * Switches to a new lineage after a restore or a recovery. The history that was lost may have used any number of
+   * effect IDs, and those must not be used again. So the IDs jump to `time * effectIdsPerMs`. The lost history cannot
+   * have got that far, because no cluster requests that many effects in a millisecond.
    */
   private enterLineage(lineage: string, time: number): void {
     // Byzantine engines have no effects.
@@ -268,11 +284,12 @@ export class MachineState {
 
   /** The time and the random seed that the user's code sees in `Date.now`, `Math.random` and the like. */
   private inputsAt({ inputs }: Entry, { version, now }: Transaction): CommandInputs {
-    // Without a seed, each member would use its own random numbers. A Byzantine member could omit the seed to make the
-    // others diverge, so they use an empty one. That gives it no new power, since it could choose any seed.
+    // An entry from an early release has no seed, and each member then uses its own random numbers. A Byzantine
+    // proposer could exploit that, and omit the seed to make the others diverge. So under a Byzantine engine, a missing
+    // seed counts as the empty one. That gives the proposer no new power, since it could choose any seed.
     const seed = inputs?.seed ?? (this.parts.options.isByzantine ? '' : undefined)
 
-    // A machine with a version has a time for each command. Otherwise only the entry has one.
+    // If the machine has a version, each command has a time of its own. Otherwise all share the time of their entry.
     const usesCommandTime = version > 0 && seed !== undefined
     return { command: this.commands, time: usesCommandTime ? now : inputs?.time, seed }
   }
@@ -283,15 +300,17 @@ export class MachineState {
   }
 
   /**
-   * Finishes a call whose outcome needed no user code, such as a retry that gets a stored outcome. It still counts as a
-   * command and passes through the guard, so that a majority confirms a repeated rejection like the first one. Returns
-   * the outcome, unless the guard overrules it.
+   * Finishes a call whose outcome is known without running the user's code, such as a retry that gets the stored
+   * outcome of its first attempt. The call still takes a command number and passes through the guard, so that a
+   * majority confirms a repeated rejection just like the first one.
+   *
+   * Returns `outcome`, or the guard's error if the guard rejects the command. Throws `Postponed` if a vote begins.
    */
   conclude(index: Index, outcome: Outcome): Outcome {
     const { guard } = this.parts
 
-    // A rejection that the log itself records is the same under any code, so the guard is not told of it and holds no
-    // vote.
+    // The guard calls `attempt` to learn what the command throws, and may hold a vote if there is an error. A rejection
+    // that the log itself records (`isLogged`) is the same under any code. It needs no vote, so it is not passed on.
     const needsVotes = outcome.type === 'thrown' && outcome.isLogged !== true
     const attempt = (): Thrown | undefined => (needsVotes ? outcome : undefined)
 
@@ -308,8 +327,8 @@ export class MachineState {
     const timer = timers.pending.first()
     if (timer === undefined || timer.time > Math.max(this.clock, time)) return
 
-    // Request the timer's removal before its command runs, so that the command can set a timer with the same name
-    // again.
+    // `Requests` collects changes to timers, which take effect when the command commits. The timer's removal comes
+    // first, so that the command can set a new timer with the same name.
     const requests = new Requests(this.system, this.rules)
     requests.cancel(timer.name)
 
@@ -344,7 +363,8 @@ export class MachineState {
     const outcome: Outcome = { type: 'answer', answer: affected.map(({ name }) => name) }
     if (affected.length === 0) return outcome
 
-    // This changes the state's checksum, which members compare by command number. So it must count as a command.
+    // The change alters the state's checksum. Members compare checksums after the same number of commands, so the
+    // change must count as a command. It is made only if the guard has not replaced the outcome with a rejection.
     const finalOutcome = this.conclude(entry.index, outcome)
     if (finalOutcome === outcome) timers.change(change, affected)
     return finalOutcome
@@ -371,8 +391,8 @@ export class MachineState {
 
     const outcomes = this.signedBatches.apply(readCommandBatch(text), applyCommand)
 
-    // After the guard has halted this member, its outcomes are rejections that the others may not share. Do not report
-    // them.
+    // If the guard has halted this member, its outcomes are rejections that the other members may not share. The client
+    // must not be told of those.
     if (outcomes === undefined || this.parts.guard?.hasStopped === true) return
     this.parts.observer?.batchApplied?.(text, outcomes)
   }
@@ -439,6 +459,7 @@ export class MachineState {
     const failure = this.attemptChange(place, () => recorder.replay(run.writes, inputs))
     if (failure !== undefined) return failure
 
+    // The guard has accepted the replay. The command itself may still have thrown on the leader, which the run records.
     const outcome = parseOutcome(run.outcome)
     if (outcome.type === 'thrown') this.storage.rollback()
     else this.commit(run.time, run.effects.map(decodeValue), run.requested)
@@ -448,7 +469,8 @@ export class MachineState {
   }
 
   /**
-   * Handles a retried call of a machine whose commands run on the leader: reports its stored outcome, or its refusal.
+   * With `execution: 'leader'`, handles a call whose command need not run: reports the stored outcome of a retried
+   * call, or the call's refusal.
    */
   private repeatOutcome(entry: Entry, command: CommandOperation): void {
     if (this.isNew(command)) return
@@ -460,26 +482,30 @@ export class MachineState {
   }
 
   /**
-   * Switches to a later version of the user's machine, whose state has the format `kind`. A migration is guarded like a
-   * command. If it has failed once, it fails in every replay too, even after its code has been fixed.
+   * Switches to a later version of the user's machine, whose state has the format `kind`.
+   *
+   * The migration takes a command number, and passes through the guard like a command. If it throws, the cluster stays
+   * at its version. The guard remembers that, so the migration fails in every replay too, even after its code has been
+   * fixed or removed.
    */
   private upgrade(entry: Entry, version: number, time: number, kind: string): void {
     const { code, guard, observer } = this.parts
-    // A migration that is known to be rejected is skipped, so this code need not support its version.
-    const hasFailed = this.commands > 0 && guard?.isRejected(this.commands + 1) === true
-    if (!hasFailed) code.checkKind('the log', version, kind)
+
+    // This code need not support the version of a migration that is known to fail, so the checks are skipped for it.
+    const isKnownToFail = this.commands > 0 && guard?.isRejected(this.commands + 1) === true
+    if (!isKnownToFail) code.checkKind('the log', version, kind)
     if (this.commands === 0) {
       this.startEmptyAt(version, time)
       return
     }
 
-    const isKnown = code.kinds.get(version) === kind
-    if (!isKnown && !hasFailed) throw code.unsupported(version)
+    const hasMigration = code.kinds.get(version) === kind
+    if (!hasMigration && !isKnownToFail) throw code.unsupported(version)
 
     const transaction = this.beginTransaction(entry, version, time, true)
     const outcome = this.runUserCode(entry, transaction, (context) => {
-      // Only a migration that has failed before can be unknown here.
-      if (!isKnown) throw new Error(`the migration to version ${version} has failed`)
+      // After the check above, the migration can be missing only if it is known to fail.
+      if (!hasMigration) throw new Error(`the migration to version ${version} has failed`)
 
       try {
         return this.storage.migrate(version, context)

@@ -149,8 +149,8 @@ const frozenLengthMax = 1000
  * Whether a value is plain, given that it was derived from the plain value `before`. An immutable update shares most of
  * its parts with the old value. Those are skipped, so the check takes about as long as the update did.
  *
- * With `isSealing`, it also freezes the new parts, and refuses undefined fields and -0, which a snapshot would not
- * restore exactly.
+ * With `isSealing`, it also _seals_ the value. It freezes the new parts, so that later code cannot modify them. It also
+ * refuses undefined fields and -0, which a snapshot would not restore exactly.
  */
 export function isPlainAfter(value: unknown, before: unknown, isSealing = false, depth = 0): boolean {
   if (isSealing && (value === undefined || Object.is(value, -0))) return false

@@ -8,7 +8,10 @@ import type { Halt, Hello, NodeId, Refusal } from '../core/index.ts'
 export interface Admission {
   /** The random ID that was chosen when the data directory was created. Undefined until the directory is open. */
   readonly diskId: string | undefined
-  /** Reads the participant's identity from the directory. `done` receives a `Halt` if it must not start from there. */
+  /**
+   * Reads the participant's identity from the directory, and checks that the directory is intact. `hasJournal` says
+   * whether it contains a journal. `done` receives a `Halt` if the participant must not start from this directory.
+   */
   open(hasJournal: boolean, done: (refused: Halt | undefined) => void): void
   /** Called with a peer's handshake. It must call `answer` with a refusal, or with undefined to accept the peer. */
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void

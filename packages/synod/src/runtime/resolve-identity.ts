@@ -86,8 +86,9 @@ async function join(options: IdentityOptions): Promise<MemberIdentity> {
 
     if (newest !== undefined && self !== undefined) {
       // After a disaster recovery, the old cluster may still be running beside the recovered one, and both may list
-      // this member. If a seed has not responded, the cluster that was found may thus be the old one. In that case,
-      // keep asking until the time is up, unless the cluster is clearly waiting for this member to start.
+      // this member. If only some seeds have responded, they may all belong to the old cluster. So this process joins
+      // at once only if every seed has responded, or the cluster is clearly waiting for it. Otherwise it keeps asking,
+      // and settles for this cluster when the time is up.
       const mayJoin = isTimeUp || failures.length === 0 || isWaitingForThisMember(newest, options)
       if (mayJoin) return joinAs(self, newest, options)
     }
@@ -109,22 +110,27 @@ function joinAs(self: NodeId, introduction: Introduction, options: IdentityOptio
   const { cluster, protocol, membership } = introduction
   if (protocol !== options.engine) throw options.explain({ code: 'other-engine', cluster, protocol })
   options.checkJoin(self, membership)
-  // A member publishes the ID of its disk when it first starts. If there is one already, it belongs to another
-  // directory.
+
+  // A member publishes the ID of its disk when it first starts. This process has a new directory, so if the cluster
+  // already has a disk ID for the member, the member has run before with another directory.
   if (readContact(membership.contacts[self]).disk !== undefined) throw options.explain({ code: 'other-disk', self })
 
   // The other members' contacts let this member reach its peers until it has received the membership from them.
   const otherContacts = Object.entries(membership.contacts).filter(([id]) => id !== self)
   const introducers = Object.fromEntries(otherContacts)
 
-  // During a change of voters (a joint membership), `outgoing` are the old voters. The new ones do not count yet.
+  // The member also needs to know who votes at the moment. While the voters are being changed, the membership is
+  // "joint": `outgoing` has the old voters, and `voters` has the new ones, which do not count yet.
   const voters = isJoint(membership) ? membership.outgoing : membership.voters
   return { cluster, self, introducers, voters }
 }
 
 /** The result of asking each seed once. */
 interface SeedReport {
-  /** The most recent response of the cluster to join. Undefined if too few seeds agree, or if there is a `conflict`. */
+  /**
+   * The most up-to-date response from the cluster to join. Undefined if too few seeds agree, or if there is a
+   * `conflict`.
+   */
   readonly newest: Introduction | undefined
   /** How many seeds must agree. It is more than one if members may be Byzantine. */
   readonly witnesses: number
@@ -149,6 +155,8 @@ export async function askSeeds(discovery: Discovery): Promise<SeedReport> {
 export function reportOf(responses: readonly (Introduction | string)[], discovery: Discovery): SeedReport {
   const introductions = responses.filter((response) => typeof response === 'object')
   const failures = responses.filter((response) => typeof response === 'string')
+
+  // A Byzantine seed may lie, so a response counts only if enough seeds have given the same one.
   const witnesses = faultModels[discovery.engine].witnesses(discovery.seeds.length)
   const agreedResponses = saidBy(witnesses, introductions)
 
@@ -159,17 +167,27 @@ export function reportOf(responses: readonly (Introduction | string)[], discover
   }
 
   const clusters = newestOfEachCluster(agreedResponses)
-
-  // After a recovery, seeds of the old and the new cluster may both respond. Drop the clusters that are known to be
-  // old. If several remain, only one that is waiting for this member will do.
-  const current = clusters.filter((response) => !isSuperseded(response, clusterIdByUrl))
-  const candidates =
-    current.length > 1 ? current.filter((response) => isWaitingForThisMember(response, discovery)) : current
-  const newest = candidates.length === 1 ? candidates[0] : undefined
+  const newest = chooseCluster(clusters, clusterIdByUrl, discovery)
 
   const isUnclear = newest === undefined && clusters.length > 1
   const conflict = isUnclear ? Array.from(clusterIdByUrl, ([url, cluster]) => `${url}: cluster ${cluster}`) : undefined
   return { newest, witnesses, failures, conflict, self: newest && memberAt(newest.membership, discovery) }
+}
+
+/**
+ * Given one response from each cluster, returns that of the cluster to join, or undefined if there is no clear choice.
+ * Normally there is only one cluster. After a disaster recovery, the old and the recovered one may both respond.
+ */
+function chooseCluster(
+  clusters: readonly Introduction[],
+  clusterIdByUrl: ReadonlyMap<string | undefined, string>,
+  discovery: Discovery,
+): Introduction | undefined {
+  const remaining = clusters.filter((response) => !isSuperseded(response, clusterIdByUrl))
+  if (remaining.length <= 1) return remaining[0]
+
+  const waiting = remaining.filter((response) => isWaitingForThisMember(response, discovery))
+  return waiting.length === 1 ? waiting[0] : undefined
 }
 
 /** Keeps one response for each cluster: the one with the highest commit index (`decided`). */
@@ -180,7 +198,10 @@ function newestOfEachCluster(responses: readonly Introduction[]): Introduction[]
   return [...byCluster.values()]
 }
 
-/** Whether a seed at the URL of one of this cluster's voters has responded for another cluster, as after a recovery. */
+/**
+ * Whether this cluster has been replaced by another. The sign is that it lists a voter at some URL, but the seed at
+ * that URL now responds with another cluster's ID.
+ */
 function isSuperseded(
   { cluster, membership }: Introduction,
   clusterIdByUrl: ReadonlyMap<string | undefined, string>,
@@ -239,12 +260,14 @@ export async function storedIdentity({
   const peers = await new Promise<Peers | Error | undefined>((resolve) => directory.readPeers(resolve))
   const fileNames = await new Promise<readonly string[] | Error>((resolve) => disk.list(resolve))
 
-  // A member may vote only after the others have confirmed its disk, which its `peers` file records. If that file or
-  // the listing cannot be read, the directory counts as used: opening it will then report what is wrong.
+  // A member may vote only after the others have confirmed its disk, which its `peers` file records. So a directory is
+  // unused if that file says "not confirmed", and no snapshot was restored into it. If the file or the listing cannot
+  // be read, the directory counts as used. Opening it will then report what is wrong.
   const isUnconfirmed = peers !== undefined && 'confirmed' in peers && !peers.confirmed
-  const mayHaveSnapshot = isError(fileNames) || fileNames.some((name) => name.startsWith('snapshot-'))
+  const hasNoSnapshot = !isError(fileNames) && !fileNames.some((name) => name.startsWith('snapshot-'))
+  const isUnused = isUnconfirmed && hasNoSnapshot
 
   // The contacts that an added member was told when it joined (see `joinAs`).
   const introducers = peers !== undefined && 'introducers' in peers ? peers.introducers : {}
-  return { ...identity, introducers, isUsed: !isUnconfirmed || mayHaveSnapshot }
+  return { ...identity, introducers, isUsed: !isUnused }
 }

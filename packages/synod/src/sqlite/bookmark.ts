@@ -21,8 +21,8 @@ export interface Bookmark {
   /** A hash of each migration that has run. */
   readonly migrations: readonly number[]
 
-  // Early releases do not maintain the three checksums below. Once such a release has written the database, they are
-  // unknown.
+  // The three checksums below were added later, and earlier releases do not maintain them. Once such a release has
+  // written the database, they are unknown.
 
   /** The checksum of the rows that the latest migration has written, or null if it is unknown. */
   readonly migrationSum: number | null
@@ -37,11 +37,17 @@ export interface Bookmark {
 
 export const emptyBookmark: Bookmark = { index: 0, sum: 0, migrations: [], migrationSum: 0, extraSum: 0, correction: 0 }
 
-// The primary key of `synod_state` is the column `format`. The main row has the version of the format as its key.
+// The table `synod_state` has four rows. Its primary key is named `format`, because the main row has the version of the
+// format as its key:
+//
+//   format   applied   sum            migrations
+//   1        index     sum            the hashes, separated by spaces   (the main row)
+//   101      NULL      migrationSum   NULL
+//   102      NULL      extraSum       NULL
+//   103      NULL      correction     NULL
+//
+// Earlier releases read and write only the main row, which comes first. They leave the other rows out of date.
 const formatVersion = 1
-
-// The later checksums each have an extra row, with one of these keys and only the column `sum` set. Early releases read
-// and write only the main row, which comes first, so they leave these rows out of date.
 const migrationSumKey = 101
 const extraSumKey = 102
 const correctionKey = 103
@@ -61,16 +67,16 @@ export function readBookmark(db: DatabaseSync): Bookmark | undefined {
       `has format version ${String(row['format'])}, but this release supports version ${formatVersion}`,
     )
 
-  const extraRowSum = (key: number): number | null => {
-    // The row cannot be trusted if an early release has written the database since.
+  const laterChecksum = (key: number): number | null => {
+    // The row cannot be trusted if an earlier release has written the database since.
     const found = db.prepare('SELECT sum FROM synod_state WHERE format = ?').get(key)?.['sum']
     return typeof found === 'number' && lastWriterOf(db) === 'keeps-checksum' ? found : null
   }
 
   return {
-    migrationSum: extraRowSum(migrationSumKey),
-    extraSum: extraRowSum(extraSumKey),
-    correction: extraRowSum(correctionKey) ?? 0,
+    migrationSum: laterChecksum(migrationSumKey),
+    extraSum: laterChecksum(extraSumKey),
+    correction: laterChecksum(correctionKey) ?? 0,
     index: Number(applied),
     sum: Number(sum),
     migrations: String(migrations).split(' ').filter(Boolean).map(Number),

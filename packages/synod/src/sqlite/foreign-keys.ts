@@ -20,22 +20,25 @@ const foreignKeyPragma =
  * - Violations are checked only at the end of the migration.
  * - DROP TABLE does not see the rows that refer to the table, so it runs no ON DELETE actions on them.
  *
- * The suspension lasts until the end of the migration, even after `PRAGMA foreign_keys = ON`, because drizzle-kit
- * writes that pragma after the first of several rebuilds.
+ * The suspension begins with any pragma for foreign keys, or with dropping a table that has ON DELETE actions pointing
+ * at it. It lasts until the end of the migration, even after `PRAGMA foreign_keys = ON`, because drizzle-kit writes
+ * that pragma after the first of several rebuilds.
  *
- * The caller first offers each statement to `runPragma`. If it is no such pragma, the caller prepares it, with SQLite's
- * authorizer calling `hides`, and runs it between `beforeStatement` and `afterStatement`. At the end, it calls
- * `resume`.
+ * The caller takes these steps for each statement, and calls `resume` at the end of the migration:
+ *
+ * 1. It offers the statement to `runPragma`. If that handles the statement, there is nothing more to do.
+ * 2. It prepares the statement. SQLite's authorizer, a callback for each table and column used, then calls `hides`.
+ * 3. It runs the statement, between `beforeStatement` and `afterStatement`.
  */
 export class MigrationForeignKeys {
   private readonly db: DatabaseSync
   /**
-   * Whether the migration has deferred or bypassed SQLite's checks at any point. They may then have missed a violation,
-   * so `checkForeignKeys` must run at the end.
+   * Whether the suspension has begun. It never becomes false again. SQLite may then have missed a violation, so the
+   * caller must run `checkForeignKeys` at the end.
    */
   isSuspended = false
-  /** Whether the migration has switched foreign keys off, and not on again. */
-  private isOff = false
+  /** Whether the last `PRAGMA foreign_keys` said OFF. This decides only whether `beforeStatement` refuses actions. */
+  private isPragmaOff = false
   /** Whether the current statement is a DROP TABLE from which the referring rows are hidden. */
   private isDropping = false
   /** SQLite's count of changed rows before the current statement. */
@@ -53,8 +56,8 @@ export class MigrationForeignKeys {
     const found = foreignKeyPragma.exec(tokens.join(' '))?.groups
     if (found === undefined) return 0
 
-    // All three pragmas suspend the checks. Only `foreign_keys` also switches between on and off.
-    if (tokens[1] === 'FOREIGN_KEYS') this.isOff = found['off'] !== undefined
+    // Each of the three pragmas begins the suspension, whatever its value.
+    if (tokens[1] === 'FOREIGN_KEYS') this.isPragmaOff = found['off'] !== undefined
     this.isSuspended = true
     this.db.exec('PRAGMA defer_foreign_keys = ON')
     return length
@@ -84,13 +87,13 @@ export class MigrationForeignKeys {
    */
   beforeStatement(sql: string): void {
     this.changesBefore = this.count('total_changes()')
-    if (!this.isOff) return
+    if (!this.isPragmaOff) return
 
     const mayWriteRows = /^(INSERT|REPLACE|UPDATE|DELETE|WITH)$/.test(firstWordOf(sql) ?? '')
     if (!mayWriteRows) return
 
-    // SQLite compiles both triggers and actions to the opcode `Program`. Its operand P5 is 0 only for an action, which
-    // unlike a trigger may call itself.
+    // EXPLAIN lists the statement's bytecode. The opcode `Program` calls either a trigger or a foreign key's action.
+    // Its operand P5 tells them apart: it is 0 only for an action.
     const steps = this.db.prepare(`EXPLAIN ${sql.slice(leadingTokensOf(sql).start)}`).all()
     const runsAction = steps.some(({ opcode, p5 }) => opcode === 'Program' && p5 === 0)
     if (runsAction)
@@ -105,9 +108,11 @@ export class MigrationForeignKeys {
    * without asking the authorizer.
    */
   afterStatement(): void {
-    // `total_changes()` includes the rows of other tables, and `changes()` only the dropped table's own rows. So their
-    // difference equals the earlier total, unless another table has changed.
-    if (this.isDropping && this.count('total_changes() - changes()') > this.changesBefore)
+    // `total_changes()` counts the changed rows of all tables since the connection was opened. `changes()` counts those
+    // of the last statement, and only in the dropped table itself. If no other table has changed, subtracting the
+    // second from the first gives the total from before the statement.
+    const hasChangedOtherTables = this.isDropping && this.count('total_changes() - changes()') > this.changesBefore
+    if (hasChangedOtherTables)
       throw new Error('with this version of SQLite, DROP TABLE changes the rows that refer to the table')
     this.isDropping = false
   }

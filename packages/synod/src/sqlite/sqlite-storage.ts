@@ -23,7 +23,8 @@ import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
 export interface Definition {
   readonly version: number
   /**
-   * During a rollout, newer code may run on this version's schema. This is then the version that `apply` belongs to.
+   * Set if `apply` was written for a later version than `version`. That happens during a rolling deployment with the
+   * option `rollout`, where the new code runs on the old schema until the cluster migrates.
    */
   readonly writtenFor?: number
   readonly apply: (db: Database, command: unknown, context: CommandContext<unknown>) => unknown
@@ -39,6 +40,15 @@ export interface Definition {
  *
  * `apply` and `migrate` make a _tentative_ change, which the caller then ends with `commit` or `rollback`. Committed
  * changes collect in one open SQLite transaction, until `save` writes them to the file.
+ *
+ * Members compare these checksums, all unsigned 32-bit integers. Early releases maintain only the first. If such a
+ * release has written the database, the others are unknown (null).
+ *
+ * - The main checksum, `sum`, covers the user's rows. Its hash has flaws, but must stay as early releases compute it.
+ * - The `correction` cancels one flaw, by which `sum` can differ between Node.js versions.
+ * - The _extra sum_ covers the data that `sum` misses, such as virtual tables. `ExtraSumsKeeper` calls it the "running
+ *   sum".
+ * - The _migration sum_ covers the rows that the latest change of version has written.
  */
 export class SqliteStorage<Command, Result, Effect>
   implements Storage<ReadonlyDatabase, Command, Result, Effect>, ExtraSumsKeeper, DatabaseStorage, RecordingStorage
@@ -57,9 +67,9 @@ export class SqliteStorage<Command, Result, Effect>
   }
   private readonly migrations: readonly string[]
   /**
-   * A hash of each migration. For one that has run, this is the hash stored in the database, even if the migration's
-   * line ends have changed since. Earlier releases do not ignore line ends, and would refuse a database with another
-   * hash.
+   * A hash of each migration's text, which is stored in the database to detect later edits. For a migration that has
+   * already run, this keeps the stored hash, even if the text has since changed between CRLF and LF line ends. This
+   * release accepts either hash, but an earlier one would refuse the database if the stored hash changed.
    */
   private fingerprints: readonly number[] = []
   private readonly definitions: readonly Definition[]
@@ -72,24 +82,24 @@ export class SqliteStorage<Command, Result, Effect>
   private connection: Connection
   /** The number of migrations that the database has had. It is 0 until the cluster has chosen its first version. */
   private version = 0
-  /** The checksum of the rows of the latest change of version, or null if it is unknown. */
+  /** The migration sum, or null if it is unknown. */
   private migrationSum: number | null = 0
   // `version` and `migrationSum` before the tentative change, for a rollback.
   private versionBefore = 0
   private migrationSumBefore: number | null = 0
   /**
-   * The _extra sum_ is a checksum of the data that the main checksum does not cover. A connection adds up only the
-   * changes since it was opened, so the extra sum is the connection's sum plus this base. Null if the sum is unknown.
+   * A connection adds up only the changes since it was opened. The whole extra sum is the connection's part plus this
+   * base. Null if the extra sum is unknown.
    */
-  private extraBase: number | null = 0
+  private extraSumBase: number | null = 0
   /** The time and the random numbers of the running command. Undefined between commands. */
   private inputs: Inputs | undefined
   /** Set while a command is recorded. */
   private recording: Recording | undefined
   /**
-   * Set if one of the running command's statements was refused. The command is then rejected, even if `apply` catches
-   * the error. An earlier release, which would not refuse the statement, can still replay a rejection from the log, but
-   * it could not reproduce what `apply` does after catching the error.
+   * Why one of the running command's statements was refused, if one was. The whole command is then rejected, even if
+   * `apply` catches the error. Suppose that `apply` could carry on instead. An earlier release does not refuse the
+   * statement, so it would take another path when it replays the command. A rejection, however, it reads from the log.
    */
   private refusal: string | undefined
   /** The time of the last command. A read in a simulation has no other clock. */
@@ -120,6 +130,8 @@ export class SqliteStorage<Command, Result, Effect>
 
     this.state = this.createReader()
     this.writer = this.createWriter()
+
+    // An ORM's adapter looks up here which columns the running code expects, but the current schema still lacks.
     for (const db of [this.state, this.writer]) pendingColumnsOf.set(db, () => pending.get(this.schemaVersion))
   }
 
@@ -168,7 +180,7 @@ export class SqliteStorage<Command, Result, Effect>
   private readonly runStatement: Runner = (sql, use, bound) => {
     const { connection, recording } = this
     const inputs = this.runningInputs()
-    // Without bound parameters, the statement is only being prepared.
+    // `bound` has the values of the statement's parameters. Without it, the statement is only being prepared.
     if (bound === undefined) return connection.query('apply', inputs, sql, use)
 
     // While members have SQLite versions that behave differently, SQL that depends on the difference is refused.
@@ -200,7 +212,7 @@ export class SqliteStorage<Command, Result, Effect>
   private transaction<Value>(work: () => Value): Value {
     // This throws if the command has already returned.
     this.runningInputs()
-    this.nested('begin')
+    this.crossBoundary('begin')
 
     let end: Boundary = 'undo'
     try {
@@ -209,11 +221,12 @@ export class SqliteStorage<Command, Result, Effect>
       end = 'keep'
       return result
     } finally {
-      this.nested(end)
+      this.crossBoundary(end)
     }
   }
 
-  private readonly nested = (boundary: Boundary): void => {
+  /** Begins or ends a nested transaction, and notes that in the recording, if there is one. */
+  private readonly crossBoundary = (boundary: Boundary): void => {
     this.connection.nested(boundary)
     this.recording?.boundary(boundary)
   }
@@ -232,7 +245,7 @@ export class SqliteStorage<Command, Result, Effect>
     connection.checksum.sum = bookmark.sum
     connection.checksum.correction = bookmark.correction
     this.migrationSum = bookmark.migrationSum
-    this.extraBase = bookmark.extraSum
+    this.extraSumBase = bookmark.extraSum
     this.version = bookmark.migrations.length
     this.fingerprints = this.migrations.map((sql, at) => bookmark.migrations[at] ?? fingerprintOf(sql))
     return connection
@@ -347,7 +360,7 @@ export class SqliteStorage<Command, Result, Effect>
   /** Applies a command by repeating the statements that the leader has recorded. */
   private replay(writes: string, given: Inputs): void {
     const inputs = new CountedInputs(given)
-    this.asCommand(inputs, () => replay(writes, { db: this.writer, inputs, boundary: this.nested }))
+    this.asCommand(inputs, () => replay(writes, { db: this.writer, inputs, boundary: this.crossBoundary }))
   }
 
   migrate(version: number, context: CommandContext<Effect>): void {
@@ -398,9 +411,9 @@ export class SqliteStorage<Command, Result, Effect>
   /** The checksums are kept up to date with each change, so a digest reads no data. */
   digest(): DigestSource {
     const { sum, correction } = this.connection.checksum
-    // `sum` may differ between Node.js versions, and `content` is the corrected form on which all agree. The correction
-    // is known only as long as the extra sum is.
-    const digest = { sum, length: 0, content: this.lacksRunningSum ? null : (sum + correction) >>> 0 }
+    // The correction is known only if the extra sum is. `length` is the number of bytes that the digest had to read.
+    const correctedSum = this.lacksRunningSum ? null : (sum + correction) >>> 0
+    const digest = { sum, length: 0, content: correctedSum }
     return { step: () => digest }
   }
 
@@ -408,29 +421,32 @@ export class SqliteStorage<Command, Result, Effect>
     return [this.migrationSum, this.extraSum()]
   }
 
+  /**
+   * Returns the extra sum. If the connection has missed a change, the sum is unknown from then on, until it is reset.
+   */
   private extraSum(): number | null {
     const sum = this.connection.extraSum()
-    if (sum !== null && this.extraBase !== null) return (this.extraBase + sum) >>> 0
+    if (sum !== null && this.extraSumBase !== null) return (this.extraSumBase + sum) >>> 0
 
-    this.extraBase = null
+    this.extraSumBase = null
     return null
   }
 
-  /** Whether the extra sum is unknown. The "running sum" in this name and the next is the extra sum. */
+  /** Whether the extra sum is unknown. */
   get lacksRunningSum(): boolean {
-    return this.extraBase === null
+    return this.extraSumBase === null
   }
 
   /** Restarts the extra sum from 0. All members do this at the same point in the log. */
   resetRunningSum(): void {
-    // An empty change leaves a transaction open until the next save. That keeps the medium from reopening the database,
-    // which would bring back the saved sum.
+    // The medium may reopen the database whenever no transaction is open, and `connect` would then load the old extra
+    // sum from the bookmark. This empty change opens a transaction, which stays open until the next save.
     this.connection.begin()
     this.connection.keep()
 
     // This base makes the extra sum 0 from here on.
     const sum = this.connection.extraSum()
-    this.extraBase = sum === null ? null : -sum
+    this.extraSumBase = sum === null ? null : -sum
     this.connection.checksum.correction = 0
   }
 
@@ -447,7 +463,8 @@ export class SqliteStorage<Command, Result, Effect>
   }
 
   /**
-   * Whether a migration up to this version must wait for the Synod upgrade, because the earliest release refuses it.
+   * Whether a migration on the way to `version` uses SQL that the earliest release refuses. Such a migration needs the
+   * cluster's rule `allMigrations`, and so must wait until the Synod upgrade is finalized.
    */
   needsAllMigrations(version: number): boolean {
     return this.migrations.slice(this.version, version).some((sql) => this.preview.scriptsNeedingUpgrade.has(sql))

@@ -11,9 +11,9 @@ const tickMs = 100
  * of different releases run side by side. Some levels are raised when a request needs them. Others are "automatic":
  * this timer raises the cluster to them as soon as every member supports them.
  *
- * Only the leader proposes such a raise, because the leader must act on it at once: from level 2 on, it has to record
- * lease renewals in the log. If another member proposed the raise, the leader would learn of it too late, only when its
- * own store applied it.
+ * Only the leader proposes such a raise. From level 2 on, the leader has to record lease renewals in the log, and it
+ * must start doing so as soon as the raise is proposed. It would learn of another member's raise only when its own
+ * store applied it, which is too late.
  */
 export class AutomaticRaise {
   private readonly member: LocalMember

@@ -21,7 +21,7 @@ afterEach(async () => {
 
 /** What health checks and clients see after the next tick. */
 async function afterTick(): Promise<object> {
-  node.etcd.leader.tick()
+  node.etcd.leader.probeIfNeeded()
   const { errors = [] } = Object(await client.call('Maintenance/Status', {}))
   const { error } = Object(await client.call('KV/Range', { key: 'aw==', serializable: true }, { hasleader: 'true' }))
   const ready = await fetch(`http://127.0.0.1:${node.port}/readyz`)

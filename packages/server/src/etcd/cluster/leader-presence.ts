@@ -3,7 +3,7 @@ import { startInterval } from 'synod/internal/runtime'
 import type { LocalMember } from '../local-member.ts'
 import { cannotApplyError } from '../../proto/status-errors.ts'
 
-/** After a probe has committed, the member counts as having a leader for this many ticks. */
+/** After a probe has committed, the member counts as having a leader for this many ticks of the timer. */
 const ticksTrusted = 3
 
 /** A call that reports changes of `isServing` to its client. */
@@ -57,7 +57,7 @@ export class LeaderPresence {
 
   start(): void {
     this.timer = startInterval(() => {
-      if (this.member.faultModel.isByzantine) this.tick()
+      if (this.member.faultModel.isByzantine) this.probeIfNeeded()
       for (const watcher of this.watchers) watcher.poll()
     }, this.intervalMs)
   }
@@ -67,13 +67,13 @@ export class LeaderPresence {
     for (const watcher of this.watchers) watcher.stop()
   }
 
-  /** Sends a probe if this PBFT replica names no leader, or is repairing its data. */
-  tick(): void {
+  /** Called at each tick under PBFT. Sends a probe if this replica names no leader, or is repairing its data. */
+  probeIfNeeded(): void {
     this.ticksSinceProbe++
 
     const { leader, repairing } = this.member.replica.status
-    // At the end of a repair, a replica asks for a view change, and so stops naming a leader. Probing during the repair
-    // means that a recent probe covers that moment.
+    // When a repair ends, the replica asks for a view change, and stops naming a leader. Without a probe from just
+    // before that moment, it would count as having no leader until its next probe commits.
     const needsProbe = leader === undefined || repairing
     if (!needsProbe) return
 

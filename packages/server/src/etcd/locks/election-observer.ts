@@ -44,7 +44,7 @@ export class ElectionObserver implements StreamHandler, WatchReader {
     const { watches: memberWatches, member } = this.etcd
     if (memberWatches.isStopped) return refuse(this.call, serverStopped)
 
-    // From now on, the member calls `usersChanged` and `stop`.
+    // The member tells each call in this set when permissions change (`usersChanged`), and when it shuts down (`stop`).
     memberWatches.waiting.add(this)
 
     // Begin with a linearizable read, so that the first report is not stale.
@@ -86,7 +86,7 @@ export class ElectionObserver implements StreamHandler, WatchReader {
   }
 
   take(events: readonly WatchEvent[]): void {
-    // Only the watch on a leader's key asks for deletions.
+    // The watch is either on the leader's key or on the whole election. Only the first kind asks for deletions.
     const isWatchingLeader = this.watch?.deletions === true
 
     for (const { kv, isDeletion } of events) {

@@ -196,6 +196,8 @@ export const etcdMetricGroups: MetricGroups = {
     gauge('etcd_debugging_mvcc_keys_total', 'Number of keys.', ({ etcd }) => etcd.member.store.tree.count),
   ],
   Watches: [
+    // `etcd.watches` serves the clients' streams. It contains `watches`, the index of the single watches on all
+    // streams.
     gauge('etcd_debugging_mvcc_watch_stream_total', 'Open watch streams.', ({ etcd }) => etcd.watches.streams.size),
     gauge('etcd_debugging_mvcc_watcher_total', 'Open watches.', ({ etcd }) => etcd.watches.watches.count),
     gauge(

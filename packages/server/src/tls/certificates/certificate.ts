@@ -63,7 +63,7 @@ export function createAuthority(commonName: string, from: Date, to: Date): Issue
   const extensions = [
     // This is a CA (true), and no other CA (0) may follow it in a chain.
     extension(oid.basicConstraints, sequence(boolean(true), integer(0n)), 'critical'),
-    // keyCertSign and cRLSign are bits 5 and 6, counted from the left. The last bit is unused.
+    // keyCertSign and cRLSign are bits 5 and 6, counted from the left. The 1 is the number of unused bits after them.
     extension(oid.keyUsage, bits(Uint8Array.of(0b0000_0110), 1), 'critical'),
     extension(oid.subjectKeyId, octets(keyId(spki))),
   ]
@@ -81,7 +81,7 @@ export function issue(request: CertificateRequest, authority: Authority): Issued
   const extensions = [
     // Empty constraints mean that this is not a CA.
     extension(oid.basicConstraints, sequence(), 'critical'),
-    // digitalSignature is bit 0, counted from the left. The other seven bits are unused.
+    // digitalSignature is bit 0, counted from the left. The 7 is the number of unused bits after it.
     extension(oid.keyUsage, bits(Uint8Array.of(0b1000_0000), 7), 'critical'),
     extension(oid.extendedKeyUsage, sequence(...request.purposes.map((purpose) => objectId(purposeIds[purpose])))),
     extension(oid.subjectKeyId, octets(keyId(spki))),

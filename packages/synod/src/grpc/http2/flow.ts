@@ -21,7 +21,10 @@ const noBytes = new Uint8Array(0)
  * A window is the number of DATA bytes that the receiver still accepts. Outgoing messages that do not fit into the
  * window wait in the stream's queue.
  *
- * An outgoing message may have a "tail": bytes that follow the message on the wire as part of it. A tail is never
+ * The queue is a sequence of messages. Most streams never queue more than one, so the first message has fields of its
+ * own (`queued`, `queuedTail` and `queuedOffset`), and an array is allocated only for any later ones.
+ *
+ * An outgoing message may have a _tail_: bytes that follow the message on the wire as part of it. A tail is never
  * copied into the queue, so many streams can send the same large payload, each behind a small message of its own.
  */
 export abstract class Stream {
@@ -29,23 +32,28 @@ export abstract class Stream {
   id: number
   /** True for a streaming call, and false for a unary call, which has one message in each direction. */
   abstract readonly isStreaming: boolean
-  /** How many DATA bytes the peer still accepts. It can be negative after the window shrinks (RFC 9113 §6.9.2). */
-  sendWindow: number
-  /** How many DATA bytes the peer may send before it has to wait. It grows when the stream first needs more. */
-  receiveWindow: number = defaultWindow
-  /** The DATA bytes received since the last window update. */
-  arrived = 0
-  /** How many of those bytes the handler has not consumed yet. A window update does not give them back to the peer. */
-  held = 0
-  /** Whether END_STREAM has arrived. */
-  remoteClosed = false
   /** Whether the stream is closed. */
   isOver = false
 
+  // Receiving
+
   /**
-   * The first message in the queue, or undefined if the queue is empty. Most streams never queue a second message, so
-   * the first has fields of its own and needs no array.
+   * How many DATA bytes the peer may send before it has to wait for a window update. It starts at HTTP/2's default, and
+   * the first update enlarges it.
    */
+  receiveWindow: number = defaultWindow
+  /** How much of that window the peer has used: the DATA bytes that have arrived, and that no update has given back. */
+  arrived = 0
+  /** How many of those bytes the handler has not consumed yet. A window update gives back only `arrived - held`. */
+  held = 0
+  /** Whether END_STREAM has arrived. */
+  remoteClosed = false
+
+  // Sending
+
+  /** How many DATA bytes the peer still accepts. It can be negative after the window shrinks (RFC 9113 §6.9.2). */
+  sendWindow: number
+  /** The first message in the queue, or undefined if the queue is empty. */
   queued: Uint8Array | undefined = undefined
   /** The tail of `queued`. */
   queuedTail: Uint8Array = noBytes
@@ -55,17 +63,18 @@ export abstract class Stream {
   private laterMessages: Uint8Array[] | undefined = undefined
   /** The index of the next message in `laterMessages`. The elements before it have already left the queue. */
   private nextLaterIndex = 0
-  /** The total length of the queued messages. */
+  /** How many bytes the queue still holds. */
   unsentBytes = 0
-  /** Total bytes of queued messages that have been written. */
+  /** How many bytes have been written from the queue. A message that was written without queuing does not count. */
   sentBytes = 0
 
   /**
-   * What keeps the queued bytes of this stream's response from growing without bound. Set it before queuing anything.
+   * Something must keep a server from queuing responses without bound for a client that does not read them. This says
+   * which limit applies to this stream's response. It must be set before anything is queued.
    *
-   * - 'budget': the response has reserved its memory in the server's memory budget.
+   * - 'budget': the response has reserved its size in the server's memory budget, which all connections share.
    * - 'writer': the response is written in parts, and its writer waits while too much is unsent.
-   * - undefined: nothing does. A unary response then counts in `Sender.unaryResponseBytes`, and the connection delays
+   * - undefined: neither. A unary response then counts in `Sender.unaryResponseBytes`, and the connection delays
    *   further requests while that count is high.
    */
   pacedBy: 'budget' | 'writer' | undefined = undefined
@@ -103,8 +112,10 @@ export abstract class Stream {
     if (this.queued === undefined || this.laterMessages === undefined) return
 
     this.nextLaterIndex += 2
-    // Remove sent messages in bulk, once they make up most of the array.
-    if (this.nextLaterIndex * 2 <= this.laterMessages.length) return
+
+    // Removing elements from the front is slow, so it is done only once more than half of the array has left the queue.
+    const isMostlyDequeued = this.nextLaterIndex * 2 > this.laterMessages.length
+    if (!isMostlyDequeued) return
     this.laterMessages.splice(0, this.nextLaterIndex)
     this.nextLaterIndex = 0
   }
@@ -135,6 +146,9 @@ export function framed(message: Uint8Array, tailLength = 0): Uint8Array {
 /**
  * The sending half of flow control, one for each connection. DATA is sent only if the socket is not full, and both the
  * stream's and the connection's window allow it. Anything else is queued on its stream, and written later by `pump`.
+ *
+ * There are three ways to send DATA. `message` sends a gRPC message, and adds its prefix. `parts` does the same for a
+ * message whose tail is in several pieces. `bytes` sends bytes as they are.
  */
 export class Sender {
   readonly output: Output
@@ -150,10 +164,10 @@ export class Sender {
   queuedBytes = 0
   /** The part of `queuedBytes` that belongs to complete unary responses, whose handlers cannot be asked to wait. */
   unaryResponseBytes = 0
-  /** Total bytes of queued messages that have been written. */
+  /** How many bytes have been written from all queues. A message that was written without queuing does not count. */
   sentBytes = 0
-  /** The value of `sentBytes` at which queued messages have to wait for the next tick. */
-  private sentBytesMax = queuedBytesPerTick
+  /** The value of `sentBytes` at which this tick's quota is used up. */
+  private tickQuotaEnd = queuedBytesPerTick
   /** The streams that have queued bytes and an open window of their own. They take turns, one frame each. */
   private readonly readyStreams = new Set<Stream>()
   /** Shared with the other connections, to hold the sum of their `queuedBytes`. */
@@ -295,11 +309,11 @@ export class Sender {
 
   /** Whether the quota of `queuedBytesPerTick` has been written since `beginTick`. */
   get isTickQuotaUsed(): boolean {
-    return this.sentBytes >= this.sentBytesMax
+    return this.sentBytes >= this.tickQuotaEnd
   }
 
   beginTick(): void {
-    this.sentBytesMax = this.sentBytes + queuedBytesPerTick
+    this.tickQuotaEnd = this.sentBytes + queuedBytesPerTick
   }
 
   /** Whether the socket has so many unsent bytes that no more DATA may be written. */

@@ -49,7 +49,7 @@ export class Call extends Stream implements Unary {
   onClose: (() => void) | undefined = undefined
   /** Called once, when the stream is closed, unless the handler has responded. */
   private cancelListener: (() => void) | undefined = undefined
-  /** Set while a page's response is being written in parts. */
+  /** Set while a plain HTTP response is being written in parts, by a writer that pauses if too much is unsent. */
   streamedPage:
     | {
         /** Whether the writer was told to wait. */
@@ -202,8 +202,9 @@ export class Call extends Stream implements Unary {
    * So the buffer at most doubles, unless the message's memory is reserved in the budget.
    */
   private growBody(capacity: number, length: number): void {
-    // A client can send more than the initial window only after its claim has been granted. A page has no gRPC prefix,
-    // so its `announcedLength` cannot be relied on.
+    // The server lets a client send more than the initial window only once the request's memory is reserved. So a
+    // request that has a claim and has grown beyond that window must have its reservation. A page is excluded, because
+    // it has no gRPC prefix, and so its `announcedLength` is meaningless.
     const isReserved = length > defaultWindow && this.requestClaim !== undefined && !this.head.isPage
     const capacityMax = isReserved ? Infinity : capacity * 2
     const wanted = Math.min(capacityMax, this.announcedLength ?? length)

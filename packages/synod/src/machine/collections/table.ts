@@ -41,8 +41,10 @@ export interface ReadonlyTable<Key extends TableKey, Value> extends Iterable<[Ke
   has(key: Key): boolean
   /**
    * Iterates over entries in key order. The table may be changed meanwhile: each step returns the entry that then
-   * follows the previous key. To move entries to later keys, copy the range into an array first. Otherwise the
-   * iteration keeps reaching them, and the command is rejected once it has read the table ten times over.
+   * follows the previous key.
+   *
+   * To move entries to later keys, copy the range into an array first. Otherwise the iteration keeps reaching the moved
+   * entries and never ends. Synod rejects such a command once it has read far more entries than the table holds.
    */
   range(range?: TableRange<Key>): IterableIterator<[Key, Frozen<Value>]>
 }

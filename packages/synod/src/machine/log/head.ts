@@ -2,8 +2,12 @@
  * The _head_ is the JSON at the start of a snapshot, with Synod's own counters, sessions and effects. This file writes
  * and validates it.
  *
- * The format depends on the _cluster level_, a number that rises once all members run a newer release. The head's field
- * `v` names the format. It is always the oldest one that can hold the head, so that earlier releases can read it.
+ * Three numbers must be told apart:
+ *
+ * - The _cluster level_ says which of Synod's features are in force. It rises once all members run a newer release.
+ * - The _version_ is that of the user's machine. It is 0 if the machine declares none.
+ * - The _format_ of the head is stored in its field `v`. It follows from the other two, as this table shows. It is
+ *   always the oldest format that can hold the head, so that earlier releases can read it.
  *
  * | `v` | Cluster | Further fields |
  * |---|---|---|
@@ -46,7 +50,7 @@ export interface Head {
    */
   readonly kind?: string | undefined
   readonly level: number
-  /** Names the cluster's history since its last restore or recovery. Absent in a cluster that was never restored. */
+  /** Names the cluster's history since it was last restored or recovered. Absent if that has never happened. */
   readonly lineage?: string
   /** How long idempotency keys are kept. Absent until the cluster has set it. */
   readonly keyRetention?: KeyRetention
@@ -63,6 +67,7 @@ const newestFormat = 4
 
 /** Returns the field `v`, as in the table above. */
 function formatOf({ version, level }: Head): number {
+  // `firstPlainLevel` is 2, the first level that is stored as a plain number.
   if (level >= firstPlainLevel) return newestFormat
   if (level === 1) return 3
   return version === undefined ? 1 : 2
@@ -89,8 +94,9 @@ export function parseHead(text: string): Head {
   const { v, finalized, level: levelField, ...fields } = stored
   const level = levelField ?? (finalized === true ? 1 : 0)
 
-  // A member discards a malformed snapshot. That must not happen to the intact snapshot of a later release, so the
-  // level is checked before anything else can throw `Malformed`.
+  // A member discards a malformed snapshot, and that must not happen to the intact snapshot of a later release. A later
+  // release changes the format only together with the level. So the level is checked first, and an unknown format at a
+  // known level does mean that the snapshot is malformed.
   if (isNumber(level) && level > newestLevel)
     throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
   if (Number(v) > newestFormat)

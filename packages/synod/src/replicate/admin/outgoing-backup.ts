@@ -11,8 +11,11 @@ type WriteBackup = (file: string, options: { readonly signal: AbortSignal }) => 
 
 /**
  * Sends backups to an administrator. Each backup is first written to a temporary file in the data directory, and then
- * sent from there. While a backup is being written, the member must keep the old state in memory or in SQLite's
- * write-ahead log, and this way a slow download does not prolong that. The file's checksums also cover the transfer.
+ * sent from there.
+ *
+ * While a backup is being written, the member must keep the old state in memory or in SQLite's write-ahead log. Writing
+ * straight to the network would let a slow download prolong that. The file also has checksums, with which the receiver
+ * can verify the transfer.
  */
 export class OutgoingBackup {
   private readonly dataDirectory: string

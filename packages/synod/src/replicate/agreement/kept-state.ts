@@ -14,6 +14,7 @@ import { readBackup, writeBackup } from '../backup/backup-file.ts'
 
 /** Saves the machine's state, which must be the one after the entry at `index`. */
 export async function keepState(directory: string, index: Index, machine: ReplicatedMachine): Promise<void> {
+  // Both of these are set only if the storage keeps its own files.
   const { stored } = machine
   const { files } = machine.state.storage
 
@@ -21,8 +22,8 @@ export async function keepState(directory: string, index: Index, machine: Replic
   if (stored === undefined || files === undefined)
     return writeBackup(join(directory, `diverged-${index}`), async () => machine.snapshot())
 
-  // A storage with its own files, such as SQLite, only has to save its latest commands. Then sync the files directly:
-  // `stored.sync` would never call back, because the member has halted.
+  // A storage with its own files, such as SQLite, only has to save its latest commands. The files are then synced
+  // directly. The usual way, `stored.sync`, would never call back, because the member has halted.
   stored.save(Math.max(index, stored.index))
   await promisify(files.sync.bind(files))()
 }

@@ -23,9 +23,12 @@ const stepEveryMs = 50
 const urgentSteps = 32
 
 /**
- * Computes this member's _digest_, a set of checksums of its state, when a note in the log asks for one. The
- * computation runs in small steps between other work. The digest then goes into the log as this member's _report_, and
- * `Comparison` compares it with the reports of the other members.
+ * Members detect divergence by comparing _digests_, which are checksums of their states after the same log entry. A
+ * digest has the main checksum `sum`. Some states have further ones: `content`, which does not depend on the format of
+ * a snapshot, and `extra`, which cover the parts of the state that `sum` omits.
+ *
+ * When a digest is due, this class computes it in small steps between other work. It then puts the digest into the log
+ * as this member's _report_. `Comparison` compares that with the reports of the other members.
  */
 export class Reporter {
   /** The newest digest that this process has computed. */
@@ -47,9 +50,11 @@ export class Reporter {
   }
 
   /**
-   * Whether the digest is computed at full speed, because a member serves no calls until it is done. That may be the
-   * member that has asked for the digest. It may also be this member: after a start, it must finish the digests that
-   * its replayed log asks for before it can ask for a comparison of its own.
+   * Whether the digest is computed at full speed, because some member serves no calls until it is done:
+   *
+   * - The member that has asked for the digest is waiting for it, and has marked its request as urgent.
+   * - This member serves no calls yet. After a start, it must finish the digests that its replayed log asks for, and
+   *   only then can it ask for the comparison that lets it serve.
    */
   private get isUrgent(): boolean {
     const { machine, state } = this.parts
@@ -71,10 +76,12 @@ export class Reporter {
     this.schedule()
     if (digest === undefined) return
 
-    // Tell the peers how far this state can be trusted: whether it is only a copy of a peer's snapshot, and whether a
-    // peer has disputed it. Reports can carry these flags only in a fully upgraded cluster (`comparisonOnRequest`).
+    // Two flags say how far this state can be trusted. `isCopy`: it came from a peer's snapshot, so it agrees with that
+    // peer even if both are wrong. This counts only under the rule `comparisonOnRequest`, which a cluster has once all
+    // members are upgraded. `isDisputed`: an earlier comparison has found a difference that no majority has settled.
     const isCopy = quarantine.isCopy && machine.state.rules.comparisonOnRequest
-    this.own = { ...digest, isCopy, isDisputed: quarantine.doubt === 'unconfirmed' }
+    const isDisputed = quarantine.doubt === 'unconfirmed'
+    this.own = { ...digest, isCopy, isDisputed }
     void this.catchUpAndReport(this.own)
     this.computed.emit()
   }
@@ -104,32 +111,26 @@ export class Reporter {
   }
 
   private async catchUpAndReport(report: ComputedReport): Promise<void> {
-    // Catch up first. A member that lags may be about to learn that it has applied a command that the majority has
-    // rejected, and it must not report that state.
+    // If a command throws on some members only, they vote on its outcome through the log. A member that lags may have
+    // applied a command, and not yet have read that the majority rejected it. It must not report such a state, so it
+    // catches up first.
     const isLogged = (await this.catchUp()) && (await this.submitReport(report))
     if (!isLogged) this.lost.emit()
   }
 
   /** Puts the report into the log. Returns false if it may not have got there. */
-  private async submitReport({
-    index,
-    sum,
-    length,
-    content,
-    extra,
-    isCopy,
-    isDisputed,
-  }: ComputedReport): Promise<boolean> {
+  private async submitReport(report: ComputedReport): Promise<boolean> {
+    const { index, sum, length, content, extra, isCopy, isDisputed } = report
     const { member, machine } = this.parts
     const digest = { member: member.self, index, sum, length }
 
-    // `sum` is the main checksum, and `content` and `extra` are further ones that only some states have.
     if (machine.state.rules.comparisonOnRequest) {
       const details = { content: content ?? null, extra: extra ?? [], isCopy, isDisputed }
       return !isError(await member.submit({ type: 'digest', digest: { ...digest, details } }))
     }
 
-    // Older releases do not know `details`, so the further checksums travel in a note of their own.
+    // The cluster may still have members of an older release, which cannot read `details`. So the further checksums are
+    // sent in a separate operation, and the two flags are not sent at all.
     if (content !== undefined) void member.submit({ type: 'content', index, sum, content, extra })
     return !isError(await member.submit({ type: 'digest', digest }))
   }

@@ -18,9 +18,10 @@ export interface NodeModules {
 }
 
 /**
- * A buffer of at least this size keeps its truly random bytes, even inside a command, because it is probably a pool.
- * Libraries such as nanoid fill a pool once, and take IDs from it later. If a command filled the pool from its seed,
- * all members would go on to generate the same IDs outside of `apply`.
+ * If `getRandomValues` or `randomFillSync` is given a buffer of at least this size, the buffer keeps its truly random
+ * bytes even inside a command, because it is probably a pool. Libraries such as nanoid fill a pool once, and take IDs
+ * from it later. If a command filled the pool from its seed, all members would go on to generate the same IDs outside
+ * of `apply`.
  *
  * The limit lies above keys and salts, which have up to 64 bytes, and below nanoid's smallest pool, which holds 16 IDs.
  */

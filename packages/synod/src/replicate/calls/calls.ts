@@ -53,7 +53,7 @@ interface CallTarget {
 export class Calls {
   private readonly handlers: Handlers | undefined
   private readonly target: CallTarget
-  private readonly execution: Pick<ExecutionChoice, 'isOnLeader'>
+  private readonly execution: Pick<ExecutionChoice, 'isLeaderRequested'>
   private readonly untilVersion: UntilVersion
 
   constructor(
@@ -92,7 +92,7 @@ export class Calls {
     caller: Caller,
     admit?: Admit,
   ): Promise<unknown> {
-    const needsUnvalidated = options?.key !== undefined || this.execution.isOnLeader
+    const needsUnvalidated = options?.key !== undefined || this.execution.isLeaderRequested
     const proposalOptions = needsUnvalidated ? withUnvalidated(options, name, input) : options
 
     // `prepare` returns a promise only if it must. An `await` in the usual case would let later commands overtake this

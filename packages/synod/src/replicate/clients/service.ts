@@ -103,7 +103,7 @@ function statusReader({ local, events, execution }: Replica): () => MemberStatus
     const { problem } = events
     const generation = generationOf(term)
     // The field is either true or absent from the message.
-    const runsOnLeader = execution.isOnLeader || undefined
+    const runsOnLeader = execution.isLeaderRequested || undefined
 
     const hasChanged =
       leader !== status.leader ||

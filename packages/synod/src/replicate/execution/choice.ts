@@ -6,7 +6,7 @@ import type { LocalMember } from '../local-member.ts'
 import { perMembership } from '../upgrade/per-membership.ts'
 import type { Execution } from './execution.ts'
 
-/** Whether any member announces, in its metadata, that its machine has the option `execution: 'leader'`. */
+/** Whether any member announces, in its metadata, that its machine has the option `execution: 'leader'`. Cached. */
 const anyMemberHasOption = perMembership((membership: Membership) =>
   membersOf(membership).some((id) => readContact(membership.contacts[id]).features.includes(leaderExecutionFeature)),
 )
@@ -41,7 +41,7 @@ export class ExecutionChoice {
 
   get current(): Execution {
     const { onEveryMember, onLeader } = this.parts
-    if (onLeader === undefined || !this.isOnLeader || !this.canVersionRunOnLeader) return onEveryMember
+    if (onLeader === undefined || !this.isLeaderRequested || !this.canVersionRunOnLeader) return onEveryMember
     if (!this.mustKeepRunningEverywhere) return onLeader
 
     this.warnOnce()
@@ -51,11 +51,12 @@ export class ExecutionChoice {
   /**
    * Whether the option asks for commands to run on the leader, on this member or on any other.
    *
-   * One member with the option decides for all. Suppose that each member followed only its own option during a
-   * deployment. Every command from a member without the option would change the state under the leader, and invalidate
-   * the results that the leader has not committed yet. The leader might then never get a command through.
+   * One member with the option decides for all. Suppose instead that each member followed only its own option during a
+   * deployment. The leader runs a command, and the writes count only if the state is still the same when they reach the
+   * log. Any command from a member without the option would change the state in between. The leader would have to run
+   * its command again, and might never get it through.
    */
-  get isOnLeader(): boolean {
+  get isLeaderRequested(): boolean {
     const { member, handlers } = this.parts
     return handlers !== undefined && (handlers.runsOnLeader || anyMemberHasOption(member.status.membership))
   }
@@ -70,19 +71,22 @@ export class ExecutionChoice {
   }
 
   /**
-   * Commands can run on the leader only after the Synod upgrade is finalized, which sets `rules.runs`. Until then:
+   * Whether commands must stay on every member for now, despite the option. They can run on the leader only once the
+   * upgrade to this release of Synod is finalized. Until then, they either run on every member, or wait.
    *
-   * - If one deployment has brought both this release and the option, the commands have run on every member so far.
-   *   They keep doing so, and the result is true.
-   * - If the cluster is new, or the operator holds the upgrade, the commands may be unfit to run on every member. The
-   *   result is false, so they go to `onLeader`, which keeps them waiting for the upgrade.
+   * They run on every member if they have done so before, as when one deployment brings both this release and the
+   * option. They wait (in `onLeader`) if the cluster is new, or if the operator holds the upgrade. Such commands may
+   * have been written for the leader alone, and be unfit to run on every member.
    */
   private get mustKeepRunningEverywhere(): boolean {
     const { machine, handlers, holdUpgrade } = this.parts
 
-    // A member without the option is still to be redeployed, and that may remove its hold. So its hold does not count.
+    // The hold counts only if this member's own machine has the option. A member without the option is about to be
+    // redeployed, and its new settings may not have the hold.
     const isHeld = holdUpgrade && handlers?.runsOnLeader === true
-    return !machine.rules.runs && machine.commands > 0 && !isHeld
+    const isFinalized = machine.rules.runs
+    const hasRunCommands = machine.commands > 0
+    return !isFinalized && hasRunCommands && !isHeld
   }
 
   private warnOnce(): void {

@@ -25,16 +25,23 @@ export interface Requests {
   readonly requests: readonly Request[]
 }
 
+/**
+ * One forwarded command. The sender has already validated its input with the schema in the sender's code. During a
+ * deployment, the leader may have other code, so it gets what it needs to check the input against its own.
+ */
 export interface Request {
-  /** The command, whose `text` is its encoding after the sender's schema has validated it. */
+  /** The command. Its `text` has the input as the sender's schema has returned it, with any defaults filled in. */
   readonly command: CommandOperation
   /** For how many more milliseconds the caller waits. */
   readonly timeLeft: number
   /**
-   * The command's encoding before validation, for the leader's own schema. Undefined if it must not be validated again.
+   * The encoded command as the caller gave it, for the leader's schema. Undefined if it must not be validated again.
    */
   readonly unvalidated: string | undefined
-  /** Which fields of the input the sender's code uses. Undefined if that code does not declare the command. */
+  /**
+   * Which fields of the input the sender's code uses, so that the leader notices if its own code would ignore one.
+   * Undefined if the sender's code does not declare the command.
+   */
   readonly use: FieldUse | undefined
 }
 

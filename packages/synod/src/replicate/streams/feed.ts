@@ -24,7 +24,10 @@ export class Feed<Item> {
     for (const reader of this.readers) deliver(reader, item)
   }
 
-  /** Notes that an item was withheld from the readers. They are stale until `add` or `refresh` gives them another. */
+  /**
+   * Notes that an item was withheld from the readers, such as an outdated state while the member is catching up. The
+   * readers are stale until `add` or `refresh` gives them another item.
+   */
   skip(): void {
     for (const reader of this.readers) reader.isStale = true
   }

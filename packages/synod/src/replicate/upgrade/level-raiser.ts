@@ -43,8 +43,14 @@ const unknownMemberTimeouts = 2
  * the level stays where it was at first, so members can still go back to the earlier release. Raising the level ends
  * that possibility, and the manual calls it _finalizing_ the upgrade.
  *
- * This class raises the level to the highest that all members support: automatically, unless the operator holds the
- * upgrade, or when `finalize` is called. Every member proposes the raise, and only the first proposal has an effect.
+ * This class raises the level to the highest that all members support. Every member proposes the raise, and only the
+ * first proposal has an effect. Three _obstacles_ can keep the level from reaching that of this release:
+ *
+ * 1. A member still runs an earlier release.
+ * 2. A member holds the upgrade, because the operator has set `holdUpgrade` on it.
+ * 3. A member is unhealthy.
+ *
+ * Without an obstacle, the raise is automatic. The operator can override the last two by calling `finalize`.
  */
 export class LevelRaiser {
   private readonly parts: LevelRaiserParts
@@ -56,7 +62,7 @@ export class LevelRaiser {
   private nextAttempt = -Infinity
   /** Since when nothing has stood in the way of a raise. Undefined while something does. */
   private possibleSince: number | undefined
-  private hasWarnedOfInputs = false
+  private hasWarnedOfClockOrRandom = false
   private loggedObstacle: string | undefined
 
   constructor(parts: LevelRaiserParts) {
@@ -67,7 +73,7 @@ export class LevelRaiser {
     signals.statusChanged.on(this.alarm.soon)
     signals.healthChanged.on(this.alarm.soon)
     signals.raised.on((level) => this.announceRaise(level))
-    signals.inputsUsed.on(() => this.warnOfInputs())
+    signals.inputsUsed.on(() => this.warnOfClockOrRandom())
   }
 
   /** Whether the cluster has the highest level of this release. */
@@ -75,17 +81,17 @@ export class LevelRaiser {
     return this.parts.machine.level >= newestLevel
   }
 
-  /** Whether the level is about to be raised. Calls and migrations wait for that. */
+  /** Whether the level is about to be raised automatically. Calls and migrations wait for that. */
   get isImminent(): boolean {
-    return !this.isFinished && this.target > this.parts.machine.level && this.reasonToWait === undefined
+    return !this.isFinished && this.target > this.parts.machine.level && this.holdOrHealthObstacle === undefined
   }
 
   /** Why the upgrade is not finalized automatically, and what to do about it. */
   get obstacle(): string | undefined {
-    return this.isFinished ? undefined : (this.outdatedMembersText ?? this.reasonToWait)
+    return this.isFinished ? undefined : (this.releaseObstacle ?? this.holdOrHealthObstacle)
   }
 
-  /** The level that the next operation would ask for. */
+  /** The level to propose next. It equals the current one, or is lower, if some member supports no higher level. */
   private get target(): number {
     // A member that has never started does not lower the target. `updateDueTime` gives it a moment to start.
     const supported = this.members.map((id) => this.levelOf(id) ?? newestLevel)
@@ -98,13 +104,16 @@ export class LevelRaiser {
     return [...new Set([...membersOf(membership), ...membersOf(committedMembership)])]
   }
 
-  /** The lowest level that the member is known to have supported lately. Undefined if it has never started. */
+  /**
+   * The highest level that the member supports, or undefined if it has never started. A member publishes that level in
+   * the membership. If the newest and the committed membership differ, the lower level counts.
+   */
   private levelOf(id: NodeId): number | undefined {
     const { member } = this.parts
     if (id === member.self) return newestLevel
 
-    // The handshake of a live connection is more recent than the metadata. If it shows a build without levels, the
-    // member has gone back to that build, whatever it has published before.
+    // The handshake of a live connection is more recent than the membership. If the handshake is that of the earliest
+    // builds, which know no levels, the member has gone back to such a build, whatever it has published before.
     if (member.greetedAsEarliest(id)) return 0
 
     const { membership, committedMembership } = member.status
@@ -112,15 +121,15 @@ export class LevelRaiser {
     return levels.length === 0 ? undefined : Math.min(...levels)
   }
 
-  /** Describes the members that run an earlier release, if there are any. */
-  private get outdatedMembersText(): string | undefined {
+  /** Describes obstacle 1, members with an earlier release, if there are any. */
+  private get releaseObstacle(): string | undefined {
     const outdated = this.members.filter((id) => (this.levelOf(id) ?? newestLevel) < newestLevel)
     if (outdated.length === 0) return undefined
     return `an earlier release still runs on ${names(outdated)}: upgrade Synod there`
   }
 
-  /** Why a level that all members support is not raised automatically. */
-  private get reasonToWait(): string | undefined {
+  /** Describes obstacle 2 or 3, members that hold the upgrade or are unhealthy, if there are any. */
+  private get holdOrHealthObstacle(): string | undefined {
     const { machine, member, holdUpgrade } = this.parts
     const { membership, committedMembership } = member.status
 
@@ -138,6 +147,7 @@ export class LevelRaiser {
     return failed.length === 0 ? undefined : `waiting for ${names(failed)} to be healthy`
   }
 
+  /** Runs when the cluster's status or health has changed. Proposes the raise if it is due, or else sets the alarm. */
   private advance(): void {
     const { member } = this.parts
     if (this.isFinished || this.isProposing) return
@@ -148,10 +158,11 @@ export class LevelRaiser {
     else this.alarm.at(due)
   }
 
-  /** Updates `possibleSince`, and returns when to propose the raise. That is Infinity while it is not possible. */
+  /** Notes since when the raise has been possible, and returns the time to propose it, or Infinity if it is not. */
   private updateDueTime(): number {
     const { member } = this.parts
     const { committedMembership } = member.status
+    // `mayRaise` says whether most voters have also published their consent to the target level.
     if (!this.isImminent || !mayRaise(committedMembership, this.target)) {
       this.possibleSince = undefined
       return Infinity
@@ -189,7 +200,7 @@ export class LevelRaiser {
 
     // Without PBFT, one member may decide alone. `raiseToNewest` also handles the cases in which there is nothing to
     // agree on: the level is raised already, or an outdated member prevents the raise.
-    if (this.isFinished || !isByzantine || this.outdatedMembersText !== undefined) return this.raiseToNewest()
+    if (this.isFinished || !isByzantine || this.releaseObstacle !== undefined) return this.raiseToNewest()
 
     // Under PBFT, this member suspends its hold for the duration of the call, and waits for most voters to do the same.
     this.finalizeCalls++
@@ -208,7 +219,7 @@ export class LevelRaiser {
   private async raiseToNewest(): Promise<Failure | undefined> {
     const { member, machine } = this.parts
     while (!this.isFinished) {
-      const { outdatedMembersText: outdated, target } = this
+      const { releaseObstacle: outdated, target } = this
       if (outdated !== undefined) return new Rejected(`cannot finalize the upgrade: ${outdated}`, { code: 'malformed' })
 
       const outcome = await member.submit({ type: 'raise', level: target })
@@ -241,10 +252,10 @@ export class LevelRaiser {
    * release of level 0 does not, so going back to it may be unsafe. That is only a warning, because programs written
    * for that release may read the clock just for their logs.
    */
-  private warnOfInputs(): void {
-    if (this.hasWarnedOfInputs || this.parts.machine.level > 0) return
+  private warnOfClockOrRandom(): void {
+    if (this.hasWarnedOfClockOrRandom || this.parts.machine.level > 0) return
 
-    this.hasWarnedOfInputs = true
+    this.hasWarnedOfClockOrRandom = true
     this.parts.log.warn(
       'a command has used `Date` or a random function, which build d088bcb2 of Synod does not replicate. If it stores ' +
         'the result, members cannot go back despite `holdUpgrade`: use `context.now` and `context.random()`',

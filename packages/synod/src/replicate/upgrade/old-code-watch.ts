@@ -26,8 +26,9 @@ const graceTimeouts = 10
  * version 2 and the migration to it. The member can do nothing until the cluster switches to version 2, which needs the
  * new code on the other voters too.
  *
- * If other voters keep running version 1 instead, this class stops the member. It would have to stop at their next
- * command anyway, and if it became their leader, it would hold up their timers and effects until then.
+ * If other voters keep running version 1 instead, this class stops the member. The member would have to stop anyway at
+ * the next command, which it cannot run. Until that command, it could become the leader, and then no timers would fire
+ * and no effects would be performed.
  *
  * A voter that is down is no reason to stop, since it may be about to start with the new code.
  */
@@ -82,10 +83,13 @@ export class OldCodeWatch {
     this.isConfirming = true
     const read = await member.read(() => this.peersWithOldCode)
     this.isConfirming = false
-    if (isError(read) || read.state.length === 0) return this.alarm.after(retryMs)
+    if (isError(read)) return this.alarm.after(retryMs)
 
-    // `read.state` is what the callback has returned. The signal `failed` stops the member with this explanation.
-    const peerNames = read.state.map(nameIn)
+    const confirmedPeers = read.state
+    if (confirmedPeers.length === 0) return this.alarm.after(retryMs)
+
+    // The signal `failed` stops the member with this explanation.
+    const peerNames = confirmedPeers.map(nameIn)
     const message = code.besideOldCode(machine.version, peerNames)
     member.enter(() => signals.failed.emit({ code: 'incompatible', message }))
   }

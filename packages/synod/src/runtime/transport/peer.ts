@@ -64,12 +64,12 @@ export interface TransportLimits {
   readonly backoffMin: Milliseconds
   readonly backoffMax: Milliseconds
   /**
-   * The period of the transport's timer. At each tick, acknowledgements ("receipts") and empty frames ("probes") are
-   * sent and checked. Silence is counted in ticks instead of clock time, so that a pause of this process does not make
-   * its peers look silent.
+   * The period of the transport's timer. At each tick, the transport acknowledges what it has received, and checks
+   * whether its peers have gone silent. The limits below count ticks instead of clock time, so that a pause of this
+   * process does not make its peers look silent.
    */
   readonly tick: Milliseconds
-  /** How often the round trip to a peer is measured, in ticks. */
+  /** How often an empty frame (a _probe_) is sent to measure the round trip to a peer, in ticks. */
   readonly probeTicks: number
   /** Number of ticks without an acknowledgement after which an outgoing connection is reopened. */
   readonly unacknowledgedTicksMax: number
@@ -108,11 +108,11 @@ export interface TransportContext {
   readonly contact: () => string
   /** The member, which receives the frames and decides on handshakes. */
   readonly host: GuardedHost
-  /** Authenticates the peers that are dialed with TLS. It is undefined if there are no certificates. */
+  /** For outgoing connections: authenticates the peers that are dialed with TLS. Undefined without certificates. */
   readonly authentication: Authentication | undefined
   /**
-   * Authenticates the peers that connect. It is undefined if this member listens without TLS, and then every process
-   * that can connect is trusted.
+   * For incoming connections: authenticates the peers that connect. Undefined if this member listens without TLS, and
+   * then every process that can connect is trusted.
    */
   readonly incomingAuthentication: Authentication | undefined
   readonly limits: TransportLimits

@@ -52,7 +52,9 @@ export function drizzle(
 ): unknown {
   // During a _rollout_ (a rolling deployment), new code runs on the old database until the whole cluster migrates. The
   // columns that the code's schema has and the database still lacks are _pending_. `RolloutDialect` generates SQL that
-  // does not write those columns, and reads them as their defaults. Outside a rollout, the list is undefined.
+  // does not write those columns, and reads them as their defaults.
+  //
+  // Synod registers a function for each handle, which returns the pending columns, or undefined outside a rollout.
   const getPendingColumns = pendingColumnsOf.get(db)
   const dialect =
     getPendingColumns?.() === undefined
@@ -97,11 +99,14 @@ function handlePendingColumns(session: Session, dialect: RolloutDialect, db: Pic
   const originalPrepare = session.prepareQuery.bind(session)
 
   session.prepareQuery = (query, fields, ...rest) => {
-    // In a join, Drizzle takes a row as missing if its first column is null, and a pending column may well be null.
-    // Drizzle skips that test for expressions, so pending columns are presented as expressions.
+    // In an outer join, Drizzle decides that a table has no matching row if the table's first column is null. A pending
+    // column may be null in a row that does match. Drizzle applies that test to columns but not to SQL expressions, so
+    // the pending columns are presented to it as expressions.
     const adjustedFields = fields && dialect.asExpressions(fields)
     const prepared = originalPrepare<never>(query, adjustedFields, ...rest)
-    // A statement that ignores a pending column is wrong once the column exists. This makes it throw from then on.
+
+    // The user may keep the statement until after the migration, when it would wrongly ignore the new columns.
+    // `untilSwitch` makes it throw from then on.
     const statement = dialect.untilSwitch(prepared)
 
     // A command must have the same result on members that still run the old code. So in a command's rows, the pending

@@ -7,10 +7,13 @@ import { nameIn } from '../../names.ts'
 import type { Replica } from '../../replica.ts'
 import { overviewQuery, type Overview, type Voter } from './overview.ts'
 
-/** Once a batch's results have this length, its remaining queries do not run. The client asks for them again. */
-const resultsLengthMax = 2 ** 20
-/** The longest single result. It fits into an answer even after earlier results of `resultsLengthMax`. */
-const oneResultLengthMax = outcomesLengthMax - resultsLengthMax
+// The _outcome_ of a query is its result or its error, encoded as text. All outcomes of a batch go into one response to
+// the client, so together they must not be longer than `outcomesLengthMax`. Two limits ensure that.
+
+/** Once a batch's outcomes have this total length, its remaining queries do not run. The client sends them again. */
+const cutoffLength = 2 ** 20
+/** The limit for a single outcome. It still fits if the earlier ones have almost reached `cutoffLength`. */
+const singleLengthMax = outcomesLengthMax - cutoffLength
 
 /**
  * Runs the queries of a PBFT client that trusts no single member. That client needs the same result from several
@@ -19,7 +22,7 @@ const oneResultLengthMax = outcomesLengthMax - resultsLengthMax
  */
 export class OrderedQueries {
   private readonly replica: Replica
-  /** The keys of the initial members, by name. Those of the others are in the membership. */
+  /** The public keys of the initial members, by name. The keys of members that joined later are in the membership. */
   private readonly initialKeys: ReadonlyMap<string, string>
 
   constructor(replica: Replica, initialKeys: ReadonlyMap<string, string>) {
@@ -27,33 +30,32 @@ export class OrderedQueries {
     this.initialKeys = initialKeys
   }
 
-  /**
-   * Returns the encoded outcome of each query in the batch at `index`, or `missingOutcome` for one that has not run.
-   */
+  /** Returns the outcome of each query in the batch at `index`, or `missingOutcome` for a query that has not run. */
   run(batch: string, index: Index): string[] {
     // A member that serves no calls, for example while it replays its log, runs no queries at all. A query that has
     // crashed the member therefore does not crash it again after the restart.
-    let lengthLeft = this.replica.state.allows.calls ? resultsLengthMax : 0
+    let lengthLeft = this.replica.state.allows.calls ? cutoffLength : 0
 
     return readQueryBatch(batch).map((query) => {
-      const outcome = lengthLeft > 0 ? this.outcomeOf(query, index) : missingOutcome
+      const outcome = lengthLeft > 0 ? this.runAndEncode(query, index) : missingOutcome
       lengthLeft -= outcome.length
       return outcome
     })
   }
 
-  /** Returns the query's result or its error, encoded. */
-  private outcomeOf(query: string, index: Index): string {
+  /** Runs one query, and returns its outcome. */
+  private runAndEncode(query: string, index: Index): string {
     try {
-      const text = answerText(query === overviewQuery ? this.overview(index) : this.resultOf(query))
-      if (text.length > oneResultLengthMax) throw asThrowable(tooLarge())
+      const text = answerText(query === overviewQuery ? this.overview(index) : this.runUserQuery(query))
+      if (text.length > singleLengthMax) throw asThrowable(tooLarge())
       return text
     } catch (error) {
       return outcomeText(thrownOf(error))
     }
   }
 
-  private resultOf(query: string): unknown {
+  /** Runs a query that the user's machine declares, and returns what its handler returns. */
+  private runUserQuery(query: string): unknown {
     const { code, version, storage, position } = this.replica.machine.state
     // Find the query's handler, and validate its input.
     const { name, handler, input } = admit(handlersOf(code.machine)?.at(version), 'queries', decodeValue(query))
@@ -81,6 +83,6 @@ export class OrderedQueries {
 }
 
 function tooLarge(): Rejected {
-  const limit = oneResultLengthMax / 2 ** 20
+  const limit = singleLengthMax / 2 ** 20
   return new Rejected(`the result exceeds the limit of ${limit} MiB`, { code: 'too-large' })
 }

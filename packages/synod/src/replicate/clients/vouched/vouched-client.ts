@@ -22,14 +22,17 @@ import { VouchedEvents } from './vouched-events.ts'
 /** The resolution of timeouts. */
 const tickMs = 50
 /**
- * The members remember only a limited number of clients, and a faulty member can push this one out by having 100,000
- * batches applied. A forgotten client's batch is applied only if it was signed with a recent overview. So after this
- * long without an applied batch of its own, the client gets a new overview before it signs the next.
+ * To recognize a repeated batch, the members remember its client. They remember only a limited number of clients, and a
+ * faulty member can push this one out by having 100,000 batches applied. The members apply a forgotten client's batch
+ * only if it was signed with a recent overview of the cluster (see `VouchedClient`).
+ *
+ * So if none of its batches has been applied for this long, the client assumes that it may have been forgotten, and
+ * gets a new overview before it signs another batch.
  */
 const forgottenAfterMs = 5000
 /** How often a busy client gets a new overview, to notice changes of the membership. */
 const overviewEveryMs = 30_000
-/** The same while its batches are late, because a change of the membership may be the reason. */
+/** How often it gets one while its batches take too long, because a change of the membership may be the reason. */
 const overviewWhileLateMs = 2000
 /** The connections that are being established get this long to complete after the last call. */
 const lingerMs = 500
@@ -38,17 +41,19 @@ const lingerMs = 500
  * The transport of a `connect()` client with `signing`. Up to f members may be faulty, so it trusts no single one: it
  * signs its commands, and accepts only what f + 1 members have signed. README.md describes the protocol.
  *
- * Its `Panel` holds the connections, and two `Lane`s send the commands and the queries in batches. This class drives
- * them, and keeps a recent _overview_: the cluster's ID, its voters and its count of commands, which a signed batch
- * needs.
+ * Its `Panel` holds the connections to the members. Two `Lane`s, one for commands and one for queries, collect calls
+ * into batches, send each batch to the members as a `Question`, and wait for enough equal answers.
+ *
+ * This class drives the panel and the lanes. It also keeps a recent _overview_, which it needs to sign a batch: the
+ * cluster's ID, its voters, and the number of commands that it has applied.
  */
 export class VouchedClient implements Transport {
   private readonly options: RouterOptions
   private readonly keys: ClientKeys
   private readonly timeout: number
   private readonly panel: Panel
-  private readonly commands: Lane
-  private readonly queries: Lane
+  private readonly commandLane: Lane
+  private readonly queryLane: Lane
   /** For each subscription, a function that makes it check for new events. */
   private readonly subscriptionWakers = new Set<() => void>()
   private overview: Overview | undefined
@@ -62,6 +67,7 @@ export class VouchedClient implements Transport {
    * those subscriptions do not miss the commands' events.
    */
   private pendingPositions = 0
+  /** Calls `tick` while the client is busy. */
   private timer: NodeJS.Timeout | undefined
   /** Calls `advance` when a lane may send its next batch. */
   private nextBatchTimer: NodeJS.Timeout | undefined
@@ -79,19 +85,21 @@ export class VouchedClient implements Transport {
     this.keys = keys
     this.timeout = timeout
     this.panel = panel
-    this.commands = new Lane({ ...shared, about: 'commands', write: (...batch) => this.signCommands(...batch) })
-    this.queries = new Lane({
+    this.commandLane = new Lane({ ...shared, about: 'commands', write: (...batch) => this.signCommands(...batch) })
+    this.queryLane = new Lane({
       ...shared,
       about: 'queries',
       write: (queries) => questionOf('queries', writeQueryBatch(newNonce(), queries)),
     })
   }
 
+  /** Encodes and signs the batch with the number `sequence`. `lowest` is the number of the oldest unfinished batch. */
   private signCommands(commands: readonly string[], sequence: number, lowest: number): Question {
     const { signer, privateKey } = this.keys
     // Commands are sent only once there is an overview (see `maySign`), so the defaults are never used.
     const { cluster = '', commands: since = 0 } = this.overview ?? {}
 
+    // `since`, the cluster's count of commands, tells the members how recent the overview was.
     const head = { cluster, signer, id: this.options.client, sequence, lowest, since }
     const text = writeCommandBatch(head, commands, (signedText) => signBatch(signedText, privateKey))
     return questionOf('commands', text)
@@ -106,7 +114,7 @@ export class VouchedClient implements Transport {
     if (3 * input.length > inputBytesMax && encodeUtf8(input).length > inputBytesMax)
       return reject(tooLarge(intent.name))
 
-    const lane = intent.type === 'command' ? this.commands : this.queries
+    const lane = intent.type === 'command' ? this.commandLane : this.queryLane
     const call = new PendingCall(callText(intent.name, input), performance.now() + this.timeout, resolve, reject)
     this.add(lane, call, signal)
   }
@@ -128,7 +136,7 @@ export class VouchedClient implements Transport {
     })
 
     this.pendingPositions++
-    this.add(this.queries, call, signal)
+    this.add(this.queryLane, call, signal)
   }
 
   // The overview
@@ -154,11 +162,14 @@ export class VouchedClient implements Transport {
     this.panel.adopt(overview)
   }
 
+  /** Asks for a new overview if the last one is old, or if commands are waiting that may not be signed with it. */
   private refreshIfDue(now: number): void {
-    const { commands, queries, overviewAt } = this
-    const isLate = Math.max(commands.lateAt, queries.lateAt) > overviewAt
-    const isOld = now - Math.max(overviewAt, this.refreshBeganAt) >= (isLate ? overviewWhileLateMs : overviewEveryMs)
-    const isNeeded = commands.hasUnsent && !this.maySign(now)
+    const { commandLane, queryLane, overviewAt } = this
+    const hasHadLateBatch = Math.max(commandLane.lateAt, queryLane.lateAt) > overviewAt
+    const interval = hasHadLateBatch ? overviewWhileLateMs : overviewEveryMs
+    const isOld = now - Math.max(overviewAt, this.refreshBeganAt) >= interval
+
+    const isNeeded = commandLane.hasUnsent && !this.maySign(now)
     if (this.refreshCall !== undefined || !(isOld || isNeeded)) return
 
     this.refreshBeganAt = now
@@ -168,16 +179,19 @@ export class VouchedClient implements Transport {
       // (`no-leader`), because calls that began later still have time left.
       if (isError(overview) && overview.detail.code !== 'no-leader') this.failWaiting(overview)
     })
-    this.add(queries, this.refreshCall)
+    this.add(queryLane, this.refreshCall)
   }
 
   /**
-   * Whether the overview is recent enough to sign another batch of commands with it. It is not after `forgottenAfterMs`
-   * without a new overview or an agreed outcome. Nor is it if the members have since reported an outcome as missing,
-   * which may mean that they have forgotten this client.
+   * Whether another batch of commands may be signed with the current overview. The members may have forgotten this
+   * client, so both of these must hold:
+   *
+   * - The overview is newer than the members' last report that they do not know a command's outcome (`missedAt`).
+   * - Within `forgottenAfterMs`, an overview has arrived, or the members have agreed on a command's outcome
+   *   (`agreedAt`).
    */
   private maySign(now: number): boolean {
-    const { agreedAt, missedAt } = this.commands
+    const { agreedAt, missedAt } = this.commandLane
     return this.overviewAt > missedAt && now - Math.max(this.overviewAt, agreedAt) < forgottenAfterMs
   }
 
@@ -201,7 +215,7 @@ export class VouchedClient implements Transport {
           continue
         }
 
-        // No event is proven yet. Ask the members for more, and sleep until an answer or the next tick.
+        // No further event has enough signatures yet. Ask the members, and sleep until an answer or the next tick.
         const now = performance.now()
         const failure = this.panel.finalFailure(now)
         if (failure !== undefined) throw failure
@@ -223,8 +237,9 @@ export class VouchedClient implements Transport {
    * alive.
    */
   private get isBusy(): boolean {
-    const { subscriptionWakers, commands, queries, refreshCall } = this
-    return subscriptionWakers.size > 0 || commands.hasCallsBeside(refreshCall) || queries.hasCallsBeside(refreshCall)
+    const { subscriptionWakers, commandLane, queryLane, refreshCall } = this
+    if (subscriptionWakers.size > 0) return true
+    return commandLane.hasCallsBeside(refreshCall) || queryLane.hasCallsBeside(refreshCall)
   }
 
   private schedule(): void {
@@ -249,14 +264,15 @@ export class VouchedClient implements Transport {
     panel.connect(now)
     this.refreshIfDue(now)
 
-    // Send nothing until f + 1 members are connected. Until a command is signed, it can be rejected with certainty.
+    // Send nothing until f + 1 members are connected. Sending a command signs it, and from then on it may be applied.
+    // A command that times out unsigned can instead be reported as certainly not applied.
     const { links } = panel
     if (links.length < witnessesOf(panel.voters)) return
 
     const maySendCommands = this.pendingPositions === 0 && this.maySign(now)
     // `send` returns the time at which its lane wants to send the next batch, if it has one.
-    const queriesAt = this.queries.send(links, now) ?? Infinity
-    const commandsAt = (maySendCommands ? this.commands.send(links, now) : undefined) ?? Infinity
+    const queriesAt = this.queryLane.send(links, now) ?? Infinity
+    const commandsAt = (maySendCommands ? this.commandLane.send(links, now) : undefined) ?? Infinity
     this.advanceAt(Math.min(queriesAt, commandsAt), now)
   }
 
@@ -274,19 +290,20 @@ export class VouchedClient implements Transport {
     const { panel } = this
     const now = performance.now()
 
+    // The panel has a "final failure" if waiting for answers has become pointless.
     const failure = this.isBusy ? panel.finalFailure(now) : undefined
     if (failure !== undefined) this.failWaiting(failure)
 
-    for (const lane of [this.commands, this.queries]) lane.review(panel.links, now, this.timedOut)
+    for (const lane of [this.commandLane, this.queryLane]) lane.review(panel.links, now, this.timedOut)
     for (const wake of this.subscriptionWakers) wake()
     this.advance()
 
     if (this.isBusy) return
-    // Linger for the connections that are being established, unless it is known that they are useless.
+    // Give the connections that are being established some time to complete, unless the panel has failed for good.
     if (failure === undefined && now - this.busyAt < lingerMs) return
 
     // The client is idle, so the only query that can be left is its own request for an overview.
-    this.queries.failAll(closed())
+    this.queryLane.failAll(closed())
     clearInterval(this.timer)
     this.timer = undefined
     panel.rest()
@@ -303,14 +320,14 @@ export class VouchedClient implements Transport {
    * learned.
    */
   private failWaiting(failure: Failure): void {
-    this.commands.failUnsent(failure)
-    this.queries.failAll(failure)
+    this.commandLane.failUnsent(failure)
+    this.queryLane.failAll(failure)
   }
 
   close(): void {
     this.isClosed = true
-    this.commands.failAll(closed())
-    this.queries.failAll(closed())
+    this.commandLane.failAll(closed())
+    this.queryLane.failAll(closed())
 
     clearInterval(this.timer)
     clearTimeout(this.nextBatchTimer)
