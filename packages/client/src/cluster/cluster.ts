@@ -55,15 +55,15 @@ const writeUnknown = 'the write may have been applied, or may still be. Read bef
 /**
  * The layer below `Client`, which sends any RPC to a cluster through one of its members. There are four ways to send:
  *
- *                                          to any member    to one given member
- *     a read, or another repeatable call   `ask`            `askOne`
- *     a write                              `change`         `changeAt`
+ *                                       to any member    to one given member
+ *     a call that is safe to repeat     `ask`            `askOne`
+ *     a call that modifies the cluster  `change`         `changeAt`
  *
- * Each takes the RPC's `path`, a function `write` that encodes the request, and a function `read` that decodes the
- * response.
+ * All four take the RPC's `path`, and two functions for its protobuf messages: `write` encodes the request, and `read`
+ * decodes the response. These two names say nothing about whether the RPC itself reads or writes data.
  *
- * If a member does not respond, `ask` fails over to the next one. `change` fails over only if the write was certainly
- * not applied, because the connection failed before it was sent, or because the member said so. Otherwise the write
+ * If a member does not respond, `ask` fails over to the next one. `change` fails over only if the change was certainly
+ * not applied, because the connection failed before it was sent, or because the member said so. Otherwise the change
  * might be applied twice.
  */
 export class Cluster {
@@ -120,14 +120,14 @@ export class Cluster {
   ): Promise<Answer> {
     const deadline = timeout === undefined ? this.deadline : performance.now() + timeout
 
-    // `ready` supplies one responsive member after another. If one is slow with the request, `hedge` sends it to the
+    // `search` supplies one responsive member after another. If one is slow with the request, `hedge` sends it to the
     // next member too, takes the first response, and cancels the other attempts through its signal.
     const hedge = new Hedge<Answer>(signal)
-    const ready = this.members.search(deadline, hedge.signal)
+    const search = this.members.search(deadline, hedge.signal)
     const call = { path, write, read, signal: hedge.signal }
 
-    const response = await hedge.run(ready, async (to) => this.sendAndRank(to, call, deadline - performance.now()))
-    if (response === undefined) throw this.noResponseError(ready, signal)
+    const response = await hedge.run(search, async (to) => this.sendAndRank(to, call, deadline - performance.now()))
+    if (response === undefined) throw this.noResponseError(search, signal)
     return response.answer
   }
 
@@ -142,33 +142,34 @@ export class Cluster {
     { metadata, unknown = writeUnknown, signal }: ChangeOptions = {},
   ): Promise<Answer> {
     const { deadline } = this
-    // Each `ready.next()` returns another responsive member, until none is left or the deadline has passed.
-    const ready = this.members.search(deadline, signal)
+    // Each `search.next()` returns another responsive member, until none is left or the deadline has passed.
+    const search = this.members.search(deadline, signal)
 
     // A partitioned member would hold the write until it times out, although the others could apply it. So if there are
     // others, `requireLeader` asks a member without a leader to reject the write at once.
     const hasOtherMembers = this.endpoints.length > 1
     const call = { path, write, read, signal, metadata: hasOtherMembers ? { ...metadata, ...requireLeader } : metadata }
 
-    for (let endpoint = await ready.next(); endpoint !== undefined; endpoint = await ready.next()) {
+    for (let endpoint = await search.next(); endpoint !== undefined; endpoint = await search.next()) {
       try {
         return await this.sendAndRank(endpoint, call, deadline - performance.now())
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error
 
         if (hasOtherMembers && isNoLeader(error)) {
-          // The member has not applied the write. It may have a leader soon, so it gets another chance later.
-          ready.retry(endpoint)
+          // The member has not applied the write. It may have a leader soon, so the search returns it again later.
+          search.retry(endpoint)
         } else if (mayBeApplied(error)) {
           throw outcomeUnknown(endpoint, error, unknown, signal)
         }
 
-        // The write was certainly not applied. Go on to the next member, unless that one would refuse it too.
-        if (!ready.failsOver(error)) throw new Rejected(explained(error), error.code, { cause: error })
-        ready.failures.set(endpoint, explained(error))
+        // The write was certainly not applied. If another member would refuse it too, give up. Otherwise record this
+        // member's error for the final message, and go on to the next member.
+        if (!search.failsOver(error)) throw new Rejected(explained(error), error.code, { cause: error })
+        search.failures.set(endpoint, explained(error))
       }
     }
-    throw this.noResponseError(ready, signal)
+    throw this.noResponseError(search, signal)
   }
 
   /** Like `change`, but sends the write to this member only. */
@@ -210,9 +211,9 @@ export class Cluster {
 
   /** Finds a responsive member. `first` is the index to begin at, which by default is that of the preferred member. */
   private async readyEndpoint(signal: AbortSignal | undefined, first?: number): Promise<Endpoint> {
-    const ready = this.members.search(performance.now() + this.options.timeout, signal, first)
-    const endpoint = await ready.next()
-    if (endpoint === undefined) throw this.noResponseError(ready, signal)
+    const search = this.members.search(performance.now() + this.options.timeout, signal, first)
+    const endpoint = await search.next()
+    if (endpoint === undefined) throw this.noResponseError(search, signal)
     return endpoint
   }
 

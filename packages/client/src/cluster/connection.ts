@@ -50,6 +50,7 @@ export class Connection implements GrpcChannel {
    */
   async ready(): Promise<void> {
     const wasHeardRecently = this.heardAt !== undefined && performance.now() - this.heardAt < trustedMs
+    // `channel.ready` waits only for the handshake, and sends no health check.
     if (wasHeardRecently) return this.channel.ready()
 
     this.checkInProgress ??= this.awaitResponse()
@@ -121,7 +122,7 @@ export class Connection implements GrpcChannel {
       },
     }
 
-    // The timer is started only once the stream is open, so that an exception here leaves no timer behind.
+    // The process is held only once the stream is open, so that an exception here leaves no timer behind.
     const stream = this.channel.stream(path, observer, options)
     const processHold = holdProcess()
     this.openCalls++

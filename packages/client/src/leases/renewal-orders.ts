@@ -2,7 +2,10 @@
 
 /** A message to the thread that renews leases. */
 export type RenewalOrder =
-  /** A reading of the holder's monotonic clock, in nanoseconds. One is sent before each `keep`. */
+  /**
+   * A reading of the holder's monotonic clock, in nanoseconds. The worker needs it to record times in the holder's
+   * terms, because on Bun and Deno each thread's clock has its own origin. One is sent before each `keep`.
+   */
   | { readonly type: 'time'; readonly now: bigint }
   /** Starts renewing the lease with this ID. */
   | {
@@ -13,7 +16,8 @@ export type RenewalOrder =
       /** The cluster that granted the lease. */
       readonly clusterId: bigint
       /**
-       * The cluster's generation at the grant, if it is known. It rises when the cluster recovers from reverted disks.
+       * The cluster's generation at the grant, if it is known. The generation rises when the cluster is recovered after
+       * its members' disks were set back to an older state.
        */
       readonly generation: number | undefined
       /** The memory of the lease's `LeaseClock`, in which each renewal records how long the lease is valid. */

@@ -30,9 +30,12 @@ export interface LeaseToRenew {
   readonly clock: LeaseClock
   /** The cluster that granted the lease. */
   readonly clusterId: bigint
-  /** The cluster's generation at the grant, if it is known. It rises when the cluster recovers from reverted disks. */
+  /**
+   * The cluster's generation at the grant, if it is known. The generation rises when the cluster is recovered after its
+   * members' disks were set back to an older state, which loses writes.
+   */
   readonly generation?: number | undefined
-  /** Called when the lease or its cluster no longer exists. */
+  /** Called when the lease turns out to be lost, because the lease or its cluster no longer exists. */
   readonly ended: (why: string) => void
 }
 
@@ -128,10 +131,10 @@ class Renewal {
       const write = (out: ProtoWriter): void => writeLeaseId(out, this.id)
       const { ttl, header } = await this.cluster.ask(keepAlivePath, write, read, left, signal)
       if (signal.aborted) return
-      if (ttl <= 0) return this.end('the cluster reports that it expired or was revoked')
+      if (ttl <= 0) return this.reportLost('the cluster reports that it expired or was revoked')
       // A cluster that was recovered from reverted disks may still have the lease, but not all of its keys.
       if (isFromLaterGeneration(header, this.generation))
-        return this.end('the cluster was recovered from reverted volumes')
+        return this.reportLost('the cluster was recovered from reverted volumes')
 
       this.clock.renewed(sentAt, ttl)
       nextRenewalMs = this.interval(ttl)
@@ -139,13 +142,13 @@ class Renewal {
       // `Rejected` usually means an outage. The renewal is then tried again after `retryPauseMs`.
       if (!(error instanceof Rejected)) throw error
       if (signal.aborted) return
-      if (hasMetOtherCluster) return this.end('the cluster was recovered or replaced: its ID has changed')
+      if (hasMetOtherCluster) return this.reportLost('the cluster was recovered or replaced: its ID has changed')
     }
 
     this.timer = this.scheduleRenewal(nextRenewalMs)
   }
 
-  private end(why: string): void {
+  private reportLost(why: string): void {
     this.stop()
     this.ended(why)
   }

@@ -10,10 +10,13 @@ import type { Found, Written } from '../transaction.ts'
 import type { Change, Changes } from './changes.ts'
 
 /**
- * After the cluster has been recovered, a mirror waits this long before it reads the range again. Other clients need
- * the time to write their registered keys again. The mirror would otherwise report those keys as deleted.
+ * After the cluster has been recovered, a mirror waits this long before it reads the range again. Clients that keep a
+ * key alive with `Client.register` need the time to write that key again. The mirror would otherwise report it deleted.
  */
 const recoveryGraceMs = 1500
+
+/** In a read, the revision 0 stands for the cluster's current revision. */
+const currentRevision = 0
 
 /** The calls with which a mirror reads its keys. */
 export interface MirrorSource {
@@ -99,7 +102,7 @@ export class Mirror implements AsyncDisposable {
 
   /** @internal Reads the range for the first time. With `retry`, it waits through an outage instead of failing. */
   async start(retry: boolean, stop: AbortSignal): Promise<void> {
-    const copy = await this.load(0, retry, stop)
+    const copy = await this.load(currentRevision, retry, stop)
     if (copy === undefined) throw stop.reason
 
     this.copy = copy
@@ -113,42 +116,45 @@ export class Mirror implements AsyncDisposable {
     const { signal } = this
     let timeline: Timeline | undefined = first
     while (timeline !== undefined) {
-      // The latest revision at which the copy is known to be correct. The watch also sends batches without changes,
-      // which advance this variable, but not the revision that the mirror shows.
-      let { revision } = this
-      for await (const batch of this.source.watch(revision + 1, timeline, signal)) {
-        revision = Math.max(revision, batch.revision)
+      // The latest revision at which the copy is known to be correct. It can be ahead of `this.revision`, because the
+      // watch also reports its progress with empty batches, which are not applied.
+      let correctAt = this.revision
+      for await (const batch of this.source.watch(correctAt + 1, timeline, signal)) {
+        correctAt = Math.max(correctAt, batch.revision)
         if (batch.changes.length > 0) this.apply(batch)
       }
 
-      // If the timeline has ended, its revisions mean nothing any more, so read at the current one (0).
+      // `timeline.end` is set if the cluster has been recovered or replaced. The old revisions then mean nothing.
       if (timeline.end !== undefined) await pause(signal, recoveryGraceMs)
-      timeline = await this.reload(timeline.end === undefined ? revision : 0)
+      timeline = await this.resynchronize(timeline.end === undefined ? correctAt : currentRevision)
     }
   }
 
   /**
-   * Reads the range again after the watch has ended, and returns the timeline to watch next, or undefined if the mirror
-   * is closed first.
+   * Reads the range again after the watch has ended, and brings the copy in line with it. Returns the timeline to watch
+   * next, or undefined if the mirror is closed first. There are three cases:
    *
-   * It reads at the old `revision`, to verify the copy. If the entries match, the next watch continues from there, and
-   * `onChange` misses no change. If that revision is gone, or is given as 0, it reads at the current revision instead,
-   * and `onChange` gets the net difference as one batch.
+   * - The range at `revision` equals the copy. The next watch continues from there, and `onChange` misses no change.
+   * - `revision` is `currentRevision`, or the cluster no longer has it. The range is read as it is now, and `onChange`
+   *   gets the net difference as one batch.
+   * - The range at `revision` differs from the copy, so the cluster's history was replaced. The method starts over with
+   *   `currentRevision`.
    */
-  private async reload(revision: number): Promise<Timeline | undefined> {
-    const copy = await this.load(revision, true, this.signal)
-    if (copy === undefined) return undefined
+  private async resynchronize(revision: number): Promise<Timeline | undefined> {
+    const retry = true
+    const loaded = await this.load(revision, retry, this.signal)
+    if (loaded === undefined) return undefined
 
-    const batch = difference(this.copy, copy)
-    // Different entries at the same revision mean that the cluster's history was replaced. Start over from the present.
-    if (copy.revision === revision && batch.changes.length > 0) return this.reload(0)
+    const batch = difference(this.copy, loaded)
+    const wasHistoryReplaced = loaded.revision === revision && batch.changes.length > 0
+    if (wasHistoryReplaced) return this.resynchronize(currentRevision)
     this.apply(batch)
-    return copy.timeline
+    return loaded.timeline
   }
 
   /**
-   * Reads the range at the revision `wanted`, or at the current one if that is 0 or gone. With `retry`, temporary
-   * failures are retried. Returns undefined if `stop` is aborted first.
+   * Reads the range at the revision `wanted`. If the cluster no longer has that revision, reads at the current one.
+   * With `retry`, temporary failures are retried. Returns undefined if `stop` is aborted first.
    */
   private async load(wanted: number, retry: boolean, stop: AbortSignal): Promise<Loaded | undefined> {
     let revision = wanted
@@ -160,7 +166,7 @@ export class Mirror implements AsyncDisposable {
       } catch (error) {
         // The revision was compacted, or belongs to a history that the cluster no longer has.
         const isRevisionGone = isCompactedRead(error) || isFutureRead(error) || timeline.end !== undefined
-        if (isRevisionGone) revision = 0
+        if (isRevisionGone) revision = currentRevision
         else if (!retry || !isTemporary(error)) throw error
       }
       await pause(stop)

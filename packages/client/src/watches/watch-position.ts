@@ -53,27 +53,32 @@ export class WatchPosition {
   }
 
   /**
-   * Whether the watch can continue at the member whose confirmation of the watch has this `header`. False means that
-   * the caller should try again, perhaps at another member. Throws `ClusterReplaced` if no member can continue the
-   * watch. `isResumed` is false for the first member.
+   * Called when a member has confirmed the watch, with the `header` of that confirmation. `isResumed` says that the
+   * watch has run before and was interrupted.
+   *
+   * Returns true if the watch can continue at this member, and false if the caller should try again, perhaps at another
+   * member. Throws `ClusterReplaced` if no member can continue the watch.
    */
   async continuesAt(header: ResponseHeader, isResumed: boolean, signal: AbortSignal | undefined): Promise<boolean> {
     const { timeline } = this
-    // The last revision that the watch relies on. A watch may start at a revision that does not exist yet, so this is
-    // at most the highest one that the client has seen.
+    // The watch relies on the history up to the revision before `nextRevision`. But a watch may start in the future,
+    // and the client cannot rely on a revision that it has never seen.
     const reached = Math.min(this.nextRevision - 1, this.cluster.timelines.highestRevision)
     // That history may be gone if the watch was interrupted, or if this member has not reached the revision.
     const mayHaveLostHistory = reached > 0 && (isResumed || header.revision < reached)
+    const isFromAnotherCluster = isFromOtherCluster(header, timeline.clusterId)
 
     try {
-      if (mayHaveLostHistory || isFromOtherCluster(header, timeline.clusterId))
-        await this.verifyHistory(reached, signal)
+      if (mayHaveLostHistory || isFromAnotherCluster) await this.verifyHistory(reached, signal)
     } catch (error) {
-      // The check could not be completed. A "future" revision means that the cluster was replaced between its reads.
+      // The check could not be completed, because of an outage, or because the cluster was replaced between the check's
+      // two reads. The second read then asks for a revision that is in the new cluster's future.
       if (isTemporary(error) || isFutureRead(error)) return false
       throw error
     }
 
+    // `checkTimeline` may move the watch to a new timeline, so the member's cluster is compared again. If it still
+    // differs, the member is left over from an earlier cluster.
     this.checkTimeline()
     return !isFromOtherCluster(header, this.timeline.clusterId)
   }

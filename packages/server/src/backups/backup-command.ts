@@ -31,11 +31,11 @@ export async function runBackupCommand(
   return new Promise((resolve, reject) => {
     let errorOutput = ''
     // The first reason why the command failed. After a timeout, this says so, instead of "was killed by SIGKILL".
-    let problem: string | undefined
+    let firstFailure: string | undefined
 
     /** Kills the command. The promise settles later, in `onEnd`, when the process has exited. */
-    const kill = (why: string): void => {
-      problem ??= why
+    const kill = (failure: string): void => {
+      firstFailure ??= failure
       try {
         if (child.pid !== undefined) killProcessTree(child.pid)
       } catch (error) {
@@ -54,8 +54,8 @@ export async function runBackupCommand(
       // process alive.
       if (child.stderr instanceof Socket) child.stderr.unref()
 
-      problem ??= failure
-      if (problem === undefined) {
+      firstFailure ??= failure
+      if (firstFailure === undefined) {
         resolve()
         return
       }
@@ -65,7 +65,7 @@ export async function runBackupCommand(
       const fail = (): void => {
         clearTimeout(waitTimer)
         const details = errorOutput.trim() === '' ? '' : `: ${errorOutput.trim()}`
-        reject(new Error(`--backup-command ${problem}${details}`))
+        reject(new Error(`--backup-command ${firstFailure}${details}`))
       }
       const waitTimer = setTimeout(fail, errorOutputWaitMs)
       child.once('close', fail)

@@ -23,7 +23,7 @@ const closingMs = 2000
 /** How long a caller waits for a fresh list of the files. */
 const listingMs = 1000
 
-/** A pending backup is verified, but its `--backup-command` has not succeeded. */
+/** A backup is _pending_ if its file is written and verified, but `--backup-command` has not succeeded for it. */
 type ListedBackup = Backup & { readonly isPending?: true }
 
 /**
@@ -32,6 +32,9 @@ type ListedBackup = Backup & { readonly isPending?: true }
  *
  * A timer starts two independent tasks: one saves a backup if it is due, and the other deletes old backups if the
  * member needs their disk space. The directory may be a network mount that hangs, so no caller waits for it for long.
+ *
+ * A backup's file moves twice. It is written as `directory.partial`. Then `directory.stage` moves it among the pending
+ * backups, where `--backup-command` uploads it. Finally, `directory.commit` moves it among the successful backups.
  */
 export class ScheduledBackups {
   /** When the newest successful backup began, in milliseconds since the epoch. 0 if there is none. */
@@ -43,6 +46,7 @@ export class ScheduledBackups {
 
   private readonly member: LocalMember
   private readonly settings: BackupSettings
+  /** The backup directory, `--backup-dir`. */
   private readonly directory: BackupDirectory
   /** Detects that the directory's file system is not mounted. */
   private readonly mount: BackupMount
@@ -60,7 +64,7 @@ export class ScheduledBackups {
   /** The task that saves a backup if one is due. */
   private backingUp: Promise<void> | undefined
   /** The task that frees disk space for the member. */
-  private releasing: Promise<void> | undefined
+  private freeingSpace: Promise<void> | undefined
   /** The task that lists the files for `files`. */
   private listing: Promise<void> | undefined
 
@@ -68,7 +72,7 @@ export class ScheduledBackups {
   private stopped: Promise<void> | undefined
   private lastListing: ListedBackup[] = []
   /** Whether the last attempt to free space has failed. Only the first of a series of failures is logged. */
-  private isReleaseFailing = false
+  private isFreeingSpaceFailing = false
   /** How long to wait if the next attempt at a backup fails. */
   private retryMs = minuteMs
   /** The next backup is due `waitMs` after the time `since`. Undefined until the directory has been read. */
@@ -105,7 +109,7 @@ export class ScheduledBackups {
   }
 
   private async awaitTasks(): Promise<void> {
-    const hasEnded = await finishesWithin(closingMs, Promise.all([this.backingUp, this.releasing]))
+    const hasEnded = await finishesWithin(closingMs, Promise.all([this.backingUp, this.freeingSpace]))
     if (!hasEnded) this.log.warn(`stopping without waiting for --backup-dir ${this.directory.path}`)
   }
 
@@ -137,26 +141,26 @@ export class ScheduledBackups {
   /** Frees disk space if the member needs it, and saves a backup if one is due. Never rejects. */
   async check(): Promise<void> {
     this.beginTasks()
-    await Promise.all([this.releasing, this.backingUp])
+    await Promise.all([this.freeingSpace, this.backingUp])
   }
 
   private beginTasks(): void {
     if (this.stopController.signal.aborted) return
 
-    this.releasing ??= this.releaseSpace().finally(() => (this.releasing = undefined))
+    this.freeingSpace ??= this.freeSpace().finally(() => (this.freeingSpace = undefined))
     this.backingUp ??= this.backUpIfDue().finally(() => (this.backingUp = undefined))
   }
 
-  private async releaseSpace(): Promise<void> {
+  private async freeSpace(): Promise<void> {
     // Until there is a schedule, the directory may not have been created yet.
     if (this.schedule === undefined) return
 
     try {
       await this.fileWork.run(async () => this.space.releaseForMember())
-      this.isReleaseFailing = false
+      this.isFreeingSpaceFailing = false
     } catch (error) {
-      if (!this.isReleaseFailing) this.log.error(`cannot limit the disk space of backups: ${messageOf(error)}`)
-      this.isReleaseFailing = true
+      if (!this.isFreeingSpaceFailing) this.log.error(`cannot limit the disk space of backups: ${messageOf(error)}`)
+      this.isFreeingSpaceFailing = true
     }
   }
 
@@ -251,11 +255,12 @@ export class ScheduledBackups {
       const written = await saveBackup(async () => this.readState(), directory.partial, reserve, signal)
       await verifyBackup(directory.partial, written, signal)
 
-      // If existing backups are ahead of this one, they are moved to a directory that is never pruned.
-      const earlier = await directory.setAsideIfAhead(written.revision)
-      if (earlier !== undefined)
+      // If an existing backup has a higher revision than the new one, the cluster has probably lost data. The existing
+      // backups may be the only copies of that data, so they move to a directory that is never pruned.
+      const setAsideIn = await directory.setAsideIfAhead(written.revision)
+      if (setAsideIn !== undefined)
         this.log.error(
-          `the cluster may have lost data: its older backups have a higher revision, and are now in ${earlier}`,
+          `the cluster may have lost data: its older backups have a higher revision, and are now in ${setAsideIn}`,
         )
 
       const name = directory.nameOf(began, written.revision)
@@ -284,7 +289,7 @@ export class ScheduledBackups {
       // Called when the store has every write that was committed before the read.
       const openStore = (): void => {
         if (signal.aborted) return
-        // Do not back up a store that is incomplete, because a repair is rebuilding it, or that may be corrupt.
+        // Do not back up a store that a repair has set back to an older state, or one that may be corrupt.
         if (member.isRolledBack) return fail('this member is being repaired')
         if (member.store.alarms.corrupt) return fail('the CORRUPT alarm is active')
         signal.removeEventListener('abort', abort)

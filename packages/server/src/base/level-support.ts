@@ -6,7 +6,7 @@ import { levels, newestLevel } from 'synod/internal/store'
 // Features are therefore enabled in numbered steps, called cluster levels. Each member publishes the highest level that
 // its release supports, and a log entry raises the cluster's level when the members allow it.
 
-/** Tells from what the members have published which levels they support. This release supports up to `newestLevel`. */
+/** Finds out which levels the members support, from what they have published. `newestLevel` is this release's own. */
 export const levelSupport: LevelSupport = new LevelSupport(newestLevel, levelOfEarlierRelease)
 
 /**

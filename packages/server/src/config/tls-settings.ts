@@ -154,15 +154,15 @@ export function clientTls(options: TlsOptions, checks: SettingChecks): TlsSettin
 
   const certificateAndKey = bothOrNone(['--cert-file', certFile], ['--key-file', keyFile])
 
-  // These flags restrict clients' certificates. Clients present one only if there is a CA to verify it, and a CA in
-  // turn is of use only on a port that has its own certificate.
-  const nameFlags = {
+  // These flags restrict the certificates of clients. Clients present a certificate only if there is a CA to verify it.
+  const { clientCrlFile } = options
+  const flagsThatNeedCa = {
     '--client-cert-allowed-cn': clientCertAllowedCn,
     '--client-cert-allowed-hostname': clientCertAllowedHostname,
+    '--client-crl-file': clientCrlFile,
   }
-  const { clientCrlFile } = options
-  const flagsThatNeedCa = { ...nameFlags, '--client-crl-file': clientCrlFile }
 
+  // Without a certificate of its own, the port has no TLS, and even a CA would be of no use.
   if (certificateAndKey === undefined) {
     refuseWithout('--cert-file and --key-file', { '--trusted-ca-file': trustedCaFile, ...flagsThatNeedCa })
     return undefined
@@ -173,7 +173,10 @@ export function clientTls(options: TlsOptions, checks: SettingChecks): TlsSettin
     ...certificateAndKey,
     revocations: clientCrlFile === undefined ? undefined : namedFile('--client-crl-file', clientCrlFile),
     authority: trustedCaFile === undefined ? undefined : namedFile('--trusted-ca-file', trustedCaFile),
-    ...allowLists({ names: clientCertAllowedCn, hosts: clientCertAllowedHostname }, nameFlags),
+    ...allowLists(
+      ['--client-cert-allowed-cn', clientCertAllowedCn],
+      ['--client-cert-allowed-hostname', clientCertAllowedHostname],
+    ),
     ...protocolOrDefault(options, checks),
   }
 }
@@ -188,16 +191,13 @@ export function peerTls(options: TlsOptions, checks: SettingChecks): TlsSettings
     ['--peer-client-key-file', peerClientKeyFile],
   )
   const certificateAndKey = bothOrNone(['--peer-cert-file', peerCertFile], ['--peer-key-file', peerKeyFile])
-  const nameFlags = {
-    '--peer-cert-allowed-cn': peerCertAllowedCn,
-    '--peer-cert-allowed-hostname': peerCertAllowedHostname,
-  }
 
   if (certificateAndKey === undefined) {
     refuseWithout('--peer-cert-file and --peer-key-file', {
       '--peer-trusted-ca-file': peerTrustedCaFile,
       '--peer-client-cert-auth': isYes(options.peerClientCertAuth) ? 'true' : undefined,
-      ...nameFlags,
+      '--peer-cert-allowed-cn': peerCertAllowedCn,
+      '--peer-cert-allowed-hostname': peerCertAllowedHostname,
       '--peer-crl-file': peerCrlFile,
       '--peer-client-cert-file': peerClientCertFile,
     })
@@ -215,7 +215,10 @@ export function peerTls(options: TlsOptions, checks: SettingChecks): TlsSettings
     outgoing,
     revocations: peerCrlFile === undefined ? undefined : namedFile('--peer-crl-file', peerCrlFile),
     authority: namedFile('--peer-trusted-ca-file', peerTrustedCaFile),
-    ...allowLists({ names: peerCertAllowedCn, hosts: peerCertAllowedHostname }, nameFlags),
+    ...allowLists(
+      ['--peer-cert-allowed-cn', peerCertAllowedCn],
+      ['--peer-cert-allowed-hostname', peerCertAllowedHostname],
+    ),
     ...protocolOrDefault(options, checks),
   }
 }
@@ -226,7 +229,7 @@ type Flags = Readonly<Record<string, string | undefined>>
 /** The TLS versions and algorithms of a port. */
 export type TlsProtocol = Pick<TlsSettings, 'minVersion' | 'maxVersion' | 'ciphers' | 'curves'>
 
-/** The ports that create their own certificate. Each is undefined if its port does not. */
+/** For each port that creates a self-signed certificate, its versions and algorithms. Undefined for any other port. */
 export interface AutoTls {
   readonly clients: TlsProtocol | undefined
   readonly peers: TlsProtocol | undefined
@@ -249,12 +252,13 @@ export function autoTlsOf(options: TlsOptions, checks: SettingChecks, warnings: 
   }
 }
 
-type FileSetting = readonly [flag: string, path: string | undefined]
+/** A flag, and its value if the flag was given. */
+type FlagAndValue = readonly [flag: string, value: string | undefined]
 
 /** Returns a certificate with its key, or undefined if neither is given. Throws if only one of them is. */
 function bothOrNone(
-  [certificateFlag, certificate]: FileSetting,
-  [keyFlag, key]: FileSetting,
+  [certificateFlag, certificate]: FlagAndValue,
+  [keyFlag, key]: FlagAndValue,
 ): Pick<TlsSettings, 'certificate' | 'key'> | undefined {
   if (certificate === undefined && key === undefined) return undefined
   if (certificate === undefined) throw new UsageError(`${keyFlag} is given without ${certificateFlag}: both are needed`)
@@ -278,14 +282,14 @@ function refuseWithout(missing: string, flags: Flags): void {
 
 /**
  * Parses the common names or the host names that the other side's certificate may have. Only one of the two lists may
- * be given. `nameFlags` has their two flags, for the error message.
+ * be given.
  */
 function allowLists(
-  { names, hosts }: Record<'names' | 'hosts', string | undefined>,
-  nameFlags: Flags,
+  [namesFlag, names]: FlagAndValue,
+  [hostsFlag, hosts]: FlagAndValue,
 ): Pick<TlsSettings, 'allowedNames' | 'allowedHosts'> {
   if (names !== undefined && hosts !== undefined)
-    throw new UsageError(`${Object.keys(nameFlags).join(' and ')} are both given: use only one of them`)
+    throw new UsageError(`${namesFlag} and ${hostsFlag} are both given: use only one of them`)
   return { allowedNames: splitList(names), allowedHosts: splitList(hosts) }
 }
 
@@ -296,13 +300,14 @@ function splitList(text: string | undefined): readonly string[] | undefined {
 const defaultProtocol = { minVersion: 'TLSv1.2', maxVersion: undefined, ciphers: undefined, curves: undefined } as const
 
 /**
- * Like `protocolOf`, but after an error it records that in `checks` and returns a stand-in, so other checks can go on.
+ * Parses the flags for TLS versions and algorithms. If they are invalid, adds the error to `checks` and returns the
+ * defaults, so that the remaining settings can still be checked.
  */
 function protocolOrDefault(options: TlsOptions, checks: SettingChecks): TlsProtocol {
   return checks.run(() => protocolOf(options)) ?? defaultProtocol
 }
 
-/** Parses the flags for TLS versions and algorithms, which apply to both ports. Throws a `UsageError`. */
+/** Both ports use the same versions and algorithms. Throws a `UsageError` if their flags are invalid. */
 function protocolOf(options: TlsOptions): TlsProtocol {
   const minVersion = versions[options.tlsMinVersion ?? ''] ?? 'TLSv1.2'
   const maxVersion = versions[options.tlsMaxVersion ?? '']

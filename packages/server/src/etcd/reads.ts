@@ -26,7 +26,8 @@ export function readLinearizable(member: LocalMember, call: ReadingCall, run: ()
 }
 
 /**
- * Calls `run` at once if this member can respond from its own data. It first waits for the leader in three cases:
+ * Calls `run` at once if this member can respond from its own data. In three cases it cannot, and first catches up
+ * through a linearizable read:
  *
  * - The member has only just started.
  * - The store is in the middle of deleting many keys.
@@ -46,10 +47,11 @@ export function readForRange(member: LocalMember, call: ReadingCall, request: Ra
   else readLinearizable(member, call, run)
 }
 
-/** Calls `run` as soon as this member may serve its own data, however old. */
+/** Like `readSerializable`, but accepts the store in any state. Only a member that has just started may wait. */
 export function readLocal(member: LocalMember, call: ReadingCall, run: () => void): void {
+  const anyRevision = 0
   if (mayServeLocalData(member)) answerNow(call, run)
-  else awaitLocalData(member, 0, new ReadCall(call, run))
+  else awaitLocalData(member, anyRevision, new ReadCall(call, run))
 }
 
 /** Whether the client accepts a response from this member's own state. The `synod` command sends this metadata. */
@@ -59,11 +61,15 @@ export function acceptsStale(call: Pick<Unary, 'metadata'>): boolean {
 
 /** Calls `then` once: when the member has caught up with the leader, or when it is clear that it cannot do so soon. */
 export function tryToCatchUp(member: Pick<LocalMember, 'replica' | 'read'>, then: () => void): void {
+  const mayAlwaysStopWaiting = (): boolean => true
   if (member.replica.status.leader === undefined) then()
-  else readWithin(member, tryToCatchUpMs, () => true, { readable: then, failed: then })
+  else readWithin(member, tryToCatchUpMs, mayAlwaysStopWaiting, { readable: then, failed: then })
 }
 
-/** Whether this member's own data may be served: it has caught up, or has restarted and found no leader in time. */
+/**
+ * Whether the member's start no longer keeps it from serving its own data. That is so once it has caught up with the
+ * cluster for the first time, or has given up waiting for that.
+ */
 function mayServeLocalData(member: LocalMember): boolean {
   return member.machine.hasCaughtUp || msUntilServingAlone(member) === 0
 }
@@ -84,7 +90,8 @@ function msUntilServingAlone({ replica, startedAt }: LocalMember): number | unde
 }
 
 /**
- * Waits for the leader like a linearizable read, but no longer than until a restarted member may serve its own data.
+ * Catches up through a linearizable read, which needs a leader. A restarted member that has not caught up yet may stop
+ * waiting earlier: when its time to find a leader is over, it serves its own data, provided that it has `revision`.
  */
 function awaitLocalData(member: LocalMember, revision: number, read: ReadCall): void {
   const delay = member.machine.hasCaughtUp ? undefined : msUntilServingAlone(member)

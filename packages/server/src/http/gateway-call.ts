@@ -18,7 +18,7 @@ const metadataPrefix = 'grpc-metadata-'
  * handler as if it were a gRPC call. This base class has what unary calls (`GatewayCall`, below) and streaming calls
  * have in common: the client's identity, the metadata, and the counting for the method's metrics.
  */
-export class GatewayExchange {
+export class GatewayCallBase {
   /** The gRPC method, such as `/etcdserverpb.KV/Range`. */
   readonly path: string
   readonly peer: string
@@ -75,7 +75,7 @@ export class GatewayExchange {
 }
 
 /** A call with one message in each direction. */
-export class GatewayCall extends GatewayExchange implements Unary {
+export class GatewayCall extends GatewayCallBase implements Unary {
   private cancelListener: (() => void) | undefined
 
   constructor(exchange: Exchange, route: Method, counts: MethodCounts, log: Logger) {

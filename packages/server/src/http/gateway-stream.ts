@@ -5,7 +5,7 @@ import type { MethodCounts, StreamHandler, Streaming, StreamRoute } from 'synod/
 import { ProtoWriter, TooMany } from 'synod/internal/wire'
 import { answer, answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
-import { GatewayExchange } from './gateway-call.ts'
+import { GatewayCallBase } from './gateway-call.ts'
 import type { Method } from '../proto/interface.ts'
 import { joinedJson } from './joined-json.ts'
 import { JsonError } from './json-text.ts'
@@ -30,7 +30,7 @@ const messagesPerTick = 1024
  * The base class has the method's message types (`route`) and its metrics (`counts`). It also sets `hasEnded` when the
  * call ends or the client disconnects.
  */
-export class GatewayStream extends GatewayExchange implements Streaming {
+export class GatewayStream extends GatewayCallBase implements Streaming {
   private readonly requestJson: JsonReader
   /** Encodes each request message. */
   private readonly out = new ProtoWriter()

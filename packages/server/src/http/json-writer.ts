@@ -5,7 +5,10 @@ const lengthPerTick = 128 * 1024
 
 /** One JSON text that has not been written completely. */
 interface Queued {
-  /** Produces the text on demand. Undefined in place of a piece means that the work for this tick should end. */
+  /**
+   * Produces the text on demand, piece by piece. To keep the event loop responsive, it may yield undefined instead of a
+   * piece, which asks the writer to go on in the next tick.
+   */
   readonly pieces: Iterator<string | undefined>
   /** The size of the protobuf message from which the text is produced. */
   readonly bytes: number
@@ -16,15 +19,18 @@ interface Queued {
  * member hold a large text in V8's heap. So each text is produced from its protobuf message, which is outside the heap,
  * only as fast as the client reads.
  *
- * The writer works in steps. After a step it waits, if there is more to write or the client is slow. The wait ends in
- * the next tick of the event loop, or, for a slow client, in the tick after the client has caught up.
+ * Each call of `step` writes a limited amount of text. What follows depends on the outcome:
+ *
+ * - If everything is written and the client keeps up, the writer is idle until the next `write`.
+ * - If there is more to write, the writer waits until the next tick of the event loop.
+ * - If the client is slow, the writer waits until the client has caught up, and then until the next tick.
  */
 export class JsonWriter {
   private readonly exchange: Pick<Exchange, 'guard'>
   private readonly body: AnswerInParts
   private readonly drained: () => void
   private readonly queue: Queued[] = []
-  /** Whether the writer is between two steps. */
+  /** Whether the writer waits for the next tick, or for a slow client. */
   private isWaiting = false
   /** Whether `end` has been called. */
   private isEnding = false
@@ -60,13 +66,13 @@ export class JsonWriter {
     if (this.queue.length === 0) return
 
     const text = this.takeText()
-    const isWritable = text === '' || this.body.write(text)
+    const isClientKeepingUp = text === '' || this.body.write(text)
     const hasMore = this.queue.length > 0
     if (!hasMore && this.isEnding) return this.body.end()
 
-    // If the client is slow, `onClientCaughtUp` resumes the writer instead.
-    this.isWaiting = !isWritable || hasMore
-    if (isWritable) this.resumeInNextTick()
+    this.isWaiting = hasMore || !isClientKeepingUp
+    // For a slow client, `onClientCaughtUp` makes this call later.
+    if (hasMore && isClientKeepingUp) this.resumeInNextTick()
   }
 
   /** Ends a wait, if there is one. Resuming at once would let a client that reads at full speed hog the event loop. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { mergeContact, writeContact } from 'synod/internal/member'
 import { identify, memberWithKey } from '../base/identity.ts'
 import { signerText } from '../config/signers.ts'
-import { keysOfSeedPeers, wrongKey } from './member-keys.ts'
+import { keysOfIntroducers, wrongKey } from './member-keys.ts'
 import { discoveryOf, initialMemberIdentity } from './member-identity.ts'
 
 // Goal: members of a PBFT cluster are recognized by their keys, not by their addresses, which a Byzantine member
@@ -35,7 +35,7 @@ test('a joining member identifies an initial member by its original key, whateve
   // With another token, the joining member's settings give other IDs, so it cannot look the liar's key up by ID.
   const { cluster, signing } = settings(['a', 'liar', 'new'], 'another token', 'new')
 
-  const found = keysOfSeedPeers(introducers, cluster.members, signing.publicKeys)
+  const found = keysOfIntroducers(introducers, cluster.members, signing.publicKeys)
 
   expect(found[id]?.equals(keyOf('liar'))).toBe(true)
 })

@@ -11,12 +11,13 @@ import { publicKey, signerText, type SigningSettings } from '../config/signers.t
 
 // With `--engine pbft`, members sign their messages. This file finds the keys that a member needs at startup.
 //
-// The settings assign keys to the IDs of the initial members, and those IDs are derived from the members' addresses. If
-// the addresses in the settings have changed since the first start, the member has "moved". The IDs in the settings
-// then differ from the real ones in `identity`, which comes from the data directory.
+// A member has two sources of IDs. `identity` comes from the data directory, and has the real IDs. The settings derive
+// IDs from the addresses in `--initial-cluster`, and list the public keys under those IDs. The two sources agree as
+// long as the settings name the members and addresses with which the cluster was created. They can differ in two ways:
 //
-// A member that was added later has `introducers` in its identity: the peers that it learned the membership from, each
-// with its "contact". A contact is the text in which the membership stores a member's addresses and public key.
+// - An initial member has "moved": the addresses in its settings have changed since its first start.
+// - A member was added later. Its identity then has `introducers`: the peers that it learned the membership from, each
+//   with its "contact". A contact is the text in which the membership stores a member's addresses and public key.
 
 /** This member's private key, and the public keys that it needs before it can read the rest from the membership. */
 export function keysOf(
@@ -26,15 +27,16 @@ export function keysOf(
 ): SigningKeys {
   const { cluster, self, introducers = {} } = identity
 
-  // After a move, an ID from the settings belongs to no member, or to the wrong one. The configured public keys are
-  // then useless, and this member's own key has to be looked up under the ID that the settings give it.
-  const areIdsValid = hasSameMembers(cluster, settings.cluster.text)
+  // A member that has moved finds its own key under the ID that its settings give it, and not under its real ID.
   const idInSettings = hasMoved(settings, identity) ? settings.self.node : self
   const privateKey = readSigningKey(signing, idInSettings)
 
+  // If the settings describe other initial members than the real ones, for either reason, an ID from the settings may
+  // belong to no member or to the wrong one. The public keys under those IDs cannot be used then.
+  const areIdsValid = hasSameMembers(cluster, settings.cluster.text)
   const publicKeys = {
     ...(areIdsValid ? signing.publicKeys : {}),
-    ...keysOfSeedPeers(introducers, settings.cluster.members, signing.publicKeys),
+    ...keysOfIntroducers(introducers, settings.cluster.members, signing.publicKeys),
     [self]: createPublicKey(privateKey),
   }
   return { privateKey, publicKeys }
@@ -71,7 +73,7 @@ export function wrongKey(
 /**
  * The public keys of the peers that introduced a joining member. `configuredMembers` and `publicKeys` are its settings.
  */
-export function keysOfSeedPeers(
+export function keysOfIntroducers(
   introducers: Readonly<Record<NodeId, string>>,
   configuredMembers: readonly Pick<FirstMember, 'node' | 'peerUrl'>[],
   publicKeys: Readonly<Record<NodeId, KeyObject>>,

@@ -8,6 +8,7 @@ export function writeSnapshot(store: Store, file: string): number {
   const descriptor = openSync(file, 'w', 0o600)
   const database = new StoreDatabase(store)
   try {
+    // The database is prepared in steps. Nothing else has to run between them here.
     let isPrepared = false
     while (!isPrepared) isPrepared = database.prepare()
 

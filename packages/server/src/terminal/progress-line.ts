@@ -23,7 +23,7 @@ export class ProgressLine {
   }
 
   /** Replaces the function that produces the progress text. */
-  become(text: () => string): void {
+  setText(text: () => string): void {
     this.text = text
   }
 

@@ -4,7 +4,7 @@ import { readBytesAsync } from '../base/input.ts'
 import type { NamedFile, TlsSettings } from '../config/tls-settings.ts'
 import type { ReadFile } from './material.ts'
 
-/** The TLS files of one port. The key comes first, which `Credentials` relies on when it checks the key's mode. */
+/** The TLS files of one port. `Credentials` expects the key first, when it checks the key's file permissions. */
 export function filesOf({ key, certificate, authority, revocations }: TlsSettings): NamedFile[] {
   return [key, certificate, authority, revocations].filter((file) => file !== undefined)
 }

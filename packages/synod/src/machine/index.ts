@@ -65,7 +65,7 @@ export { attemptsOfOthers, commandNameIn, errorOfFailed, isAttemptedBy } from '.
 
 // Commands that run on the leader alone
 export type { Speculation } from './runs/speculation.ts'
-export { isRecording, recorderOf, type RecordingStorage, type WriteRecorder } from './runs/write-recorder.ts'
+export { isRecordingStorage, recorderOf, type RecordingStorage, type WriteRecorder } from './runs/write-recorder.ts'
 export { forEachWrite, type Writes } from './runs/writes.ts'
 
 // Commands and queries that clients sign, with PBFT

@@ -36,7 +36,7 @@ import { OwnDigests } from './digests/own-digests.ts'
 import { handlersOf } from './handlers.ts'
 import { OpenBackups } from './open-backups.ts'
 import { Speculation, type SpeculationParts } from './runs/speculation.ts'
-import { isRecording } from './runs/write-recorder.ts'
+import { isRecordingStorage } from './runs/write-recorder.ts'
 import type { Outcome } from './sessions.ts'
 import { deferringErrors, MachineSink, MachineSnapshot } from './snapshot.ts'
 import type { Entry, StateParts } from './state-parts.ts'
@@ -516,7 +516,7 @@ function checkStorage({ code, options }: MachineParts, storage: MachineState['st
       "`execution: 'leader'` does not work with the pbft engine, because a faulty leader could write anything: remove " +
         'the option, or use another engine',
     )
-  if (!isRecording(storage))
+  if (!isRecordingStorage(storage))
     throw new TypeError("`execution: 'leader'` needs the storage of `sqlite` or `collections`, without a wrapper")
 }
 

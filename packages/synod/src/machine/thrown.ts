@@ -34,9 +34,8 @@ interface Details {
  * Describes an error by its name and message alone. The first releases store no more than that, so this is used for as
  * long as the cluster may have members that run one of them.
  *
- * An error from another JavaScript realm, such as a script in `node:vm`, fails `instanceof Error`, and is stored like
- * any other thrown value. `isError` would recognize it. But released builds use `instanceof`, and all must store the
- * same text.
+ * Those releases recognize an error with `instanceof`, and all members must store the same text. So this function uses
+ * `instanceof` too, although an error from another JavaScript realm, such as a script in `node:vm`, fails that test.
  */
 export function bareThrown(error: unknown): Thrown {
   return error instanceof Error || isSqliteError(error)
@@ -45,8 +44,8 @@ export function bareThrown(error: unknown): Thrown {
 }
 
 /**
- * The one exception to that rule. Jest runs code in its own realm, where SQLite's errors fail `instanceof Error`.
- * Recognizing them is safe, because the releases that would not do so cannot run a member under Jest at all.
+ * Recognizes an error of SQLite from any realm. Jest runs code in its own realm, where such errors fail `instanceof`.
+ * The first releases cannot run a member under Jest at all, so no member can describe such an error differently.
  */
 function isSqliteError(error: unknown): error is Error {
   return isError(error) && 'code' in error && error.code === 'ERR_SQLITE_ERROR'
@@ -57,14 +56,14 @@ function isSqliteError(error: unknown): error is Error {
  * come from its causes. If either cannot be stored, it is left out, and the result is marked as incomplete.
  */
 export function thrownOf(error: unknown): Thrown {
-  const bare = textualThrown(error)
+  const described = nameAndMessageOf(error)
 
   try {
     const { code, data } = detailsIn(error)
-    return { ...bare, ...codeField(code), ...dataField(data) }
+    return { ...described, ...codeField(code), ...dataField(data) }
   } catch {
     // One of the error's getters has thrown. That must only reject the command, and not stop every member.
-    return { ...bare, isIncomplete: true }
+    return { ...described, isIncomplete: true }
   }
 }
 
@@ -79,10 +78,10 @@ function dataField(data: unknown): Pick<Thrown, 'data' | 'isIncomplete'> {
 }
 
 /**
- * Like `bareThrown`, but converts the name and the message to strings. They may come from a caller's input, and anything
- * but text would stop every member when it is stored.
+ * A safe form of `bareThrown`, which never throws and always returns strings. A command can set an error's name and
+ * message to anything, such as a caller's input. Storing a value other than a string would stop every member.
  */
-function textualThrown(error: unknown): Thrown {
+function nameAndMessageOf(error: unknown): Thrown {
   try {
     const { name, message }: Record<'name' | 'message', unknown> = bareThrown(error)
     return { type: 'thrown', name: String(name), message: String(message) }

@@ -93,12 +93,12 @@ function explain(failure: JoinFailure, { node, data, engine, urls }: IdentityOpt
     case 'no-seeds':
       return 'join: no other member responds'
     case 'no-agreement': {
-      // `failures` has a message for each member that gave no usable response. `witnesses` is how many must agree.
-      const { failures, witnesses } = failure
+      // `failures` has a message for each member that gave no usable response.
+      const { failures, witnesses: agreeingMin } = failure
       const problem =
         failures.length === seedCount
           ? 'no other member responds'
-          : `fewer than ${witnesses} members report the same membership`
+          : `fewer than ${agreeingMin} members report the same membership`
       return [`join: ${problem}`, ...failures].join('; ')
     }
     case 'several-clusters':

@@ -12,7 +12,11 @@ interface TransitionsParts {
   readonly member: Pick<LocalMember, 'status' | 'isJoining'>
   /** Knows whether the member has applied everything that was committed before its start. */
   readonly catchUp: Pick<CatchUp, 'isComplete'>
-  /** Compares the machine's data with the peers'. `requiredState` holds until a majority confirms the data. */
+  /**
+   * Compares the machine's data with that of the peers. `requiredState` is undefined if the data may be served.
+   * Otherwise it is `comparing` if the data is merely unconfirmed, `disputed` if a peer's data has differed, or
+   * `repairing` if the data is being replaced. `hint` suggests the cause of a difference.
+   */
   readonly comparison: Pick<Comparison, 'requiredState' | 'hint'>
   /** Raises the cluster level, which turns on the features of a new Synod release. */
   readonly levelRaiser: Pick<LevelRaiser, 'isImminent'>
@@ -37,7 +41,7 @@ export class Transitions {
     signals.progressed.on(review)
     signals.statusChanged.on(review)
     signals.healthChanged.on(review)
-    // Entries are applied all the time, but only a replica that awaits an upgrade depends on them.
+    // Entries are applied all the time, so that is a reason for a review only while an entry may bring an upgrade.
     signals.applied.on(() => {
       if (state.name === 'awaitingUpgrade') this.review()
     })
@@ -56,7 +60,10 @@ export class Transitions {
     if (next !== state.name) state.enter(next)
   }
 
-  /** Returns the state for the first obstacle to serving calls, in the order of their priority. */
+  /**
+   * Returns the state for the most important obstacle to serving calls. `closing` comes last, because it means that the
+   * replica still completes the calls in flight, which it can do only without an obstacle.
+   */
   private nextState(): StateName {
     const { state, catchUp, comparison, levelRaiser, versionSwitch } = this.parts
     const { requiredState } = comparison
@@ -64,12 +71,12 @@ export class Transitions {
     if (requiredState === 'disputed' || requiredState === 'repairing') return requiredState
     if (!catchUp.isComplete) return 'catchingUp'
 
-    // Calls wait for an imminent raise of the level, since they may need its features, as after restoring an old
-    // backup. A replica that is already closing does not go back to waiting.
+    // If the cluster level is about to be raised, calls wait, because they may need the features of the new level. That
+    // happens after an old backup is restored, for example. A replica that is already closing does not wait again.
     const awaitsUpgrade = levelRaiser.isImminent || !versionSwitch.isReady
     if (awaitsUpgrade && state.name !== 'closing') return 'awaitingUpgrade'
 
-    // This comes after the upgrade, because data can be compared only once the code can run its version.
+    // Data can be compared only once this member's code can run the data's version, so the upgrade comes first.
     if (requiredState === 'comparing') return 'comparing'
     return this.isClosing ? 'closing' : 'serving'
   }
@@ -103,9 +110,10 @@ export class Transitions {
 
   private whyNotCaughtUp(): string {
     const { member } = this.parts
-    if (!member.isJoining) return 'no quorum of the members responds, or this member has not caught up'
+    // A member of a new cluster is "joining" until the other initial members have accepted it.
+    const isClusterForming = member.isJoining
+    if (!isClusterForming) return 'no quorum of the members responds, or this member has not caught up'
 
-    // `isJoining` means that this is a new cluster, whose other initial members have yet to accept this one.
     const initial = member.status.membership.voters.join(', ')
     return (
       `a new cluster starts once all of its initial members (${initial}) have connected to each other: start those ` +

@@ -35,20 +35,21 @@ export function runMigrations(
   doneCount: number,
   inputs: Inputs,
 ): number {
-  let sum = 0
+  let rowsSum = 0
   for (const [at, sql] of migrations.entries()) {
     if (at < doneCount) continue
 
     try {
-      sum += connection.migrate(sql, inputs)
+      rowsSum += connection.migrate(sql, inputs)
     } catch (error) {
       if (error instanceof StorageFailure || !isError(error)) throw error
       throw new Error(`migration ${at + 1} failed: ${error.message}`, { cause: error })
     }
-    // Members that have run different migrations must get different checksums, even if no row differs.
+    // This is another checksum, the one of the whole database that members compare. If members have run different
+    // migrations, it must differ even if no row does.
     connection.checksum.add(fingerprintOf(sql))
   }
-  return sum
+  return rowsSum
 }
 
 /**
@@ -61,9 +62,10 @@ export function previewOf(migrations: readonly string[], version: number): Conne
   // Create Synod's own tables, as in a real database, so that a migration cannot take their names.
   writeBookmark(connection.db, emptyBookmark)
 
-  // Each migration is run by itself, because each has its own inputs.
+  // Each migration has its own inputs, and so needs its own call, in which it is the only one that is not done yet.
   const runRange = (from: number, to: number): void => {
-    for (let at = from; at < to; at++) runMigrations(connection, migrations.slice(0, at + 1), at, initialInputs(at))
+    for (let doneCount = from; doneCount < to; doneCount++)
+      runMigrations(connection, migrations.slice(0, doneCount + 1), doneCount, initialInputs(doneCount))
   }
 
   connection.begin()

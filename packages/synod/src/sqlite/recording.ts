@@ -68,7 +68,7 @@ export class Recording {
   private readonly writes: Writes
   private readonly inputs: CountedInputs
   /** The index of each distinct SQL text that the command has used so far. */
-  private readonly positions = new Map<string, number>()
+  private readonly indexBySql = new Map<string, number>()
 
   constructor(writes: Writes, inputs: CountedInputs) {
     this.writes = writes
@@ -98,11 +98,11 @@ export class Recording {
     }
   }
 
-  /** Returns the SQL itself the first time, and afterwards its position among the texts so far. */
+  /** Returns the SQL itself the first time, and afterwards its index among the distinct texts so far. */
   private referenceTo(sql: string): string | number {
-    const position = this.positions.get(sql)
-    if (position === undefined) this.positions.set(sql, this.positions.size)
-    return position ?? sql
+    const index = this.indexBySql.get(sql)
+    if (index === undefined) this.indexBySql.set(sql, this.indexBySql.size)
+    return index ?? sql
   }
 }
 

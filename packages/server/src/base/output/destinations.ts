@@ -42,8 +42,9 @@ function standardDescriptorOf(found: Stats | undefined): StandardDescriptor | un
 }
 
 /**
- * Returns the process's one `Output` for this descriptor. All writers to one destination share its queue, so that none
- * writes into the middle of another's line. If both descriptors lead to the same stream, they share standard error's.
+ * Returns the process's one `Output` for standard output (1) or standard error (2). All writers to one destination
+ * share its queue, so that none writes into the middle of another's line. If both descriptors lead to the same stream,
+ * they share the `Output` of standard error.
  */
 export function standardOutput(descriptor: StandardDescriptor): Output {
   const target = isSameStream(standardStats(descriptor), 2) ? 2 : descriptor
@@ -106,8 +107,8 @@ export class LazySink implements Sink {
     const descriptor = standardDescriptorOf(found)
     if (descriptor === undefined) return new PathSink(this.path, found?.isFIFO() === true)
 
-    // The path leads to a standard stream, so write through that stream's shared queue. A sink may write less than it
-    // is given, and this one takes only the first text of each batch.
+    // The path leads to a standard stream, so write through that stream's shared queue. A sink gets a list of texts,
+    // and returns how many bytes it has written. This one writes only the first text, and is called again for the rest.
     const output = standardOutput(descriptor)
     return { write: async ([bytes]) => new Promise((resolve) => output.write(bytes, () => resolve(bytes.length))) }
   }

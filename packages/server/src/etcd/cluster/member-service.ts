@@ -102,16 +102,19 @@ function identifyNewMember(
   }
 
   const key = call.metadata(signerHeader)
-  const { replica } = etcd.member
+  if (key === undefined) {
+    refuse(call, badKey, missingKeyReason)
+    return undefined
+  }
+
   const configuredKeys = Object.values(etcd.config.signing?.publicKeys ?? {})
-  const problem =
-    key === undefined ? missingKeyReason : addedKeyProblem(key, replica.status.membership.contacts, configuredKeys)
+  const problem = addedKeyProblem(key, etcd.member.replica.status.membership.contacts, configuredKeys)
+  if (problem !== undefined) {
+    refuse(call, badKey, problem)
+    return undefined
+  }
 
-  if (key !== undefined && problem === undefined)
-    return { id: memberWithKey(key), contact: writeContactWithKey(peerUrls, key) }
-
-  refuse(call, badKey, problem)
-  return undefined
+  return { id: memberWithKey(key), contact: writeContactWithKey(peerUrls, key) }
 }
 
 /** Polls until the member is a voter, is removed, or the call is cancelled. */

@@ -41,7 +41,8 @@ type Parts = Needs<'config' | 'member' | 'responses' | 'access' | 'space' | 'del
 // request (`message`). The transport reuses the memory of `message`, so a request that has to wait needs a copy.
 //
 // A write is validated here, before it is proposed, because every member must be able to apply whatever is committed.
-// Each `check...` and `refuse...` function that is used for this returns an error, or undefined if all is well.
+// The validating functions (`check...`, `tooLarge` and `refuseSpace`) return an error, or undefined if all is well.
+// `refuse` then sends that error to the client.
 //
 // Clients that do not read their responses could fill the member's memory. So before a handler builds a response with
 // key-value pairs, it reserves the memory from the transport. If none is available, the request waits, and is later
@@ -63,7 +64,7 @@ export function deleteRange(etcd: Parts, call: Unary, message: Uint8Array): void
   if (refused !== undefined) return refuse(call, refused)
 
   if (!reserveForWrite(etcd, call, message, request, deleteRange)) return
-  proposeReadingWrite(etcd, call, message, request)
+  proposeBulkWrite(etcd, call, message, request)
 }
 
 export function txn(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -83,18 +84,21 @@ export function txn(etcd: Parts, call: Unary, message: Uint8Array): void {
   if (refusedWrite !== undefined) return refuse(call, refusedWrite)
 
   if (!reserveForWrite(etcd, call, message, request, txn)) return
-  proposeReadingWrite(etcd, call, message, request)
+  proposeBulkWrite(etcd, call, message, request)
 }
 
-/** Proposes a write that may delete and return many keys. A large deletion is reported once it has been applied. */
-function proposeReadingWrite(
+/**
+ * Proposes a write that may delete and return many keys. If it turns out to delete many, `etcd.deletions` reports that
+ * to its listener.
+ */
+function proposeBulkWrite(
   etcd: Parts,
   call: Unary,
   message: Uint8Array,
   request: DeleteRangeRequest | TxnRequest,
 ): void {
   const reportIfLarge = etcd.deletions.track(call, request, message)
-  etcd.access.submitFor(call, request, new ReadingWrite(etcd, call, reportIfLarge))
+  etcd.access.submitFor(call, request, new BulkWriteCall(etcd, call, reportIfLarge))
 }
 
 export function compact(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -193,8 +197,8 @@ function reserveForWrite(
 ): boolean {
   const bytes = expectedResponseBytes(etcd.member.store, request)
 
-  // The retry never runs before this function has returned. So the message can be copied last, and only in the rare
-  // case that the request has to wait.
+  // A retry needs a copy of the message. To avoid that copy in the usual case, it is made only after `reserve` has
+  // refused. The callback can still use `messageCopy`, because the callback never runs before this function returns.
   if (reserve(etcd, call, bytes, () => handler(etcd, call, messageCopy))) return true
   const messageCopy = message.slice()
   return false
@@ -221,7 +225,7 @@ function requestedRevisionOf(request: TxnRequest): number {
  * So the store leaves long lists of pairs out of the result, and hands them to `readLater` while it applies the write.
  * Such a result, and any other large one, is sent as a `LongResponse`, which reads and encodes it in steps.
  */
-export class ReadingWrite extends WriteCall implements LateReader {
+export class BulkWriteCall extends WriteCall implements LateReader {
   private readonly etcd: Needs<'member' | 'responses'>
   private longResponse: LongResponse | undefined = undefined
 
@@ -230,7 +234,7 @@ export class ReadingWrite extends WriteCall implements LateReader {
     this.etcd = etcd
   }
 
-  /** Tells the store whose `readLater` to call. */
+  /** The store looks here for the object that takes the long lists of pairs, which is this call itself. */
   get reader(): LateReader {
     return this
   }

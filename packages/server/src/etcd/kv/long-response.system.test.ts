@@ -11,7 +11,7 @@ import { OneNode } from '../../../test/fixtures/one-node.ts'
 import { leases, timeToLive } from '../lease/lease-service.ts'
 import { status } from '../maintenance/maintenance-service.ts'
 import { LongResponse } from './long-response.ts'
-import { ReadingWrite } from './kv-service.ts'
+import { BulkWriteCall } from './kv-service.ts'
 
 // Goal: a response that is built in steps is the same as one that is built at once. Method: keys are changed, deleted
 // and compacted between its steps.
@@ -145,7 +145,7 @@ test('a range in a transaction sees the writes before it and none after it', asy
   )
 
   const actual = await respondDuringWrites((call) => {
-    const context = new ReadingWrite(etcd, call)
+    const context = new BulkWriteCall(etcd, call)
     context.applied(etcd.member.store.beginFor(txn, Infinity, context.pairsMax, context) ?? expect.unreachable())
   })
 

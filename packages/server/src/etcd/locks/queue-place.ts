@@ -24,6 +24,15 @@ const shortQueueKeys = 100
  * A client may retry with the same lease, on this member or another, and the new call then uses the same key. That is
  * why a call that ends early often has to leave its key alone. On this member, `etcd.queues` tracks which call is the
  * newest for each key: a call claims the key when it enters, and releases it when it is done.
+ *
+ * The wait can end in these ways:
+ *
+ *     what happens                                   method           the key
+ *     the key is first, and the client is told       `grant`          stays
+ *     the key is first, but the client is not told   `giveUpFirst`    is deleted if the client could never unlock
+ *     the client cancels the call                    `withdraw`       is deleted, unless a retry may be using it
+ *     the key or the user's permission is gone       `fail`           is left alone
+ *     the member shuts down, or has no leader        `stop`, `abort`  stays
  */
 export class QueuePlace implements WaitingCall {
   private readonly etcd: LockParts
@@ -68,7 +77,7 @@ export class QueuePlace implements WaitingCall {
     const { key: from, rangeEnd } = keysOf(this.name)
     const queue = rangeOf(from, { rangeEnd, countOnly: true })
 
-    // If the key does not exist (its create revision is 0), put it. Otherwise read it.
+    // If the key does not exist (its create revision is 0), put it. Otherwise read the key and the queue.
     const put = putOf(key, value, { lease })
     call.submit(
       ifCreatedAt(key, 0, put, rangeOf(key), queue),
@@ -78,6 +87,7 @@ export class QueuePlace implements WaitingCall {
         this.createdAt = existing?.createRevision ?? result.revision
         then(result.revision, existing)
       },
+      // The request has failed, and `call` tells the client.
       () => this.end(),
     )
   }
@@ -114,9 +124,9 @@ export class QueuePlace implements WaitingCall {
     const predecessor = this.predecessor()
     if (predecessor === undefined) return this.confirm(lost, then)
 
-    const { watches } = this.etcd.watches
+    const storeWatches = this.etcd.watches.watches
     const again = (): void => this.wait(lost, then)
-    this.deletionWatches = [predecessor.key, this.key].map((key) => new KeyDeletion(watches, key, again))
+    this.deletionWatches = [predecessor.key, this.key].map((key) => new KeyDeletion(storeWatches, key, again))
   }
 
   /**
@@ -124,10 +134,11 @@ export class QueuePlace implements WaitingCall {
    * expired. A linearizable read brings the store up to date before the lock is granted.
    */
   private confirm(lost: Status, then: () => void): void {
-    const readable = (): void => {
+    const onUpToDate = (): void => {
       if (!this.isOver) this.grant(lost, then)
     }
-    this.call.read(readable, () => this.giveUpFirst())
+    const onReadFailed = (): void => this.giveUpFirst()
+    this.call.read(onUpToDate, onReadFailed)
   }
 
   /** Called when no key is ahead in an up-to-date store. After some last checks, `then` tells the client. */
@@ -142,9 +153,9 @@ export class QueuePlace implements WaitingCall {
   }
 
   /**
-   * Called when the key is first, but the client cannot be told. If the member created the lease, the client does not
-   * know the key and could never unlock, so the key is deleted. If the lease is the client's, the key stays, because
-   * the client may have retried on another member and now hold the lock.
+   * Called when the key is first, but the client cannot be told. A client may call without a lease, and the member then
+   * creates one for it. Such a client does not know the key and could never unlock, so the key is deleted. If the lease
+   * is the client's own, the key stays, because the client may have retried on another member and now hold the lock.
    */
   private giveUpFirst(): void {
     if (this.call.memberCreatedLease) this.withdraw()
@@ -172,6 +183,7 @@ export class QueuePlace implements WaitingCall {
     const done = (): void => queues.release(this)
     etcd.member.submit(asCaller, {
       applied: done,
+      // The interface requires `readable`, although only a read ends that way.
       readable: done,
       failed: () => void setTimeout(() => this.withdraw(), withdrawalRetryMs).unref(),
     })

@@ -27,8 +27,8 @@ const noId = -1n
 const firstKey = Uint8Array.of(0)
 
 /**
- * One watch that a client has asked for. The store calls its `WatchReader` methods, and it passes those calls on to the
- * stream that it belongs to.
+ * One watch that a client has asked for. Its counterpart in the store, a `Watch`, finds the events. The store delivers
+ * them through this class's `WatchReader` methods, which pass them on to the stream.
  */
 class ClientWatch implements WatchReader {
   /** `noId` until the store has accepted the watch, so that a refused watch uses up no ID. */
@@ -41,7 +41,7 @@ class ClientWatch implements WatchReader {
   readonly fragment: boolean
   private readonly stream: WatchStream
   /** The store's side of this watch, once the store has accepted it. */
-  watch: Watch | undefined = undefined
+  storeWatch: Watch | undefined = undefined
   /** Whether it has received events since progress notifications were last due. */
   hadEvents = false
   /** The user who created it, or undefined if authentication was disabled. */
@@ -61,8 +61,9 @@ class ClientWatch implements WatchReader {
   }
 
   /**
-   * The store builds a large response over several ticks. It calls `pack` to encode each batch of events but the last,
-   * and collects the results. `packed` is what it has collected so far.
+   * The store builds a large response over several ticks, from several batches of events. It calls `pack` for each
+   * batch but the last, and `take` for the last. `pack` returns the batch in encoded form. The store collects those
+   * results, and passes the ones so far as `packed`.
    */
   pack(events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
     return this.stream.pack(this, events, packed)
@@ -146,8 +147,8 @@ export class WatchStream implements StreamHandler {
   /** The client is reading again. The watches catch up from the store's history, and new requests are accepted. */
   writable(): void {
     this.isCongested = false
-    for (const { watch } of this.clientWatches.values()) {
-      if (watch !== undefined) this.storeWatches.resume(watch)
+    for (const { storeWatch } of this.clientWatches.values()) {
+      if (storeWatch !== undefined) this.storeWatches.resume(storeWatch)
     }
     this.call.resume()
   }
@@ -170,31 +171,32 @@ export class WatchStream implements StreamHandler {
 
   // Watches
 
+  /** The store's side of all watches on this member. `etcd.watches` has that, and also the member's streams. */
   private get storeWatches(): Watches {
     return this.etcd.watches.watches
   }
 
   /** Lists the watches for the load report. */
   *openWatches(): Iterable<OpenWatch> {
-    for (const { watch, caller } of this.clientWatches.values()) {
-      if (watch === undefined) continue
-      yield { peer: this.call.peer, user: caller?.user, method: methodOf(this.call), keys: watch.interval }
+    for (const { storeWatch, caller } of this.clientWatches.values()) {
+      if (storeWatch === undefined) continue
+      yield { peer: this.call.peer, user: caller?.user, method: methodOf(this.call), keys: storeWatch.interval }
     }
   }
 
   private create(request: WatchCreate): void {
-    const watches = this.storeWatches
+    const { storeWatches } = this
     const keys = { key: request.key.length === 0 ? firstKey : request.key, rangeEnd: request.rangeEnd }
 
-    // Only an error has a `type`.
     const caller = this.authorize(keys)
-    if (caller !== undefined && 'type' in caller) return this.refuseWatch(reasonOf(caller))
+    if (isStoreError(caller)) return this.refuseWatch(reasonOf(caller))
 
     // A `watchId` of 0 leaves the choice of the ID to the member.
-    const hasChosenId = request.watchId !== 0n
-    if (hasChosenId && this.clientWatches.has(request.watchId))
+    const hasClientChosenId = request.watchId !== 0n
+    if (hasClientChosenId && this.clientWatches.has(request.watchId))
       return this.refuseWatch('mvcc: duplicate watch ID provided on the WatchStream')
-    if (watches.count >= watchesMax) return this.refuseWatch('etcdserver: too many watches')
+    if (storeWatches.count >= watchesMax) return this.refuseWatch('etcdserver: too many watches')
+    // A negative revision lies before all history, so it is reported as compacted.
     if (request.startRevision < 0) return this.refuseWatch('etcdserver: mvcc: required revision has been compacted')
 
     const clientWatch = new ClientWatch(request, caller, this)
@@ -205,10 +207,10 @@ export class WatchStream implements StreamHandler {
       puts: !filters.includes(watchFilters.noPut),
       deletions: !filters.includes(watchFilters.noDelete),
     }
-    clientWatch.watch = watches.add(options, clientWatch)
-    if (clientWatch.watch === undefined) return this.refuseWatch('mvcc: watcher range is empty')
+    clientWatch.storeWatch = storeWatches.add(options, clientWatch)
+    if (clientWatch.storeWatch === undefined) return this.refuseWatch('mvcc: watcher range is empty')
 
-    clientWatch.id = hasChosenId ? request.watchId : this.allocateId()
+    clientWatch.id = hasClientChosenId ? request.watchId : this.allocateId()
     this.clientWatches.set(clientWatch.id, clientWatch)
     if (request.progressNotify) this.progressTimer ??= this.startProgressTimer()
     this.answer({ watchId: clientWatch.id, created: true })
@@ -220,17 +222,17 @@ export class WatchStream implements StreamHandler {
   private authorize(keys: Pick<WatchCreate, 'key' | 'rangeEnd'>): Caller | StoreError | undefined {
     const { access, member } = this.etcd
     const caller = access.callerOf(this.call)
-    if (caller !== undefined && 'type' in caller) return caller
+    if (isStoreError(caller)) return caller
     return access.refusalOf(this.call, 'keys') ?? refuseReading(member.store, caller, keys) ?? caller
   }
 
   /** Cancels watches on keys that their users may no longer read. */
   usersChanged(): void {
     for (const clientWatch of this.clientWatches.values()) {
-      const { watch, caller } = clientWatch
-      if (watch === undefined) continue
+      const { storeWatch, caller } = clientWatch
+      if (storeWatch === undefined) continue
 
-      const refused = refuseReading(this.etcd.member.store, caller, keysOf(watch))
+      const refused = refuseReading(this.etcd.member.store, caller, keysOf(storeWatch))
       if (refused === undefined) continue
 
       this.remove(clientWatch)
@@ -258,7 +260,7 @@ export class WatchStream implements StreamHandler {
 
   private remove(clientWatch: ClientWatch): void {
     this.clientWatches.delete(clientWatch.id)
-    if (clientWatch.watch !== undefined) this.storeWatches.remove(clientWatch.watch)
+    if (clientWatch.storeWatch !== undefined) this.storeWatches.remove(clientWatch.storeWatch)
   }
 
   /** Tells the client that a watch needed compacted revisions. The store has already removed its side of the watch. */
@@ -270,7 +272,10 @@ export class WatchStream implements StreamHandler {
 
   // Progress
 
-  /** Responds to a progress request as soon as every watch on the stream has caught up. */
+  /**
+   * Responds to a waiting progress request if every watch on the stream has caught up. A stream without watches has no
+   * progress to report, and the request keeps waiting.
+   */
   answerProgressRequest(): void {
     if (!this.owesProgress || this.isCongested || this.clientWatches.size === 0) return
 
@@ -280,8 +285,8 @@ export class WatchStream implements StreamHandler {
   }
 
   /** Whether the watch has been sent all its events up to the store's newest revision. */
-  private isCurrent({ watch }: ClientWatch): boolean {
-    return watch !== undefined && this.storeWatches.isCurrent(watch)
+  private isCurrent({ storeWatch }: ClientWatch): boolean {
+    return storeWatch !== undefined && this.storeWatches.isCurrent(storeWatch)
   }
 
   /** Adds jitter, so that a member's streams do not all send at once. */
@@ -307,22 +312,27 @@ export class WatchStream implements StreamHandler {
     this.send(answer, this.etcd.member.store.revision)
   }
 
-  /** See `ClientWatch.take`. */
+  /**
+   * Sends one response with the batches in `packed`, which are already encoded, followed by `events`.
+   *
+   * The events of a large response are encoded into several buffers, called _parts_. The parts are then grouped into
+   * _fragments_, each of which is one gRPC message. A client that does not accept fragments gets one large message.
+   */
   sendEvents(
     clientWatch: ClientWatch,
     events: readonly WatchEvent[],
     through: number,
     packed: readonly Uint8Array[],
   ): void {
-    const { id, prevKv, fragment } = clientWatch
+    const { id, prevKv, fragment: acceptsFragments } = clientWatch
     try {
       // The common case: all events fit into one buffer, and go out in one message.
-      if (!fragment && packed.length === 0) return this.send({ watchId: id }, through, encodedTogether(events, prevKv))
+      if (!acceptsFragments && packed.length === 0)
+        return this.send({ watchId: id }, through, encodedTogether(events, prevKv))
 
-      // If the client does not accept fragments, all parts go into a single one.
       const { limits } = this
       const parts = [...packed, ...encodedInParts(events, prevKv, packed, limits)]
-      const fragments = fragmentsOf(parts, fragment ? limits.fragmentBytes : Infinity)
+      const fragments = fragmentsOf(parts, acceptsFragments ? limits.fragmentBytes : Infinity)
       for (const fragmentParts of fragments) {
         // On the wire, `fragment` means that more fragments follow.
         const isLast = fragmentParts === fragments.at(-1)
@@ -333,7 +343,7 @@ export class WatchStream implements StreamHandler {
     }
   }
 
-  /** See `ClientWatch.pack`. */
+  /** Encodes one batch of a large response into parts. The earlier parts, `packed`, count toward the size limit. */
   pack(clientWatch: ClientWatch, events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[] {
     try {
       return encodedInParts(events, clientWatch.prevKv, packed, this.limits)
@@ -366,6 +376,10 @@ export class WatchStream implements StreamHandler {
     this.isCongested = true
     call.pause()
   }
+}
+
+function isStoreError(result: Caller | StoreError | undefined): result is StoreError {
+  return result !== undefined && 'type' in result
 }
 
 /** A watch's keys in the form of a request. There, a `rangeEnd` of one zero byte means that the range has no end. */

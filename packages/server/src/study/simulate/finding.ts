@@ -102,7 +102,7 @@ async function shrinkInThread(
 
   // The progress line calls this function whenever it is redrawn, and so shows the latest text.
   let progressText = `shrinking: ${counted(sizeOf(plan), 'event')}`
-  progress.become(() => progressText)
+  progress.setText(() => progressText)
 
   try {
     const task = { plan, invariant, work: shrinkEventsMax, enough: stopFlag }

@@ -15,7 +15,7 @@ export class Output {
   private buffer: Buffer = Buffer.allocUnsafeSlow(initialCapacity)
   /** The number of bytes in `buffer`. */
   length = 0
-  /** The bytes from this tick that have already been passed to the socket. */
+  /** The bytes that have left `buffer` for the socket since the last `flush`. */
   private passedBytes = 0
   private readonly socket: Socket
   /** Whether the socket could not send the last write at once, and so still refers to its bytes. */
@@ -32,7 +32,7 @@ export class Output {
     return this.length + this.socket.writableLength
   }
 
-  /** The bytes written since the last `flush`. */
+  /** The bytes of all frames since the last `flush`, whether they are still in `buffer` or not. */
   get tickBytes(): number {
     return this.passedBytes + this.length
   }

@@ -39,8 +39,8 @@ export interface CollectionsOptions<Schema extends TableSchema, OldState, OldRes
   migrate?(state: Tables<Schema>, previous: OldState, context: CommandContext): undefined
 }
 
-/** One version of the machine that has tables. */
-type Version = TablesDefinition & {
+/** One version of the machine that has tables, with the user's functions and the texts of those functions. */
+type TablesVersion = TablesDefinition & {
   /** The text of the user's code. A member compares it to notice that the code has changed. */
   readonly source: string
 }
@@ -48,47 +48,49 @@ type AnyOptions = CollectionsOptions<TableSchema, unknown, unknown, unknown>
 
 /** The result of `collections`: all versions of the machine, oldest first. */
 class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
+  /** The numbers of all versions: first the plain ones, and then those with tables. */
   readonly versions: readonly number[]
-  /** The plain versions, which come first. There may be none. */
+  /** The plain versions. There may be none. */
   readonly plain: PlainMachine
-  /** The versions with tables. */
-  readonly definitions: readonly Version[]
+  readonly tablesVersions: readonly TablesVersion[]
   /** The declared commands and queries of the newest version. Undefined if it has an `apply` function instead. */
   readonly handlers: Handlers | undefined
 
-  constructor(plain: PlainMachine, definitions: readonly Version[], handlers: Handlers | undefined) {
+  constructor(plain: PlainMachine, tablesVersions: readonly TablesVersion[], handlers: Handlers | undefined) {
     this.handlers = handlers
     this.plain = plain
-    this.definitions = definitions
-    this.versions = [...plain.versions, ...definitions.map(({ version }) => version)]
+    this.tablesVersions = tablesVersions
+    this.versions = [...plain.versions, ...tablesVersions.map(({ version }) => version)]
   }
 
   /** Returns the text of this version's code. */
   sourceOf(version: number): string {
-    const definition = this.definitionOf(version)
-    return definition === undefined ? this.plain.sourceOf(version) : definition.source
+    const found = this.findTablesVersion(version)
+    return found === undefined ? this.plain.sourceOf(version) : found.source
   }
 
   /** Returns the text of this version's `migrate`. */
   migrationOf(version: number): string | undefined {
-    return this.definitionOf(version)?.migration ?? this.plain.migrationOf(version)
+    return this.findTablesVersion(version)?.migration ?? this.plain.migrationOf(version)
   }
 
+  /** Names the kind of storage that this version uses. */
   kindOf(version: number): string {
     return this.plain.versions.includes(version) ? this.plain.kindOf() : 'collections'
   }
 
   open(options: StorageOptions): Storage<unknown, unknown, unknown, unknown> {
-    const tables = new TableStorage(this.definitions, options.checksum, options.rules)
+    const tables = new TableStorage(this.tablesVersions, options.checksum, options.rules)
     const lastPlainVersion = this.plain.versions.at(-1)
     if (lastPlainVersion === undefined) return tables
 
+    // This uses the plain storage up to `lastPlainVersion`, and the tables after it.
     return new ConvertingStorage(this.plain.open(options), tables, lastPlainVersion)
   }
 
   /** Returns undefined for a plain version. */
-  private definitionOf(version: number): Version | undefined {
-    return this.definitions.find((definition) => definition.version === version)
+  private findTablesVersion(version: number): TablesVersion | undefined {
+    return this.tablesVersions.find((candidate) => candidate.version === version)
   }
 }
 
@@ -199,7 +201,8 @@ function tablesMachine(
   handlers?: Handlers,
 ): TablesMachine {
   const { version = 1, previous } = options
-  checkDefinition(schema, options, handlers === undefined ? [] : declarationFields)
+  const extraOptions = handlers === undefined ? [] : declarationFields
+  checkDefinition(schema, options, extraOptions)
 
   const earlier = previous === undefined ? new PlainMachine([]) : storageMachineOf(previous)
   // Versions must be consecutive. Without `previous`, any version is allowed.
@@ -208,9 +211,10 @@ function tablesMachine(
     throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
 
   const migrate = options.migrate?.bind(options)
-  // The text of Synod's dispatcher says nothing about the user's code, so the text of the commands is used instead.
+  // With declared commands, the text of `apply` says nothing about the user's code. `handlers.source`, the text of the
+  // commands, takes its place.
   const userCode = handlers ? { ...options, apply: handlers.source } : { apply, migrate }
-  const definition = {
+  const newest: TablesVersion = {
     version,
     names: Object.keys(schema),
     apply,
@@ -220,34 +224,34 @@ function tablesMachine(
   }
 
   if (earlier instanceof TablesMachine)
-    return new TablesMachine(earlier.plain, [...earlier.definitions, definition], handlers)
+    return new TablesMachine(earlier.plain, [...earlier.tablesVersions, newest], handlers)
 
   // This is the first version with tables.
   if (!(earlier instanceof PlainMachine))
     throw new TypeError('previous must be a `Machine`, or a result of `collections` or `versioned`')
-  if (previous !== undefined && definition.migrate === undefined)
+  if (previous !== undefined && newest.migrate === undefined)
     throw new TypeError('migrate is required, to copy the state of `previous` into the tables')
 
-  return new TablesMachine(earlier, [definition], handlers)
+  return new TablesMachine(earlier, [newest], handlers)
 }
 
 /**
- * Checks the types at run time, because JavaScript callers can pass anything. `otherFields` are the options that are
- * allowed beside `version`, `previous` and `migrate`.
+ * Checks the types at run time, because JavaScript callers can pass anything. `extraOptions` names the options that are
+ * allowed beside `version`, `previous` and `migrate`. Only a definition with `commands` has any, such as `execution`.
  */
-function checkDefinition(schema: TableSchema, options: AnyOptions, otherFields: readonly string[]): void {
+function checkDefinition(schema: TableSchema, options: AnyOptions, extraOptions: readonly string[]): void {
   const entries = Object.entries<{ readonly kind?: unknown } | undefined>(schema)
   if (entries.length === 0) throw new TypeError('the schema must declare at least one table')
   for (const [name, declaration] of entries)
     if (declaration?.kind !== 'table') throw new TypeError(`${name} in the schema must be a result of \`table()\``)
 
-  const fields = [...otherFields, 'version', 'previous', 'migrate']
-  if ('execution' in options && !fields.includes('execution'))
+  const allowed = [...extraOptions, 'version', 'previous', 'migrate']
+  if ('execution' in options && !allowed.includes('execution'))
     throw new TypeError('`execution` requires `commands` instead of `apply`')
 
-  const unknown = Object.keys(options).find((name) => !fields.includes(name))
+  const unknown = Object.keys(options).find((name) => !allowed.includes(name))
   if (unknown !== undefined)
-    throw new TypeError(`unknown option ${unknown}: use ${fields.slice(0, -1).join(', ')} or migrate`)
+    throw new TypeError(`unknown option ${unknown}: use ${allowed.slice(0, -1).join(', ')} or migrate`)
 
   const { version = 1 } = options
   if (!Number.isSafeInteger(version) || version < 1)

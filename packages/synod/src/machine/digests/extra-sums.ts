@@ -12,7 +12,7 @@ export interface ExtraSumsKeeper {
   extraSums(): ExtraSums
   /**
    * One of the checksums is a _running_ one, which every command updates. An earlier release applies commands without
-   * updating it, and it is then unknown. This is true from then until `resetRunningSum` is called.
+   * updating it, which makes it unknown. `lacksRunningSum` is true from then until `resetRunningSum` is called.
    */
   readonly lacksRunningSum: boolean
   /**

@@ -22,23 +22,26 @@ interface Work {
 }
 
 /**
- * Once the cluster has turned on the rule `comparisonOnRequest`, digests are scheduled only during this many first
- * commands, when most bugs show up. Later ones must be requested.
+ * A fully upgraded cluster has the rule `comparisonOnRequest`. With it, the schedule applies only to this many first
+ * commands, when most bugs show up. After them, a digest is computed only on request or after a migration.
  */
 const earlyCommands = 1000
 
 /**
  * A digest is a checksum of the state after a log entry, which members compare to detect divergence. This class decides
- * after which entries this member computes one, and computes it in steps while commands continue. A digest is due on a
- * replicated schedule, after a migration, and when a member asks for one through the log.
+ * after which entries this member computes one, and computes it in steps while commands continue.
+ *
+ * A digest is due in three cases: by a schedule that all members share, after a migration, and when a member has
+ * requested one through the log. Only one digest is computed at a time, and a new one replaces the one in progress.
  */
 export class OwnDigests {
   private readonly state: MachineState
   /**
-   * The index of the newest entry that requests a digest, or 0. Only the newest counts, so a replay skips the others.
+   * The index of the newest entry that requests a digest, or 0. A newer request replaces an older one, so a member that
+   * replays a long log computes no digests for the old requests in it.
    */
   private requestedIndex: Index = 0
-  /** Whether that request is urgent, or has replaced an urgent one. */
+  /** Whether that request is urgent. It also is if it has replaced an urgent request that was not served yet. */
   private isRequestUrgent = false
   private work: Work | undefined
 
@@ -67,13 +70,15 @@ export class OwnDigests {
     const isAfterMigration = index === state.lastMigrationIndex
     const isRequested = index === this.requestedIndex
     // A request can be served only if this member's code supports the state's version.
-    const isNeeded = isAfterMigration || (isRequested && state.isSupported)
+    const servesRequest = isRequested && state.isSupported
     const isScheduled = this.advanceSchedule()
-    if (!isScheduled && !isNeeded) return
+    if (!isScheduled && !isAfterMigration && !servesRequest) return
 
     // The new digest replaces the one in progress, so it inherits that one's urgency.
     const isUrgent = this.isUrgent || (isRequested && this.isRequestUrgent)
-    if (index >= this.requestedIndex) this.isRequestUrgent = false
+    // A request for a later entry has yet to be served, and stays urgent until then.
+    const isRequestAhead = this.requestedIndex > index
+    if (!isRequestAhead) this.isRequestUrgent = false
     this.begin(index, isUrgent)
   }
 
@@ -85,12 +90,13 @@ export class OwnDigests {
     const { schedule, commands, rules } = this.state
     if (!advanceIfDue(schedule, commands)) return false
 
-    // Under load, a member cannot finish every scheduled digest, and each member would finish different ones. Only the
-    // newest reports are kept, so these reports, which cannot be compared, would push out those that can.
+    // Under load, members cannot finish every scheduled digest, and each would finish digests for different indexes.
+    // Those cannot be compared. Worse, the cluster keeps only the digests for the newest indexes, so they would push
+    // out the ones that can be compared.
     if (rules.comparisonOnRequest && commands > earlyCommands) return false
 
-    // A digest that is partly computed is finished first. One that has not had a step yet, as during a replay, is
-    // replaced, because only the newest reports are kept for comparison.
+    // A scheduled digest does not interrupt one that is partly computed. It does replace one that has not had a step
+    // yet, as happens during a replay, because the newer digest is the one that will be compared.
     return this.work?.hasBegun !== true
   }
 
@@ -99,6 +105,7 @@ export class OwnDigests {
     const { storage, commands, system } = this.state
     this.cancel()
 
+    // Some storages keep extra checksums, for the parts of the state that their digest omits.
     const extra = extraSumsKeeperOf(storage)?.extraSums()
     const known = { index, commands, ...(extra && { extra }) }
     this.work = { known, systemSum: system.sum, source: storage.digest(), isUrgent, hasBegun: false }
@@ -124,8 +131,9 @@ export class OwnDigests {
 }
 
 /**
- * Mixes the checksum of Synod's own part of the state into a digest. It is 0 while that part is empty. Two states count
- * as equal if they agree in either `sum` or `content`, so it goes into both.
+ * Mixes `systemSum`, the checksum of Synod's own part of the state, into a digest. `systemSum` is 0 while that part is
+ * empty. A digest has up to two checksums, `sum` and `content`, and two states count as equal if either one matches.
+ * So `systemSum` must go into both.
  */
 function withSystemSum(systemSum: number, digest: CountedDigest): CountedDigest {
   if (systemSum === 0) return digest

@@ -6,7 +6,7 @@ import type { Writes } from './writes.ts'
  * the command's writes and undoes them. Every member then replays them from the log.
  */
 export interface WriteRecorder {
-  /** Calls `work`, and then undoes everything that it has changed, even what it has kept with `Storage.commit`. */
+  /** Calls `work`, and then undoes all its changes, including those that `work` has committed with `Storage.commit`. */
   speculate(work: () => void): void
   /** Like `Storage.apply`, but also adds the command's writes to `writes`. */
   record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown
@@ -24,11 +24,11 @@ export interface RecordingStorage {
   readonly writeRecorder: WriteRecorder | undefined
 }
 
-export function isRecording(storage: object): storage is RecordingStorage {
+export function isRecordingStorage(storage: object): storage is RecordingStorage {
   return 'writeRecorder' in storage
 }
 
 /** Returns undefined if the storage cannot record writes, at all or at its current version. */
 export function recorderOf(storage: object): WriteRecorder | undefined {
-  return isRecording(storage) ? storage.writeRecorder : undefined
+  return isRecordingStorage(storage) ? storage.writeRecorder : undefined
 }

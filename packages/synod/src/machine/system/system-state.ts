@@ -55,8 +55,8 @@ export class SystemState {
     this.timers = new TimerTables(isSaved, seed, limits)
     this.events = new EventLog(isSaved, limits.eventsLength)
     this.clients = new Clients(isSaved, limits)
-    // `SignedBatches` limits the length of this table itself, by storing no more outcomes, so length causes no
-    // eviction.
+    // The signers' table needs no limit on its length here. `SignedBatches`, which fills the table, stops storing
+    // outcomes when the table is too long.
     this.signers = new Clients(isSaved, { clients: signersPerClient * limits.clients, clientsLength: Infinity })
 
     const { keys, timers, events, clients, signers } = this
@@ -84,8 +84,8 @@ export class SystemState {
    * pages. The pages are collected at once, so commands may continue while the iterator is read.
    */
   snapshot(isBackup = false): Iterator<string> | undefined {
-    // A backup leaves out the clients' records. The last results of a client that has left could otherwise keep deleted
-    // data readable in every later backup.
+    // A backup has the clients' tables as if all clients had been evicted. The last results of a client that has left
+    // could otherwise keep deleted data readable in every later backup.
     const currentPagesOf = (part: Paged): ReturnType<Paged['all']> =>
       isBackup && part instanceof Clients ? part.allEvicted() : part.all()
     const parts = this.paged.map(([kind, part]) => ({ kind, ...currentPagesOf(part) }))
@@ -121,11 +121,11 @@ export class SystemState {
   }
 
   /**
-   * Loads the pages that a storage has saved. `records` may be in any order, and may have other records too. It yields
+   * Loads the pages that a storage has saved. `saved` has them by name, in any order, among other texts. This yields
    * now and then, so that the caller can spread the work over time. Throws `Malformed`.
    */
-  *loadRecords(records: ReadonlyMap<string, string>): Generator<void> {
-    const pages = [...records].filter(([name]) => isPageName(name))
+  *loadRecords(saved: ReadonlyMap<string, string>): Generator<void> {
+    const pages = [...saved].filter(([name]) => isPageName(name))
 
     // Each kind's pages must be loaded in ascending order. Comparing lengths first puts `keys:9` before `keys:10`.
     pages.sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1))

@@ -7,7 +7,7 @@ import { isError, Unknown } from '../../core/index.ts'
 import { commandNameIn, decodeValue, errorOfFailed, isName } from '../../machine/index.ts'
 import type { Replica } from '../replica.ts'
 
-/** A timer that is due or will be, but does not fire. `Replicated.failedTimers` lists them. */
+/** A scheduled timer that cannot fire, for the reason in `state`. `Replicated.failedTimers` lists them. */
 export interface FailedTimer {
   readonly name: string
   /**

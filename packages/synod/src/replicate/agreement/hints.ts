@@ -29,6 +29,7 @@ export class Hints {
     this.parts = parts
 
     const { member, signals } = parts
+    // When the member has just read its directory, the membership still has what the previous run has published.
     signals.opened.on(() => (this.earlierRuntime = runtimeOf(member.status.membership, member.self)))
   }
 

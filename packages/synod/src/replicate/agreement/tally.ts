@@ -2,8 +2,14 @@
  * The members compare their states by putting checksums of them, called _digests_, into the log. The functions in this
  * file count those reports, and say whether this member's state is confirmed, disputed or wrong.
  *
- * A member that has installed a peer's snapshot has a _copy_ of that peer's state. It agrees with its source whether or
- * not the source is right, so its agreement does not count against a member that differs.
+ * A digest has a checksum of the state's snapshot, `sum`. Some machines can write different snapshots of equal states,
+ * so their digests have a second checksum, `content`. `isSame` holds if either of the two checksums matches.
+ *
+ * A member that has installed a peer's snapshot has a _copy_ of that peer's state. A copy agrees with its source even
+ * if the source is wrong, so a copy does not help to outvote a member that differs.
+ *
+ * This member's digest can exist twice: as its report in the log, and as `own`, the newest digest that this process has
+ * computed. The two can differ, because the report may date from before a restart.
  *
  * @module
  */
@@ -11,8 +17,8 @@ import type { Index, NodeId } from '../../core/index.ts'
 import { isSame, type OwnDigest, type Sums } from '../../machine/index.ts'
 
 /**
- * One member's digest, as it is in the log. `Sums` has the checksum of the state's snapshot, and a second checksum
- * named `content`. That one is null if the state has none, and undefined if it has one that is not known here.
+ * One member's digest, as it is in the log. Its `content` is null if the state has no such checksum. It is undefined if
+ * the state has one, but this member does not know the value.
  */
 export interface Report extends Sums {
   readonly member: NodeId
@@ -33,45 +39,56 @@ export interface Difference {
   readonly index: Index
 }
 
-/** Not the opposite of `isSame`: while a content checksum is unknown, two reports may be neither. */
+/** Not the opposite of `isSame`: while a `content` checksum is unknown, two reports may be neither. */
 function isDifferent(a: Sums, b: Sums): boolean {
   return !isSame(a, b) && a.content !== undefined && b.content !== undefined
 }
 
-/**
- * Returns why this member must halt, or undefined if it need not. Each index with reports is judged separately. This
- * member's side is `own`, its newest digest, if that is for the same index. Otherwise it is its report in the log.
- */
+/** Gives `own` the form of a report. No checksum of `own` is unknown, so a missing `content` means that it has none. */
+function sumsOf(own: OwnDigest): Sums {
+  return { content: null, ...own }
+}
+
+/** Returns why this member must halt, or undefined if it need not. Each index with reports is judged separately. */
 export function findDifference(
   reports: readonly Report[],
   self: NodeId,
   own: OwnDigest | undefined,
   voters: readonly NodeId[],
 ): Difference | undefined {
-  const isMajority = ({ length }: readonly Report[]): boolean => 2 * length > voters.length
-
   for (const index of new Set(reports.map((report) => report.index))) {
-    const reported = reports.filter((report) => report.index === index)
-    // The report in the log may date from before a restart, so the digest of this process takes precedence. If that
-    // digest has no `content`, there is none, which is written as null.
-    const hasComputed = own?.index === index
-    const mine = hasComputed ? { content: null, ...own } : reported.find(({ member }) => member === self)
-    if (mine === undefined) continue
+    const reportsAtIndex = reports.filter((report) => report.index === index)
+    const voterReports = reportsAtIndex.filter(({ member }) => voters.includes(member))
 
-    // This member is outvoted if a majority of the voters differs from it, and agrees with each other.
-    const voterReports = reported.filter(({ member }) => voters.includes(member))
-    const opposing = voterReports.filter((report) => !report.isCopy && isDifferent(mine, report))
-    const isOutvoted = opposing.some((report) => isMajority(opposing.filter((other) => isSame(report, other))))
-    if (isOutvoted) return { type: 'outvoted', index }
-
-    // The cluster is split if all voters have reported, and no group of them that might be equal is a majority.
-    const isMajorityPossible = voterReports.some((report) =>
-      isMajority(voterReports.filter((other) => !isDifferent(report, other))),
-    )
-    const haveAllReported = voters.length > 0 && voterReports.length === voters.length
-    if (hasComputed && haveAllReported && !isMajorityPossible) return { type: 'split', index }
+    if (own?.index === index) {
+      if (isOutvoted(sumsOf(own), voterReports, voters.length)) return { type: 'outvoted', index }
+      if (isSplit(voterReports, voters.length)) return { type: 'split', index }
+    } else {
+      // This process has no digest for the index, but the member's report in the log can still be outvoted.
+      const logged = reportsAtIndex.find(({ member }) => member === self)
+      if (logged !== undefined && isOutvoted(logged, voterReports, voters.length)) return { type: 'outvoted', index }
+    }
   }
   return undefined
+}
+
+/** Whether a majority of the voters, without counting copies, has one and the same state, which differs from `sums`. */
+function isOutvoted(sums: Sums, voterReports: readonly Report[], voterCount: number): boolean {
+  const opposing = voterReports.filter((report) => !report.isCopy && isDifferent(sums, report))
+  const agreeingWith = (report: Report): Report[] => opposing.filter((other) => isSame(report, other))
+  return opposing.some((report) => isMajority(agreeingWith(report), voterCount))
+}
+
+/** Whether all voters have reported, and no majority of them can have the same state. */
+function isSplit(voterReports: readonly Report[], voterCount: number): boolean {
+  const possiblyEqualTo = (report: Report): Report[] => voterReports.filter((other) => !isDifferent(report, other))
+  const isMajorityPossible = voterReports.some((report) => isMajority(possiblyEqualTo(report), voterCount))
+  const haveAllReported = voterCount > 0 && voterReports.length === voterCount
+  return haveAllReported && !isMajorityPossible
+}
+
+function isMajority(group: readonly unknown[], voterCount: number): boolean {
+  return 2 * group.length > voterCount
 }
 
 /** Whether a majority of the voters has computed the same state at one of the indexes. */
@@ -79,7 +96,7 @@ export function hasAgreedMajority(reports: readonly Report[], voters: readonly N
   const voterReports = reports.filter(({ member, isCopy }) => !isCopy && voters.includes(member))
   const agreeingWith = (report: Report): Report[] =>
     voterReports.filter((other) => other.index === report.index && isSame(report, other))
-  return voterReports.some((report) => 2 * agreeingWith(report).length > voters.length)
+  return voterReports.some((report) => isMajority(agreeingWith(report), voters.length))
 }
 
 /** How the reports for one index relate to this member's own digest. */
@@ -90,22 +107,22 @@ export interface Tally {
   readonly same: readonly Pick<Report, 'isCopy' | 'isDisputed'>[]
   /** The voters with a different state. */
   readonly different: readonly NodeId[]
-  /** How this member's report in the log compares, if there is one. It may date from before a restart. */
+  /** How this member's report in the log compares with `own`. Undefined without a report, or if that is unknown. */
   readonly logged: 'same' | 'different' | undefined
 }
 
+/** Sorts the reports for the index of `own` by whether they agree with `own`. */
 export function tallyOf(reports: readonly Report[], self: NodeId, own: OwnReport, voters: readonly NodeId[]): Tally {
-  // If `own` has no `content`, there is none, which is written as null.
-  const mine = { content: null, ...own }
-  const reported = reports.filter(({ index }) => index === own.index)
-  const voterReports = reported.filter(({ member }) => member !== self && voters.includes(member))
+  const ownSums = sumsOf(own)
+  const reportsAtIndex = reports.filter(({ index }) => index === own.index)
+  const peerReports = reportsAtIndex.filter(({ member }) => member !== self && voters.includes(member))
 
-  const samePeers = voterReports.filter((report) => isSame(mine, report))
+  const samePeers = peerReports.filter((report) => isSame(ownSums, report))
   const same = voters.includes(self) ? [own, ...samePeers] : samePeers
-  const different = voterReports.filter((report) => isDifferent(mine, report)).map(({ member }) => member)
+  const different = peerReports.filter((report) => isDifferent(ownSums, report)).map(({ member }) => member)
 
-  const logged = reported.find(({ member }) => member === self)
-  return { voters: voters.length, same, different, logged: logged && relationOf(mine, logged) }
+  const logged = reportsAtIndex.find(({ member }) => member === self)
+  return { voters: voters.length, same, different, logged: logged && relationOf(ownSums, logged) }
 }
 
 function relationOf(a: Sums, b: Sums): Tally['logged'] {
@@ -123,18 +140,19 @@ function relationOf(a: Sums, b: Sums): Tally['logged'] {
  */
 export type Finding = 'confirmed' | 'likely' | 'disputed' | 'open'
 
-/** `faultyMax` is the number of voters that may be Byzantine, so that many objections prove nothing. */
-export function findingOf({ voters, same, different }: Tally, faultyMax: number): Finding {
+/** Up to `faultyMax` voters may be Byzantine and lie, so a state is disputed only if more than that many differ. */
+export function findingOf({ voters: voterCount, same, different }: Tally, faultyMax: number): Finding {
   const originals = same.filter(({ isCopy }) => !isCopy)
-  if (2 * originals.length > voters) return 'confirmed'
+  if (isMajority(originals, voterCount)) return 'confirmed'
   if (different.length > faultyMax) return 'disputed'
-  if (2 * same.length <= voters) return 'open'
+  if (!isMajority(same, voterCount)) return 'open'
 
   // From here on, a majority has the same state, but only if copies are counted. That is enough if nobody is left to
   // object.
-  if (same.length + different.length === voters) return 'confirmed'
+  const haveAllReported = same.length + different.length === voterCount
+  if (haveAllReported) return 'confirmed'
 
-  // Some voter is silent. If a member with this state has met an objection before, the silent voter may be the
-  // objector.
+  // Some voter is silent. If a peer has differed from this state before, the silent voter may be that peer, so its
+  // report is needed.
   return same.some(({ isDisputed }) => isDisputed) ? 'open' : 'likely'
 }

@@ -10,7 +10,10 @@
 import type { CommandInputs } from '../../machine/index.ts'
 import { Draws } from './draws.ts'
 
-/** The source of times and random values for the command that is running, or undefined between commands. */
+/**
+ * Supplies the time and the random values of the command that is running, and remembers whether the command has used
+ * any (`isUsed`). Undefined between commands.
+ */
 let runningCommand: Draws | undefined
 let areStandInsInstalled = false
 /** Rebuilt whenever the originals have changed, since a test's fake timers may replace those at any time. */
@@ -114,8 +117,8 @@ function standInsFor(realDate: DateConstructor, realRandom: () => number): Stand
     construct: (target, values, newTarget) => {
       // Only `new Date()` without arguments reads the clock.
       const dateArguments = values.length === 0 ? [now()] : values
-      // `newTarget` is the class after `new`. A subclass of `Date` is kept, and the stand-in itself becomes the
-      // original.
+      // `newTarget` is the class after `new`. If that is the stand-in, create an ordinary date. If it is a subclass of
+      // `Date`, create an instance of that subclass.
       return Reflect.construct(target, dateArguments, newTarget === date ? target : newTarget) as Date
     },
   })

@@ -42,15 +42,16 @@ export interface DirectoryBackup {
 type Member = Identity & { readonly protocol: EngineName }
 
 /**
- * The files that a recovery only reads, and therefore need not copy. Any other file may belong to the machine's
- * storage, which writes to its files during the replay, so it is copied first.
+ * A recovery must not change the member's directory. The machine's storage writes to its files during the replay, so
+ * the replay works on copies. Files that match this pattern do not belong to the storage, and need not be copied.
  */
-const readInPlace = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair)/
+const notStorageFile = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair)/
 
 /** The replay yields to the event loop after this long. */
 const replaySliceMs = 15
 /**
- * A running member wraps the callbacks of its disk and machine in `enter`. Here there is none, so they run directly.
+ * The disk and the machine run their callbacks through `enter`, with which a running member catches their exceptions.
+ * No member runs during a recovery, so the callbacks are simply called.
  */
 const enter = (call: () => void): void => call()
 
@@ -79,9 +80,10 @@ export async function recover<State, Command, Result, Piece, Effect>(
       try {
         recovery = new Recovery(options.data, copy, disk, member, code)
         result = await recovery.rebuild(options.skipDamaged ?? false)
-        // Passing `scratch` makes the machine compact its database there first. That is left out with `skipDamaged`,
+        // Given a directory, the machine compacts its database there first. That is left out with `skipDamaged`,
         // because SQLite may be unable to compact a damaged database.
-        const source = recovery.machine.backup(options.skipDamaged === true ? undefined : scratch)
+        const compactIn = options.skipDamaged === true ? undefined : scratch
+        const source = recovery.machine.backup(compactIn)
         return { next: (isBorrowed) => source.next(isBorrowed), close: () => recovery?.machine.close() }
       } catch (error) {
         recovery?.machine.close()
@@ -107,15 +109,13 @@ export async function memberIn(data: string): Promise<Member> {
   return { ...identity, protocol: identity.protocol }
 }
 
-/**
- * Copies a directory, except for the files that are read in place, and the scratch directory `except` if it is inside.
- */
+/** Copies the files that may belong to the machine's storage. Skips `except`, which is the scratch directory. */
 async function copyFiles(from: string, to: string, except: string): Promise<void> {
   await mkdir(to)
   for (const entry of await readdir(from, { withFileTypes: true })) {
     const source = resolve(from, entry.name)
     const target = join(to, entry.name)
-    if (readInPlace.test(entry.name) || source === except) continue
+    if (notStorageFile.test(entry.name) || source === except) continue
     await (entry.isDirectory() ? copyFiles(source, target, except) : copyFile(source, target))
   }
 }
@@ -126,11 +126,14 @@ class Recovery {
   private readonly data: string
   private readonly protocol: EngineName
   private readonly diskId: string
-  /** Keeps each command applied or rejected as it was the first time, even if `apply` has changed since. */
+  /**
+   * Keeps each command applied or rejected as it was the first time, even if `apply` has changed since. The guard knows
+   * the original outcomes from a file of its own, and from votes on them that the members have put into the log.
+   */
   private readonly guard: OutcomeGuard
   /** With PBFT, filters out the operations that a faulty member had no right to submit. */
   private readonly filter: ByzantineFilter | undefined
-  /** The engine that has read the journal. Undefined if the journal is unreadable. */
+  /** The consensus engine, which `readLog` creates to read the journal. Undefined if the journal is unreadable. */
   private engine: LogEngine<unknown, unknown, unknown> | undefined
   private haltReason: Halt | undefined
 
@@ -164,11 +167,11 @@ class Recovery {
     }
   }
 
-  /** Loads the snapshot, or the state that the member kept when it diverged, and replays the rest of the log. */
+  /** Loads the newest state that the directory has, and replays the rest of the log. */
   async rebuild(skipDamaged: boolean): Promise<DirectoryBackup> {
     const { data, guard, machine } = this
 
-    // Commands must get the same random values as they did in the running member.
+    // Commands must get the same values from functions such as `crypto.randomUUID` as in the running member.
     wrapPlatform({ crypto, syncBuiltinESMExports })
     const log = await this.readLog()
     this.throwIfHalted()
@@ -178,9 +181,11 @@ class Recovery {
         `${data} is damaged: ${log.damage.join('; ')}. Use another member's directory, or set \`skipDamaged\` to save what is left`,
       )
 
+    // A member that diverges saves its state in a separate file. If that is newer than the snapshot, start from there.
     const loadedIndex = await loadKeptState(data, log.snapshotIndex, this.install)
 
-    // Take the guard through the steps of a normal start.
+    // As in a normal start, the guard reads its file, and then learns how many commands the loaded state contains and
+    // which member it works for.
     this.haltReason ??= await new Promise<Halt | undefined>((done) => guard.load(done))
     guard.snapshotAt(machine.state.commands)
     if (this.engine !== undefined) guard.opened({ status: this.engine.status, diskId: this.diskId })
@@ -188,8 +193,8 @@ class Recovery {
     await this.replay(log, loadedIndex)
     this.throwIfHalted()
 
-    // `log.commands` has the entries after the snapshot, and `log.decided` is the last index known to be committed.
-    const uncommittedEntries = log.snapshotIndex + log.commands.length - log.decided
+    const { snapshotIndex, commands: entriesAfterSnapshot, decided: committedIndex } = log
+    const uncommittedEntries = snapshotIndex + entriesAfterSnapshot.length - committedIndex
     return { commands: machine.state.commands, uncommittedEntries, damage: log.damage }
   }
 
@@ -224,46 +229,66 @@ class Recovery {
     return log
   }
 
-  /** Applies the entries after the index `loadedIndex`. */
+  /** Applies the entries after the index `loadedIndex`. It works in slices, between which the event loop runs. */
   private async replay(log: Salvaged, loadedIndex: number): Promise<void> {
-    const { machine, guard, engine, filter } = this
-    // Give each entry its index, and leave out the positions that hold no command.
-    const entries = log.commands.flatMap((command, i) =>
-      command === undefined ? [] : { ...command, index: log.snapshotIndex + 1 + i },
-    )
+    const { machine } = this
+    const entries = entriesOf(log)
+    this.announceAsDecided(entries)
 
-    // The guard and the filter must see each entry before it is applied, as they do when a member decides it.
-    for (const { index, origin, bytes } of entries) {
-      for (const note of notesIn(bytes)) if (note.type === 'votes') guard.decided(index, origin, note)
-      if (engine !== undefined && isByzantineEngine(engine)) filter?.decided(index, origin, engine.membershipAt(index))
-    }
-
-    let pauseAt = 0
+    let sliceEndsAt = 0
     // The machine asks this object when to pause within a long entry.
     const control = {
       get isSliceOver() {
-        return performance.now() >= pauseAt
+        return performance.now() >= sliceEndsAt
       },
       // The machine calls `block` when it must wait, and calls the returned function to be resumed. The loop below
       // retries in every tick anyway, so that function does nothing.
       block: () => () => undefined,
     }
 
+    const noWaitingCallers = undefined
     for (const { index, bytes } of entries.filter((entry) => entry.index > loadedIndex)) {
       this.throwIfHalted()
-      let isUnfinished = machine.applyInSteps(index, bytes, undefined, control)
+      let isUnfinished = machine.applyInSteps(index, bytes, noWaitingCallers, control)
+
+      // Pause if the machine has stopped within the entry, or if the entry has used up the slice.
       while (isUnfinished || control.isSliceOver) {
-        // The guard may wait for the members' votes on a command. All votes in the log are counted already, and no more
-        // can arrive, so such a wait would never end.
-        if (guard.isWaiting)
-          this.haltReason ??= { code: 'diverged', message: undecidedMessage(machine.state.commands + 1) }
+        this.haltIfWaitingForVotes()
         this.throwIfHalted()
         await nextTick()
-        pauseAt = performance.now() + replaySliceMs
-        isUnfinished &&= machine.proceed(control)
+        sliceEndsAt = performance.now() + replaySliceMs
+        if (isUnfinished) isUnfinished = machine.proceed(control)
       }
     }
   }
+
+  /** Shows the entries to the guard and the filter. A running member does that too, before it applies an entry. */
+  private announceAsDecided(entries: readonly Entry[]): void {
+    const { guard, engine, filter } = this
+    for (const { index, origin, bytes } of entries) {
+      for (const note of notesIn(bytes)) if (note.type === 'votes') guard.decided(index, origin, note)
+      if (engine !== undefined && isByzantineEngine(engine)) filter?.decided(index, origin, engine.membershipAt(index))
+    }
+  }
+
+  /**
+   * The guard may wait for the members' votes on a command. All votes in the log are counted already, and no more can
+   * arrive, so such a wait would never end.
+   */
+  private haltIfWaitingForVotes(): void {
+    if (!this.guard.isWaiting) return
+    this.haltReason ??= { code: 'diverged', message: undecidedMessage(this.machine.state.commands + 1) }
+  }
+}
+
+/** A log entry that holds a command: its `bytes`, the member that has proposed it (`origin`), and its index. */
+type Entry = NonNullable<Salvaged['commands'][number]> & { readonly index: number }
+
+/** Gives each entry after the snapshot its index, and leaves out those that hold no command. */
+function entriesOf(log: Salvaged): Entry[] {
+  return log.commands.flatMap((command, i) =>
+    command === undefined ? [] : { ...command, index: log.snapshotIndex + 1 + i },
+  )
 }
 
 function undecidedMessage(command: number): string {

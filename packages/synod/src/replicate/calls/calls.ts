@@ -23,7 +23,7 @@ export type Commands<Api extends MachineApi> = Methods<Api['commands'], CommandO
 /** One method for each declared query. */
 export type Queries<Api extends MachineApi> = Methods<Api['queries'], ReadOptions>
 
-/** A client cannot call the commands and queries that are declared as internal. */
+/** Who makes a call. Only the member itself may call the commands and queries that are declared as internal. */
 type Caller = 'member' | 'client'
 type Kind = 'commands' | 'queries'
 type NamedCommand = readonly [name: string, input?: unknown]
@@ -92,6 +92,11 @@ export class Calls {
     caller: Caller,
     admit?: Admit,
   ): Promise<unknown> {
+    // Two features need the input as the caller has passed it, before the schema has validated it:
+    //
+    // - A repeated idempotency key must come with the same command. The validated input would not do for that check,
+    //   because a schema may fill in other defaults the second time.
+    // - If only the leader runs commands, the leader validates the input with its own schema.
     const needsUnvalidated = options?.key !== undefined || this.execution.isLeaderRequested
     const proposalOptions = needsUnvalidated ? withUnvalidated(options, name, input) : options
 
@@ -105,19 +110,19 @@ export class Calls {
     return this.target.propose(command, proposalOptions)
   }
 
-  /** Returns the command to propose. Throws `Rejected`. */
+  /** Validates the input, and returns the command to propose, once the cluster can run it. Throws `Rejected`. */
   prepare(name: string, input: unknown, caller: Caller): NamedCommand | Promise<NamedCommand> {
     const validation = validated(name, declaredHandler(this.handlers, 'commands', name, caller).schema, input)
     return isInstance(validation, Promise)
-      ? validation.then(async ({ value }) => this.onceRunnable(name, value))
-      : this.onceRunnable(name, validation.value)
+      ? validation.then(async ({ value }) => this.whenVersionAllows(name, value))
+      : this.whenVersionAllows(name, validation.value)
   }
 
   /**
    * During an upgrade, the cluster may still run a version of the machine that cannot handle a new command or input.
    * Returns the command at once if the current version allows it, and otherwise a promise that waits for one that does.
    */
-  private onceRunnable(name: string, input: unknown): NamedCommand | Promise<NamedCommand> {
+  private whenVersionAllows(name: string, input: unknown): NamedCommand | Promise<NamedCommand> {
     const command: NamedCommand = input === undefined ? [name] : [name, input]
     const allows = (version: number): boolean => {
       try {
@@ -142,7 +147,7 @@ export class Calls {
     const { value } = isInstance(validation, Promise) ? await unlessAborted(validation, options?.signal) : validation
 
     return this.target.read((state, context) => {
-      const run = (): unknown => runQuery(name, this.handlerInForce('queries', name), state, value, context)
+      const run = (): unknown => callQueryOrReject(name, this.handlerInForce('queries', name), state, value, context)
       return step(run)
     }, options)
   }
@@ -162,21 +167,20 @@ export class Calls {
   }
 }
 
-/**
- * Adds the encoded command to the options, with its input as the caller has passed it. That form is needed in two
- * cases:
- *
- * - A repeated idempotency key must come with the same command. The validated input would not do for that check,
- *   because a schema may fill in other defaults the second time.
- * - If only the leader runs commands, it validates the input with its own schema.
- */
+/** Adds the command, encoded with its unvalidated input, to the options. Adds nothing if it cannot be encoded. */
 function withUnvalidated(options: CommandOptions = {}, name: string, input: unknown): CommandOptions & ProposalOptions {
   const command = input === undefined ? [name] : [name, input]
   return isEncodable(command) ? { ...options, unvalidated: encodeValue(command, 'command') } : options
 }
 
 /** Like `callQuery`, but turns any error into `Rejected`. */
-function runQuery(name: string, handler: Handler, state: unknown, input: unknown, context: ReadContext): unknown {
+function callQueryOrReject(
+  name: string,
+  handler: Handler,
+  state: unknown,
+  input: unknown,
+  context: ReadContext,
+): unknown {
   try {
     return callQuery(name, handler, state, input, context)
   } catch (error) {

@@ -32,15 +32,16 @@ export interface ConnectOptions {
   /** Receives messages about reloaded certificates, for example `console`. By default nothing is logged. */
   readonly log?: Logger | undefined
   /**
-   * How long a call waits for its outcome, including all retries, in milliseconds. By default it waits 30,000, but
-   * only 3,000 if the client has never reached a member.
+   * How long a call waits for its outcome, including all retries, in milliseconds. The default is 30 seconds, but only
+   * 3 seconds if the client has never reached a member.
    */
   readonly timeout?: number | undefined
   /** The ID of the cluster. Members of other clusters are refused. Default: that of the first members that respond. */
   readonly cluster?: string | undefined
   /**
-   * With `pbft`, makes the client trust no single member. It signs its commands, asks all members, and accepts only
-   * what more of them have signed than can be faulty. It needs every member's address, and cannot use idempotency keys.
+   * With `pbft`, makes the client trust no single member. The client signs its commands, and asks all members. If `f`
+   * members may be faulty, it accepts a result only when more than `f` have signed that result. Such a client needs
+   * every member's address, and cannot use idempotency keys.
    */
   readonly signing?: ClientSigning | undefined
 }
@@ -85,10 +86,11 @@ export function connect<Machine extends Declares>(
 ): MachineClient<Machine> {
   checkArguments(addresses, options)
 
-  // `credentials` is undefined without TLS. `watch` reloads certificate files when they change.
+  // Without TLS, `certificates` and `credentials` are undefined.
   const certificates = certificatesIn(options)
   const credentials = certificates && clientCredentials(certificates, guardedLogger(options.log ?? silent))
   const transport = createTransport(addresses, options, credentials?.context)
+  // Reload the certificate files whenever they change.
   credentials?.watch()
 
   const subscriptions = new RemoteSubscriptions(transport)
@@ -171,7 +173,7 @@ function methodProxy(
     })
 
   // `await` looks for `then` on any object, and `JSON.stringify` for `toJSON`. Those must not become remote calls, so
-  // no machine may declare them. The limit on the length keeps a name within the head of a message.
+  // no machine may declare them. A name is sent in the header of a message, whose size is limited.
   const isMethodName = (name: string): boolean => name !== 'then' && name !== 'toJSON' && name.length <= 1024
   return new Proxy(
     {},

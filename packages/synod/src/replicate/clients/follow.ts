@@ -25,6 +25,7 @@ export async function* followEvents(
     if (isError(link)) throw link
 
     try {
+      // Unlike other requests, a subscription carries no input value.
       const noInput = ''
       for await (const item of stream(link, { type: 'subscribe', after }, noInput, signal)) {
         const emitted = item as Emitted<unknown>

@@ -12,6 +12,7 @@ export class ReadOnlyDisk implements Disk {
     this.directory = directory
   }
 
+  /** Like the writable disk, this leaves out names that begin with a dot. */
   list(done: (outcome: readonly string[] | DiskError) => void): void {
     readdir(this.directory, (error, names) => {
       if (error === null) done(names.filter((name) => !name.startsWith('.')))

@@ -6,7 +6,10 @@ import { Malformed } from '../../core/index.ts'
  * connection. `FrameReader` is the receiving side, and `FrameBatch` the sending side.
  */
 
-/** The greatest length of a frame, in both directions. Builds of 0.1.0 before d088bcb2 accept only 16 MiB. */
+/**
+ * The greatest length of a frame's body that is sent or accepted. The oldest builds of 0.1.0, those before commit
+ * d088bcb2, accept only 16 MiB.
+ */
 export const frameMax: number = 40 * 1024 * 1024
 
 /** The size of a frame's head, which is its length as a little-endian u32. */
@@ -23,15 +26,15 @@ export class FrameReader {
   /** Collects a frame's head if it spans chunks. `headLength` of its bytes have arrived. */
   private readonly head = new Uint8Array(frameHead)
   private headLength = 0
-  /** Collects a body that spans chunks. `partialLength` of its bytes have arrived. */
-  private partial: Uint8Array | undefined
-  private partialLength = 0
+  /** Collects a body that spans chunks. `bodyLength` of its bytes have arrived. */
+  private body: Uint8Array | undefined
+  private bodyLength = 0
   /** How many empty frames have arrived. */
   probes = 0
 
   /** Delivers each frame that this chunk completes. Throws `Malformed` if one is too large, which ends the stream. */
   push(chunk: Uint8Array, deliver: (frame: Uint8Array) => void): void {
-    let at = this.finishPartial(chunk, deliver)
+    let at = this.continueBody(chunk, deliver)
     while (at < chunk.length) {
       const hasWholeHead = this.headLength === 0 && chunk.length - at >= frameHead
       if (hasWholeHead) {
@@ -67,23 +70,23 @@ export class FrameReader {
       return at + length
     }
 
-    this.partial = new Uint8Array(length)
-    this.partial.set(chunk.subarray(at))
-    this.partialLength = chunk.length - at
+    this.body = new Uint8Array(length)
+    this.body.set(chunk.subarray(at))
+    this.bodyLength = chunk.length - at
     return chunk.length
   }
 
-  /** Continues the frame that spans chunks, if any. Returns how many bytes of the chunk belong to it. */
-  private finishPartial(chunk: Uint8Array, deliver: (frame: Uint8Array) => void): number {
-    const frame = this.partial
+  /** Continues the body that began in an earlier chunk, if any. Returns how many bytes of this chunk belong to it. */
+  private continueBody(chunk: Uint8Array, deliver: (frame: Uint8Array) => void): number {
+    const frame = this.body
     if (frame === undefined) return 0
 
-    const taken = Math.min(frame.length - this.partialLength, chunk.length)
-    frame.set(chunk.subarray(0, taken), this.partialLength)
-    this.partialLength += taken
+    const taken = Math.min(frame.length - this.bodyLength, chunk.length)
+    frame.set(chunk.subarray(0, taken), this.bodyLength)
+    this.bodyLength += taken
 
-    if (this.partialLength === frame.length) {
-      this.partial = undefined
+    if (this.bodyLength === frame.length) {
+      this.body = undefined
       deliver(frame)
     }
     return taken
@@ -97,21 +100,22 @@ function lengthAt(bytes: Uint8Array, at: number): number {
   )
 }
 
-/** Only a part of at least this size is worth sharing. A smaller one costs less to copy than to write separately. */
-const sharedMin = 32 * 1024
-
 /** The size of a new batch's buffer, which grows as needed. */
 const initialCapacity = 16 * 1024
-/** The largest buffer that `replace` allocates. */
+/** When a batch has left its buffer to the socket, it allocates one of the same size, but at most this large. */
 const replacedCapacityMax = 256 * 1024
-/** The largest buffer that `clear` keeps for reuse. */
+/** After a batch has been sent, its buffer is reused only up to this size. */
 const keptCapacityMax = 1024 * 1024
 
-/** A part that is sent from the caller's memory, without a copy. It belongs after the first `at` copied bytes. */
+/** A part of a frame's body that is sent from the caller's memory, without being copied into the batch's buffer. */
 interface SharedPart {
+  /** The part belongs after this many bytes of the buffer. */
   readonly at: number
   readonly part: Uint8Array
 }
+
+/** Only a part of at least this size is worth sharing. A smaller one costs less to copy than to write separately. */
+const sharedMin = 32 * 1024
 
 /**
  * Collects outgoing frames, so that many of them cost only one write to the socket.
@@ -140,8 +144,8 @@ export class FrameBatch {
   }
 
   /**
-   * Adds one frame, whose parts have `size` bytes in all. The parts after the first are the payload, and
-   * `isPayloadConstant` promises that they will never change, so that they may be shared.
+   * Adds one frame. Its body consists of `parts`, which have `size` bytes in all. The first part is always copied. The
+   * others are the payload: with `isPayloadConstant`, the caller promises never to change them, so they may be shared.
    */
   add(parts: readonly Uint8Array[], size: number, isPayloadConstant = false): void {
     this.length += frameHead + size
@@ -156,7 +160,8 @@ export class FrameBatch {
     this.copied += frameHead
 
     for (const part of parts) {
-      const isShared = isPayloadConstant && part.length >= sharedMin && part !== parts[0]
+      const isPayload = part !== parts[0]
+      const isShared = isPayload && isPayloadConstant && part.length >= sharedMin
       if (isShared) this.shared.push({ at: this.copied, part })
       else this.copy(part)
     }

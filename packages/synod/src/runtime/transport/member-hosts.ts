@@ -38,10 +38,10 @@ export class MemberHosts implements HostDirectory {
   }
 
   hostsOf(id: NodeId, name: string): readonly string[] {
-    const { contacts, given } = this.options
+    const { contacts, given: configuredUrlsByName } = this.options
     const memberships = [contacts(), ...this.reported]
     const publishedUrls = memberships.flatMap((membership) => contactIn(entryOf(membership, id) ?? '')?.peerUrls ?? [])
-    const configuredUrls = entryOf(given, name) ?? []
+    const configuredUrls = entryOf(configuredUrlsByName, name) ?? []
 
     const hosts = [...publishedUrls, ...configuredUrls].flatMap((url) => addressIn(url)?.host ?? [])
     return [...new Set(hosts)]

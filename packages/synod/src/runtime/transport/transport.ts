@@ -25,7 +25,10 @@ import { Traffic } from './traffic.ts'
 
 /** The options of a transport. */
 export interface TransportOptions {
-  /** The member that uses the transport. It receives the frames that arrive, and decides which peers to accept. */
+  /**
+   * The member that uses the transport (not a network host). It receives the frames that arrive, and decides which
+   * peers to accept.
+   */
   readonly host: GuardedHost
   readonly listen: { readonly host: string; readonly port: number; readonly secure?: boolean }
   /** Further addresses to listen on, with TLS if `listen` has it. */
@@ -52,15 +55,18 @@ const warningPeriodTicks = 120
 const socketOptions = { noDelay: true, ...keepAlive }
 
 /**
- * Links to the peers over TCP. Each pair of members has one connection per channel and direction, opened by the sender.
+ * The network of a real member: its links to the peers over TCP.
+ *
  * There are three channels, `urgent`, `bulk` and `snapshot`, so that a vote never waits behind entries, nor entries
- * behind a snapshot.
+ * behind a snapshot. A connection carries one channel in one direction, and is opened by the sender.
  *
- * This is the network of a real member. The member names its peers in `reconfigure`, and the transport keeps three
- * `OutgoingConnection`s to each of them.
+ * Sending: the member names its peers in `reconfigure`, and the transport keeps three `OutgoingConnection`s to each.
  *
- * A connection that a peer opens passes through three collections: it is in `tlsHandshakes` during its TLS handshake
- * (if any), in `awaitingAcceptance` until the member has accepted its greeting, and then in `accepted`.
+ * Receiving: a connection that a peer opens passes through three collections. It is in `tlsHandshakes` during its TLS
+ * handshake (if any), in `awaitingAcceptance` until the member has accepted its greeting, and then in `accepted`.
+ *
+ * Time is counted in two units. A _tick_ is one period of the transport's timer, half a second by default. A _turn_ is
+ * one iteration of the event loop. An incoming connection may deliver only a limited amount in each turn.
  */
 export class Transport implements Links {
   private readonly options: TransportOptions
@@ -75,7 +81,7 @@ export class Transport implements Links {
   private readonly accepted = new Map<string, IncomingConnection>()
   /** Outgoing connections that have frames waiting for `flush`. */
   private readonly unflushed: OutgoingConnection[] = []
-  /** Incoming connections that have used up their share of this iteration of the event loop. */
+  /** Incoming connections that have reached their limit for this turn, and are resumed in the next. */
   private readonly paused: IncomingConnection[] = []
   private readonly servers: Server[] = []
   /** One function for each TLS server, which stops it from following renewals of the certificates. */
@@ -85,7 +91,7 @@ export class Transport implements Links {
   /** Each member's contact: the text in which it publishes its name and peer URLs. */
   private contacts: Readonly<Record<NodeId, string>> = {}
   private ticker: NodeJS.Timeout | undefined
-  /** The number of the event loop's current iteration, or "turn" (see `currentTurn`). */
+  /** The number of the current turn. */
   private turn = 1
   private isTurnEndScheduled = false
   private readonly warnings: ConnectionWarnings
@@ -178,8 +184,8 @@ export class Transport implements Links {
       handshakeTimeout: Math.min(this.limits.handshakeTimeout, longestDelay),
     })
 
-    // `setServerCertificates` runs after each renewal, and also once now, because it makes some settings that
-    // `createTlsServer` does not.
+    // The certificates are set again after each renewal. They are also set once now, although `createTlsServer` has
+    // them already, because only `setServerCertificates` turns off session tickets and trusts an intermediate CA.
     const verifiesClients = true
     const setCertificates = (): void => setServerCertificates(server, tls.options(), verifiesClients)
     setCertificates()
@@ -208,7 +214,10 @@ export class Transport implements Links {
     return this.outgoing.get(to)?.[channel].version
   }
 
-  /** The round-trip time in milliseconds, or 0 if it is unknown or as short as on a local network. */
+  /**
+   * The round-trip time in milliseconds, which a connection measures by sending probes. It is 0 if it is unknown, or as
+   * short as on a local network.
+   */
   roundTrip(to: NodeId): number {
     return this.outgoing.get(to)?.urgent.probes.roundTrip ?? 0
   }
@@ -247,15 +256,16 @@ export class Transport implements Links {
    */
   private updateConnections(id: NodeId, peer: Peer | undefined, context: TransportContext): void {
     const channels = this.outgoing.get(id)
-    const hasSameAddresses = JSON.stringify(channels?.urgent.peer.addresses) === JSON.stringify(peer?.addresses)
-
-    if (!hasSameAddresses) {
+    // All three connections have the same `peer`, so it is enough to look at one.
+    const oldAddresses = channels?.urgent.peer.addresses
+    if (JSON.stringify(oldAddresses) !== JSON.stringify(peer?.addresses)) {
       this.disconnect(id)
       if (peer !== undefined) this.outgoing.set(id, this.channelsTo(peer, context))
-    } else if (peer !== undefined) {
-      // The peer's name may have changed.
-      for (const connection of Object.values(channels ?? {})) connection.peer = peer
+      return
     }
+
+    // The connections stay, but the peer's name may have changed.
+    if (peer !== undefined) for (const connection of Object.values(channels ?? {})) connection.peer = peer
   }
 
   /** Closes the peer's incoming connections, so that it must be accepted again. */
@@ -370,7 +380,9 @@ export class Transport implements Links {
 
   /** The callbacks through which every `IncomingConnection` reports to this transport. */
   private readonly incomingEvents: IncomingEvents = {
+    // A rival is the connection of another live process that runs as the same member.
     findRival: (incoming, answer) => this.duplicateProcesses.ask(incoming, answer),
+    // The member has accepted the connection, which replaces any older one of the same peer and channel.
     welcomed: (incoming) => {
       this.awaitingAcceptance.delete(incoming)
       const key = connectionKey(incoming)
@@ -387,8 +399,9 @@ export class Transport implements Links {
       const key = connectionKey(incoming)
       if (this.accepted.get(key) === incoming) this.accepted.delete(key)
     },
-    // The member is told of a disconnection only when the peer's last channel is lost. If it were told earlier, a frame
-    // could still arrive on another channel, and make the peer look alive again.
+    // `lost` follows `closed` if the peer or the network has ended a working connection. The member is told only when
+    // the peer's last channel is lost. If it were told earlier, a frame could still arrive on another channel, and make
+    // the peer look alive again.
     lost: (from) => {
       const hasOtherChannel = [...this.accepted.values()].some((incoming) => incoming.from === from)
       if (!hasOtherChannel) this.options.host.disconnected(from)

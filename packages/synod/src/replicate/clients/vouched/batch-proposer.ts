@@ -9,7 +9,7 @@ export interface Proposable {
   readonly about: 'commands' | 'queries'
   /** The encoded batch, exactly as the client has sent it. */
   readonly text: string
-  /** False once it has its outcomes, or its client has stopped waiting. */
+  /** False once the batch's calls have their outcomes, or the client has stopped waiting for them. */
   isWanted(): boolean
   /** Called when the batch has been applied, or with the reason why its proposal has failed. */
   done(failure: Failure | undefined): void
@@ -24,7 +24,7 @@ const lengthInFlightMax = 16 * 2 ** 20
  * A PBFT client that trusts no single member sends its calls in batches, and asks a member to put each batch into the
  * log. This class does that, in order, while the member is able to serve calls.
  *
- * A member's own commands need a session to be applied only once. A batch does not, because its client has numbered it.
+ * A batch may safely enter the log twice. The client has numbered its batches, so each is still applied only once.
  */
 export class BatchProposer {
   private readonly replica: Replica
@@ -53,8 +53,8 @@ export class BatchProposer {
         // finished proposal calls this method again.
         if (this.inFlight >= batchesPerEntryMax || this.lengthInFlight >= lengthInFlightMax) return
 
-        // Commands carry the time. `clock.read` updates `clock.reading`, or returns false if the clock is not checked
-        // yet.
+        // A batch of commands is proposed with the current time, which `clock.read` stores in `clock.reading`. It
+        // returns false instead while this member's clock must first be compared with those of the other members.
         const isReady = state.allows.calls && (batch.about !== 'commands' || clock.read())
         if (!isReady) return this.alarm.after(retryMs)
         void this.propose(batch)
