@@ -68,7 +68,8 @@ export class Registration implements AsyncDisposable {
 
     let lease: Lease | undefined = first
     while (lease !== undefined) {
-      // Wait until the lease is lost or the registration ends. If it has ended, `writeUntilStopped` returns undefined.
+      // Wait until the lease is lost or the registration ends. In the second case `once` rejects, which
+      // `tryOnceUnlessStopped` ignores, and `writeUntilStopped` then returns undefined.
       const { signal } = lease
       if (!signal.aborted) await tryOnceUnlessStopped(stop, async () => once(signal, 'abort', { signal: stop }))
       lease = await this.writeUntilStopped(retry, stop)

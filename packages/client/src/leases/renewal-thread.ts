@@ -74,9 +74,9 @@ export class RenewalThread {
       // From now on, the thread alone does not keep the process alive.
       worker.unref()
 
-      // The worker's clock may have another origin, so it estimates this thread's clock from the readings that it is
-      // sent. It trusts the reading that arrives quickest, because a delayed one makes leases seem shorter. Each lease
-      // comes with a reading, and this extra one guards against the first of those being delayed.
+      // The worker's clock may have another origin, so the worker estimates this thread's clock from the readings sent
+      // to it, and uses the one that has arrived quickest. A delayed reading makes leases seem shorter. Each lease
+      // comes with a reading, and this extra one gives the worker two to choose from for the first lease.
       this.sendTime()
 
       // After a restart, the new thread must take over the existing leases.

@@ -34,8 +34,11 @@ import { retryThroughOutage, tryOnceUnlessStopped } from '../cluster/retry.ts'
 //
 // All requests here are safe to repeat, so they use `cluster.ask`, which may send them to several members. The helpers
 // `tryOnceUnlessStopped` and `retryThroughOutage` return undefined once the signal `stop` is aborted.
+//
+// A cluster that is restored from a backup uses revisions a second time. The client calls each unbroken history of
+// revisions a _timeline_. It checks responses for signs of a new one, and a watch ends together with its timeline.
 
-/** Lets `cluster.ask` apply the client's own time limit. */
+/** The `timeout` argument with which `cluster.ask` uses the time limit from the client's options. */
 const defaultTimeout = undefined
 
 /** This client's hold on a lock or election. */
@@ -59,7 +62,7 @@ export interface TurnOptions {
   readonly stop: AbortSignal
 }
 
-/** A holder starts watching its key after this delay, so a lock that is held briefly needs no watch. */
+/** The function `guard` watches a holder's key only after this delay, so a lock that is held briefly needs no watch. */
 const guardDelayMs = 1000
 
 /** Waits for the lock. Returns undefined if `stop` is aborted first. Rejects with `LeaseLost` if the lease is lost. */
@@ -80,16 +83,16 @@ export async function takeTurn(cluster: Cluster, lease: Lease, options: TurnOpti
     const place = await retryThroughOutage(stop, async () => findPredecessor(cluster, name, key, createRevision, stop))
     if (place === undefined) break
 
-    // `before` is the key directly ahead in the queue. If there is none, this client holds the lock.
-    const { revision, before } = place
-    if (before === undefined) {
+    // With no key ahead in the queue, this client holds the lock.
+    const { revision, keyAhead } = place
+    if (keyAhead === undefined) {
       // The lease may have expired while the response was in flight.
       lease.signal.throwIfAborted()
       void guard(cluster, lease, key, createRevision)
       return { key, revision }
     }
 
-    await retryThroughOutage(stop, async () => waitForDeletion(cluster, before, revision + 1, failoverTimeout, stop))
+    await retryThroughOutage(stop, async () => waitForDeletion(cluster, keyAhead, revision + 1, failoverTimeout, stop))
   }
 
   // The wait was stopped. A lost lease is an error, while a cancellation by the caller is not.
@@ -143,10 +146,12 @@ export async function guard(cluster: Cluster, lease: Lease, key: Uint8Array, cre
         !succeeded || (await waitForDeletion(cluster, key, header.revision + 1, cluster.options.timeout, stop))
       if (isGone) lease.lose('its key was deleted')
     } catch (error) {
-      // The loop also gets here when `stop` interrupts the sleep. The lease is then lost already, and `lose` does
-      // nothing. `Rejected`, as in an outage, is retried. That is safe: if the outage lasts, the lease's own clock runs
-      // out.
-      if (!(error instanceof Rejected)) lease.lose(`its key cannot be read: ${String(error)}`)
+      // `Rejected` means an outage, for example, and the loop tries again. That is safe, because a lease that cannot be
+      // renewed during a long outage counts as lost anyway.
+      if (error instanceof Rejected) continue
+
+      // If the error only says that `stop` has interrupted the sleep, the lease is lost already, and this does nothing.
+      lease.lose(`its key cannot be read: ${String(error)}`)
     }
   }
 }
@@ -175,12 +180,12 @@ async function findPredecessor(
   key: Uint8Array,
   createRevision: number,
   stop: AbortSignal,
-): Promise<{ readonly revision: number; readonly before: Uint8Array | undefined }> {
+): Promise<{ readonly revision: number; readonly keyAhead: Uint8Array | undefined }> {
   // Read the newest of the keys that are older than ours, on the condition that ours is still in the queue.
   const older = { ...endOfQueue(name, sortOrders.descend), maxCreateRevision: createRevision - 1 }
   const answer = await transact(cluster, [isCreatedAt(key, createRevision)], [older], [], stop)
   if (!answer.succeeded) throw new LeaseLost('its key is gone')
-  return { revision: answer.header.revision, before: rangeIn(answer.responses)?.kvs[0]?.key }
+  return { revision: answer.header.revision, keyAhead: rangeIn(answer.responses)?.kvs[0]?.key }
 }
 
 /**
@@ -206,7 +211,7 @@ async function waitForDeletion(
 async function holderOf(cluster: Cluster, name: string, signal: AbortSignal): Promise<RangeResponse> {
   const oldest = endOfQueue(name, sortOrders.ascend)
   const write = (out: ProtoWriter): void => writeRange(out, oldest)
-  // `checking` makes the decoder also notice if the cluster has been recovered or replaced.
+  // `checking` wraps the decoder, so that it ends the timeline if the response shows that a new one has begun.
   const read = cluster.timelines.checking(readRangeResponse)
   return cluster.ask('/etcdserverpb.KV/Range', write, read, defaultTimeout, signal)
 }
@@ -241,13 +246,13 @@ export async function* holdersAndVacancies(
   signal: AbortSignal = new AbortController().signal,
 ): AsyncGenerator<Holder | undefined, void, void> {
   // Without a limit on failover, the read below outlasts an outage too.
-  const ask = failoverTimeout === Infinity ? retryThroughOutage : tryOnceUnlessStopped
+  const attempt = failoverTimeout === Infinity ? retryThroughOutage : tryOnceUnlessStopped
   // The fingerprint of what was yielded last, so that a change further back in the queue yields nothing.
   let reported: string | undefined
   while (!signal.aborted) {
-    // If the cluster is recovered after this point, this timeline ends, and so does the watch below.
+    // Take the timeline before the read. If it ends at any later time, the watch below ends too.
     const timeline = cluster.timelines.current
-    const found = await ask(signal, async () => holderOf(cluster, name, signal))
+    const found = await attempt(signal, async () => holderOf(cluster, name, signal))
     if (found === undefined) return
 
     const { header, kvs } = found

@@ -4,8 +4,6 @@ import { decode, write } from '../proto/codec.ts'
 import type { Decoded, Encodable } from '../proto/message-types.ts'
 import type { Needs } from './parts.ts'
 
-type Parts = Needs<'responses'>
-
 type Request = Decoded<'grpc.reflection.v1.ServerReflectionRequest'>
 type Response = Encodable<'grpc.reflection.v1.ServerReflectionResponse'>
 
@@ -18,10 +16,10 @@ let descriptors: Descriptors | undefined
 
 /** One gRPC reflection call, through which tools such as grpcurl discover the API. */
 export class ReflectionStream implements StreamHandler {
-  private readonly etcd: Parts
+  private readonly etcd: Needs<'responses'>
   private readonly call: Streaming
 
-  constructor(etcd: Parts, call: Streaming) {
+  constructor(etcd: Needs<'responses'>, call: Streaming) {
     this.etcd = etcd
     this.call = call
   }

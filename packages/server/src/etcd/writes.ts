@@ -68,7 +68,8 @@ export class WriteCall implements StoreContext {
   }
 
   protected respond(result: OperationResult): void {
-    // This error means that the write was applied, but its result is unavailable. It must not be reported as rejected.
+    // In this one case, the write was applied although its result is an error: the real result is unavailable. So the
+    // client must not be told that it was rejected, and `leaveOpen` reports the outcome as unknown.
     if (result === errors.appliedWithoutAnswer) return leaveOpen(this.call, result)
     if (result.type === 'error') return refuse(this.call, result)
 

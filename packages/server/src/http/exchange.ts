@@ -10,7 +10,8 @@ export interface Exchange {
   /** The common name in the client's certificate, if it presented one. */
   readonly certificateName: string | undefined
   /**
-   * Whether the response has been sent, or the client has disconnected. It may be true once a streamed one has begun.
+   * Whether it is too late to respond: a response has been sent, or the client has disconnected. For a streamed
+   * response, this may already be true while it is being written.
    */
   readonly isOver: boolean
   /**

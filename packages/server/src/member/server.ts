@@ -94,29 +94,34 @@ export async function startServer(
   // The gRPC handlers, wrapped so that `records` sees each call.
   const routes = records.observe(etcdRoutes(etcd))
 
+  // What clients may use: the sizes of their messages, their total memory, and their number of connections.
   const limits = clientLimits(config)
   const budget = clientMemoryBudget()
   const quotas = connectionQuotas(config.maxClientConnections, openFiles().limit, log)
 
-  // The HTTP side has a cycle: `web` serves the console and the metrics, and both report on `web`. So they reach each
-  // other through functions, which are called only after all three have been created.
+  // The gRPC servers are opened further down, so each method's counters are collected on demand. They come
+  // from those servers and from the HTTP gateway.
   const grpcCounters: Sources['grpc'] = () => grpcServers.map((server) => server.counters)
-  const methods = (): MethodCounters[] => [...grpcCounters().flatMap((port) => port.methods), ...web.gateway.called]
-  const webConsole = openConsole({ etcd, peers: opened.traffic, backups: records.backups, methods, log })
-  const options = { etcd, routes, messageBytesMax: limits.messageBytesMax, budget, log, console: webConsole }
-  const web: Web = new Web({ ...options, metricsQuota: quotas.metrics }, async () => scrape(etcd, metrics))
+  const methods = (): MethodCounters[] => [...grpcCounters().flatMap((each) => each.methods), ...web.gateway.called]
 
+  // `web` handles all HTTP requests that are not gRPC. It serves the console and the metrics, and both report on `web`
+  // in turn. So they reach each other through functions, which are called only after all three have been created.
   const { meters, traffic } = opened
+  const webConsole = openConsole({ etcd, peers: traffic, backups: records.backups, methods, log })
+  const webOptions = { etcd, routes, messageBytesMax: limits.messageBytesMax, budget, log, console: webConsole }
+  const web: Web = new Web({ ...webOptions, metricsQuota: quotas.metrics }, async () => scrape(etcd, metrics))
+
   const sources = { etcd, quota: quotas.clients, meters, traffic, web, grpc: grpcCounters, records, credentials }
   const metrics = new Exposition([...etcdMetrics(sources), ...synodMetrics(sources)])
 
-  // Stop the background tasks, let the clients' requests finish while leadership is handed over, and then close the
-  // files.
   const stop = async (graceMs: number): Promise<void> => {
+    // First stop the work in the background. Three more components have such work, but are not started with `tasks`.
     for (const task of [...tasks, etcd.watches, etcd.access, etcd.corruption]) task.stop()
     await etcd.passwords.close()
     credentials.close()
-    const drained = Promise.all([web, ...grpcServers].map(async (port) => port.drain(graceMs)))
+
+    // Then let the clients' requests finish while the member hands over leadership, and close the files.
+    const drained = Promise.all([web, ...grpcServers].map(async (server) => server.drain(graceMs)))
     await opened.close(graceMs, drained)
     etcd.leaderLoss.stop()
     await records.close()

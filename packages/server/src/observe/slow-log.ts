@@ -57,7 +57,7 @@ export class SlowLog {
       bytes,
       waiting: rounded(proposed - opened),
       replication: rounded(decided - proposed),
-      // How much of `replication` this member's own disk may account for.
+      // This member syncs its own journal during `replication`. A similar value here points to its disk as the cause.
       sync: rounded(this.longestSyncSince(proposed)),
       // Includes writing the responses.
       apply: rounded(now - decided),

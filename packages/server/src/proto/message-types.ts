@@ -47,8 +47,8 @@ type MessageField = readonly [number: number, type: Exclude<MessageName, 'Respon
 type OneofField = readonly [number: number, type: string, oneof: string]
 
 /**
- * `undefined` for the fields that are decoded as such when they are absent. For others, `never` adds nothing to a
- * union.
+ * What `Decoded` adds to a field's type for its absence. A message or a field of a oneof is then `undefined`. Any other
+ * field has a default of its own type, so the result is `never`, which adds nothing to a union.
  */
 type Absent<Field> = Field extends MessageField | OneofField ? undefined : never
 

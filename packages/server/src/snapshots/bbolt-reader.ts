@@ -93,8 +93,9 @@ export class BboltFile {
   }
 
   /**
-   * Yields a bucket's rows in key order, or nothing if it does not exist. The rows are views into a page's bytes. With
-   * `from`, it skips the pages before the one to which that key belongs, so the first rows may still be below `from`.
+   * Yields a bucket's rows in key order, or nothing if it does not exist. The rows are views into a page's bytes.
+   *
+   * With `from`, it begins at the page where that key belongs. It yields that page whole, including any smaller keys.
    */
   *rows(bucket: string, from?: Uint8Array): Generator<Row, void> {
     const value = this.buckets.get(bucket)

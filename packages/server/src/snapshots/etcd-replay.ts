@@ -43,7 +43,7 @@ const unimportedFields: ReadonlySet<number> = new Set([3, 11, 1012, 1013, 1102, 
 const firstClusterField = 1300
 /** The only action of an AlarmRequest that changes nothing. */
 const listAlarms = 0
-/** etcd grants no lease with a shorter TTL than this, given its default election timeout. It raises the TTL instead. */
+/** etcd raises a shorter TTL to this one, given its default election timeout. */
 const leastTtlSeconds = 2
 
 /** The errors that depend only on the data. If Synod's store returns one, etcd has rejected the request too. */
@@ -83,13 +83,13 @@ export function replay(store: Store, requests: readonly Uint8Array[], hasAlarm: 
  * Throws `NotReplayable` for any other failure, because etcd may have accepted the write.
  */
 function applyWrite(write: Write, caller: Caller | undefined, store: Store): boolean {
-  const invalid = checkWrite(write, store)
+  const validationError = checkWrite(write, store)
   // Wrapping the write in a `caller` operation makes the store check that user's permissions.
   const operation: Operation = caller === undefined ? write : { type: 'caller', ...caller, operation: write }
-  const result = invalid ?? store.apply(operation)
+  const result = validationError ?? store.apply(operation)
   if (result.type !== 'error') return true
 
-  if (invalid === undefined && dataErrors.has(result)) return false
+  if (validationError === undefined && dataErrors.has(result)) return false
   throw new NotReplayable(`a write that Synod rejects (${result.message})`)
 }
 

@@ -63,8 +63,8 @@ function readV2Keys({ database, wal }: EtcdFiles): string[] {
   // The second half of the file's name is the log index, in hexadecimal, up to which the file is complete.
   const index = newest === undefined ? 0 : Number.parseInt(newest.slice('0000000000000000-'.length), 16)
 
-  // To save memory, `readWal` keeps only an empty stand-in for each v3 request. It has no method, so it changes
-  // nothing.
+  // The WAL consists mostly of v3 requests. To save memory, each of them is replaced by an empty message, which
+  // `applyV2Request` decodes as a request without a method, and ignores.
   const keepOnlyV2 = (request: Uint8Array): Uint8Array => (isV2(request) ? Uint8Array.from(request) : nothing)
   for (const request of readWal(wal, index, keepOnlyV2).requests) applyV2Request(request, paths)
 

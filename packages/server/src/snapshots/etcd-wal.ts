@@ -106,9 +106,10 @@ function* checkedRecords(directory: string, names: readonly string[]): Generator
       const end = start <= file.length ? start + file.readUIntLE(at, 6) : Infinity
       const record = end > start && end <= file.length ? recordIn(file.subarray(start, end), crc) : undefined
       if (record === undefined) {
-        // The write was interrupted if the record is in the last file, extends into the unwritten part, and lacks some
-        // of its data. etcd had not synced such a record, so it had not acknowledged it either, and nothing is lost.
-        if (name === names.at(-1) && end > written.length && isCutOff(written.subarray(start))) return
+        // There are two possible causes: damage, or a crash in the middle of the log's last write. etcd had not synced
+        // that write, so it had not acknowledged it either, and nothing is lost without it.
+        const reachesUnwrittenEnd = name === names.at(-1) && end > written.length
+        if (reachesUnwrittenEnd && isCutOff(written.subarray(start))) return
         throw new WireError(`${name} is damaged at byte ${at}`)
       }
 

@@ -18,9 +18,9 @@ interface DeduplicationHost {
   /** The behaviors that all members have agreed on, some of which concern idempotency keys. */
   readonly rules: Rules
   /**
-   * Records that a call got an outcome without running: a stored outcome, or a refusal. That counts as one more
-   * command, in the log entry at `index`. Returns the given outcome, unless a majority of the members has found
-   * another.
+   * Called for a call that does not run, because it is refused or has a stored outcome. The call still counts as one
+   * more command, in the log entry at `index`. Returns the outcome to report: the given one, unless a majority of the
+   * members has voted for another.
    */
   conclude(index: Index, outcome: Outcome): Outcome
 }

@@ -113,11 +113,13 @@ export function migrationText({ migrate }: { readonly migrate?: unknown }): stri
  * it.
  *
  * The state must survive a snapshot unchanged. Either the machine has its own `snapshot` format, or the state must be
- * plain JSON. To _seal_ a state is to freeze it and, if it must be JSON, to check that it is.
+ * plain JSON. To _seal_ a state is to freeze it and, if it must be JSON, to check that JSON restores it exactly.
  *
- * The usual kind of command is _strict_: it gets a sealed state, and its result is checked for common mistakes. A log
- * may also hold lenient commands from the earliest releases, which must be replayed as they ran then, without those
- * checks.
+ * The log says of each command whether it is _strict_ or _lenient_:
+ *
+ * - A strict command, which is the usual kind, gets a sealed state, and its result is checked for common mistakes.
+ * - A lenient command comes from one of the earliest releases, and must be replayed as it ran then. Its state is not
+ *   sealed, and the only check is that the new state can be stored.
  */
 export class PlainStorage implements Storage<unknown, unknown, unknown, unknown> {
   state: unknown
@@ -127,8 +129,9 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   private definition: Definition
   /** The version that `next` has. It differs from `definition` only during a migration. */
   private nextDefinition: Definition
+  /** Whether `state` is sealed. It follows the kind of the last command. */
   private isSealed = false
-  /** A cache for `shape`. */
+  /** A cache for `initialShape`. */
   private readonly shapes = new Map<Definition, Shape>()
   private readonly definitions: readonly Definition[]
   private readonly checksum: Checksum
@@ -150,10 +153,10 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
 
   apply(command: unknown, context: CommandContext<unknown>): unknown {
     const { isStrict } = this.rules.command
-    this.setSealed(isStrict)
+    this.switchSealing(isStrict)
 
     const result = this.definition.apply(this.state, command, context)
-    if (isStrict) checkResult(result, this.state, this.shape)
+    if (isStrict) checkResult(result, this.state, this.initialShape)
 
     // `apply` returns either the next state, or a `Reply` with that state, a separate answer, and effects.
     const isReply = result instanceof Reply
@@ -172,21 +175,25 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     else seal(state, before)
   }
 
-  /** The fields of the initial state. With them, `checkResult` notices a `reply` that has the state as its answer. */
-  private get shape(): Shape {
+  /**
+   * The field names of the initial state, which show what a state looks like. `checkResult` needs them to notice that
+   * the user has written `reply(answer, state)` instead of `reply(state, answer)`.
+   */
+  private get initialShape(): Shape {
     const { shapes, definition } = this
     if (!shapes.has(definition)) shapes.set(definition, shapeOf(definition.initial()))
     return shapes.get(definition)
   }
 
-  /** Seals the state before a strict command, or unseals it before a lenient one. */
-  private setSealed(isSealed: boolean): void {
+  /** Prepares the state for a strict command (true) or a lenient one (false), unless it is prepared already. */
+  private switchSealing(isSealed: boolean): void {
     if (isSealed === this.isSealed) return
 
     this.isSealed = isSealed
 
-    // Replace a JSON state with a copy, which is not frozen. The copy is also exactly what a member has after restoring
-    // the state from a snapshot, so both members accept the same commands.
+    // A JSON state is copied in both directions. For a lenient command, the copy is a state that is not frozen. For a
+    // strict one, it is exactly what a member would have after restoring a snapshot: a field that is undefined is gone,
+    // for example. So a member that has restarted and one that has not accept the same commands.
     if (!this.hasSnapshotFormat) this.next = this.state = JSON.parse(JSON.stringify(this.state))
 
     if (isSealed) this.sealState(this.state)
@@ -197,11 +204,11 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
    * fast check, and `plainText` then throws an error that says what is wrong.
    */
   private checkPlain(state: unknown): void {
-    if (this.definition.snapshot === undefined && !isPlainAfter(state, this.state)) plainText(state, 'state')
+    if (!this.hasSnapshotFormat && !isPlainAfter(state, this.state)) plainText(state, 'state')
   }
 
   migrate(version: number, context: CommandContext<unknown>): void {
-    this.setSealed(true)
+    this.switchSealing(true)
 
     // Run the migration of each version after the current one, up to `version`.
     for (const definition of this.definitions) {
@@ -237,7 +244,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   }
 
   reset(version: number): void {
-    const definition = this.definitionAt(version)
+    const definition = this.definitionFor(version)
     const state = definition.initial()
     // This is called only to throw if the initial state is not plain JSON.
     if (definition.snapshot === undefined) plainText(state, 'state')
@@ -257,7 +264,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   }
 
   install(version: number): SnapshotSink {
-    const definition = this.definitionAt(version)
+    const definition = this.definitionFor(version)
     const sink = new PieceSink((pieces) => this.replace(definition, restoreState(definition, pieces)))
     // A member expects errors about a damaged snapshot only from `finish`.
     return deferringErrors(sink)
@@ -265,7 +272,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
 
   close(): void {}
 
-  private definitionAt(version: number): Definition {
+  private definitionFor(version: number): Definition {
     const found = this.definitions.find((definition) => definition.version === version)
     return present(found, `the machine supports version ${version}`)
   }
@@ -279,9 +286,9 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   }
 
   /**
-   * Serializes a state as a sequence of texts. With the machine's own `snapshot`, that happens bit by bit, as the texts
-   * are read. Without it, the whole state is serialized now, so that even a machine that mutates its state cannot
-   * corrupt it.
+   * Serializes a state as a sequence of texts. A machine's own `snapshot` yields pieces, and each is serialized only
+   * when the caller asks for its text. A JSON state becomes a single text at once, so that a later command cannot
+   * change the result, even if it mutates the state.
    */
   private serialize(definition: Definition, state: unknown, write: Serializer): Iterator<string> {
     if (definition.snapshot === undefined) return [write(state, 'state')].values()

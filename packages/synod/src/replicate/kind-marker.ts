@@ -28,8 +28,8 @@ export function checkKind(directory: string, fileNames: readonly string[], code:
 }
 
 /**
- * Creates the marker. It needs no sync of its own: the next snapshot syncs the directory before any of the log is
- * deleted.
+ * Creates the marker. It needs no sync of its own. The next snapshot syncs the directory, so the marker is durable
+ * before that snapshot replaces any of the log.
  */
 export function markKind({ disk, log }: Pick<Ports, 'disk' | 'log'>, kind: string): void {
   const error = disk.write(prefix + kind, 0, new Uint8Array())

@@ -32,6 +32,10 @@ import { startMember, type OpeningMember, type RunningMember } from './start-mem
 import type { Identity } from './transport/peer.ts'
 import { guardedLogger, silent } from './guarded-logger.ts'
 
+// A _participant_ is one process that runs a protocol, such as Paxos or a blockchain. The participants that are listed
+// in the option `members` are the _members_ of their group. A blockchain also admits further participants while it
+// runs, which are called _joiners_.
+
 /**
  * The environment that `runParticipant` gives a protocol. Besides messages, records and timers, the protocol can switch
  * to another chain (`Reorganizes`), answer clients (`Responds`), read the date (`Dated`), and search for proofs of work
@@ -75,8 +79,8 @@ export interface RunParticipantOptions<
     readonly signs?: boolean
   }
   /**
-   * Maximum number of joiners that a blockchain's member serves at once, from 0 to 1,000. It also limits how many
-   * joiners that sign the member ever registers. Default: 16.
+   * Maximum number of joiners that a blockchain's member serves at once, from 0 to 1,000. A member also remembers each
+   * joiner that has set `signs`, and the same limit applies to the total number of those. Default: 16.
    */
   readonly joinersMax?: number
   /**
@@ -225,7 +229,7 @@ function clusterOf(group: string, members: readonly NodeId[]): string {
   return nativeDigest(Buffer.from(description)).slice(0, 16)
 }
 
-/** A participant that has been created, and may still be reading its directory. */
+/** A participant that has been created, and may still be reading its directory. `host` is the participant itself. */
 interface OpeningParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable> extends OpeningMember {
   readonly host: Participant<P, Message, Durable>
   /** Undefined if this participant is a joiner itself, or its `joinersMax` is 0. */
@@ -247,9 +251,9 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
   const nodes = [...group.members]
 
   const urlProblem = (url: string): string | undefined => joinerUrlProblem(url, options)
-  // `left` and `isOpen` use `host`, which is created below, before either is called.
+  // `left` and `admitsJoiners` use `host`, which is created below, before either is called.
   const left = (joiner: NodeId): void => host.forget(joiner)
-  const isOpen = (): boolean => host.protocol.admitsJoiners === true
+  const admitsJoiners = (): boolean => host.protocol.admitsJoiners === true
   const joiners =
     joinersMax === 0 ? undefined : new Joiners({ ports, contacts, nodes, max: joinersMax, urlProblem, left })
 
@@ -259,7 +263,7 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
     ports,
     contacts,
     role,
-    isOpen,
+    isOpen: admitsJoiners,
     joiners,
     identity: { cluster, self: id, diskId: randomBytes(16).toString('hex'), protocol },
     failed: (error) => ports.halt({ code: 'disk', message: error.message, cause: error }),
@@ -284,9 +288,11 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
     waitsForLinks: true,
   })
 
-  if (role !== 'member' && !isOpen())
+  if (role !== 'member' && !admitsJoiners())
     throw new TypeError(`join: ${protocol} has a fixed set of participants, so ${id} must be one of the members`)
-  // Nobody checks whether an observer has lost its disk, and with it the memory of its votes. So it must not vote.
+
+  // The role `observer`, which is unrelated to the option of that name, is that of a joiner without `signs`. Its disk
+  // may have been wiped, and it would then have forgotten its earlier votes. So it must not vote at all.
   if (role === 'observer') host.protocol.abstain?.()
 
   const identity = new Promise<Identity>((resolve) => {

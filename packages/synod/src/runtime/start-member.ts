@@ -145,7 +145,7 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
       backlog: (to) => transport.backlog(to),
       reconfigure: (contacts) => transport.reconfigure(contacts),
       requireHandshake: (peer) => transport.requireHandshake(peer),
-      // The deprecated name of `requireHandshake`.
+      // `estrange` is the deprecated name of `requireHandshake`.
       estrange: (peer) => transport.requireHandshake(peer),
     },
   })

@@ -66,17 +66,18 @@ export interface Database extends ReadonlyDatabase {
 }
 
 /**
- * Prepares `sql`, and passes the native statement to `use`. `bound` describes the call, and is absent if the statement
- * is only being prepared.
+ * Connects a user's statement to the SQLite connection. A runner finds or prepares Node.js's own (_native_) statement
+ * for `sql`, passes it to `use`, and returns the result. `bound` describes the call that `use` will make, and is absent
+ * if the statement is only being prepared.
  *
- * A user's statement goes through the runner on every call, and keeps no native statement. So it still works after a
- * restored snapshot has replaced the connection.
+ * A user's statement asks the runner on every call, and keeps no native statement. So it still works after a restored
+ * snapshot has replaced the connection.
  */
 export type Runner = <Result>(sql: string, use: (statement: NativeStatement) => Result, bound?: Bound) => Result
 
 export type Method = keyof Statement<unknown>
 
-/** One call of a statement, with copies of the parameters that are bound to it. */
+/** Describes one call of `get`, `all` or `run`, with copies of the parameters that are bound to the statement. */
 export interface Bound {
   readonly method: Method
   readonly readBigInts: boolean
@@ -105,25 +106,27 @@ export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
       // Prepare the statement without running it, so that invalid SQL throws now, and not at the first call.
       runner(sql, () => undefined)
 
-      /** Copies and checks the parameters, and lets `use` call one method of the native statement with them. */
-      const call = <Result>(
+      /** What `get`, `all` and `run` have in common. `callNative` calls the native method of that name. */
+      const execute = <Result>(
         method: Method,
         given: readonly unknown[],
-        use: (statement: NativeStatement, parameters: CheckedParameters) => Result,
+        callNative: (statement: NativeStatement, parameters: CheckedParameters) => Result,
       ): Result => {
-        // `run` always reads big integers. Node.js would otherwise throw for a large rowid, after the statement has
-        // run.
-        const bound = boundOf(method, readBigInts || method === 'run', given)
-        const run = (statement: NativeStatement): Result => {
+        // The method `run` always reads integers as `bigint`. Node.js would otherwise throw for a large rowid, when the
+        // row has already been inserted.
+        const bound = describeCall(method, readBigInts || method === 'run', given)
+
+        const use = (statement: NativeStatement): Result => {
+          // Native statements are cached and shared, so the options are set anew for each call.
           statement.setReadBigInts(bound.readBigInts)
           statement.setReturnArrays(returnArrays)
           try {
-            return use(statement, checkParameters(bound.parameters, statement))
+            return callNative(statement, checkParameters(bound.parameters, statement))
           } catch (error) {
             throw explainRangeError(error)
           }
         }
-        return runner(sql, run, bound)
+        return runner(sql, use, bound)
       }
 
       // Node.js returns objects without a prototype, so they are copied into ordinary ones.
@@ -131,13 +134,13 @@ export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
 
       return {
         get(...parameters) {
-          const row = call('get', parameters, (statement, values) => statement.get(...values))
+          const row = execute('get', parameters, (statement, values) => statement.get(...values))
           return row && ordinaryRow(row)
         },
         all: (...parameters) =>
-          call('all', parameters, (statement, values) => statement.all(...values)).map(ordinaryRow),
+          execute('all', parameters, (statement, values) => statement.all(...values)).map(ordinaryRow),
         run(...parameters) {
-          const result = call('run', parameters, (statement, values) => statement.run(...values))
+          const result = execute('run', parameters, (statement, values) => statement.run(...values))
           const fitsNumber = !readBigInts && Number.isSafeInteger(Number(result.lastInsertRowid))
           const lastInsertRowid = fitsNumber ? Number(result.lastInsertRowid) : result.lastInsertRowid
           return { changes: Number(result.changes), lastInsertRowid }
@@ -148,10 +151,10 @@ export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
 }
 
 /**
- * Copies the parameters, because the statement may have to be repeated after the caller has reused its buffers and
- * objects.
+ * Describes a call, and copies its parameters. After some errors, SQLite rolls back the whole transaction, and the
+ * connection then repeats the earlier statements. By that time, the caller may have reused its buffers and objects.
  */
-function boundOf(method: Method, readBigInts: boolean, given: readonly unknown[]): Bound {
+function describeCall(method: Method, readBigInts: boolean, given: readonly unknown[]): Bound {
   let bytes = 0
   const copy = (value: unknown): unknown => {
     if (typeof value === 'string' || isInstance(value, Uint8Array)) bytes += value.length

@@ -4,8 +4,8 @@ import { readFully, type OpenFiles } from './open-files.ts'
 const walHeaderBytes = 32
 const frameHeaderBytes = 24
 
-/** The header of a frame in the WAL. Pages and frames are numbered from 0. */
-interface Frame {
+/** The header of a frame in the WAL. In this file, pages and frames are numbered from 0. */
+interface FrameHeader {
   readonly page: number
   readonly endsTransaction: boolean
 }
@@ -14,21 +14,22 @@ interface Frame {
  * Reads the pages of one committed state of a database directly from its files, for checksums and snapshots.
  *
  * SQLite appends each changed page to its write-ahead log (WAL) as a _frame_, and a _checkpoint_ later copies the
- * frames to the database file. So a state is the database file plus the first so many frames, and a page's contents are
- * in its last frame, or else in the file. When all frames are copied, the WAL may _start over_ from frame 0.
+ * frames to the database file. So a state is the database file plus the WAL's first `frameCount` frames. A page's
+ * contents are in the last of those frames that has the page, or else in the database file. When all frames are copied,
+ * the WAL may _start over_ from frame 0.
  *
  * The caller must hold a read transaction, which keeps checkpoints from overwriting the state.
  */
 export class Pages {
   /** The number of frames that belong to the state. */
-  private frames = 0
+  private frameCount = 0
   private readonly files: OpenFiles
   /** A buffer for the first two fields of a frame's header. */
   private readonly header = Buffer.alloc(8)
   /** For each page that has frames in this state, the last of them. */
   private readonly frameOfPage = new Map<number, number>()
-  /** The frames below this number are read from the database file, to which a checkpoint has copied them. */
-  private copied = 0
+  /** This many frames are ignored in the WAL, because a checkpoint has copied them to the database file. */
+  private copiedCount = 0
   /** The WAL's salt as last seen. That number changes each time the WAL starts over. */
   private salt = 0
 
@@ -38,48 +39,51 @@ export class Pages {
 
   /** Returns a reader that stays at the current state. */
   clone(): Pages {
-    const { frames, copied, salt } = this
-    return Object.assign(new Pages(this.files), { frames, copied, salt, frameOfPage: new Map(this.frameOfPage) })
+    const { frameCount, copiedCount, salt } = this
+    const frameOfPage = new Map(this.frameOfPage)
+    return Object.assign(new Pages(this.files), { frameCount, copiedCount, salt, frameOfPage })
   }
 
-  /** Moves on to the state of the last commit or, if `end` is given, to the earlier state that has `end` frames. */
-  advance(end?: number): void {
-    const { frames, copied, salt } = this.files.walState()
-    if (salt !== this.salt) {
+  /** Moves on to the state of the last commit or, if `targetCount` is given, to the state with that many frames. */
+  advance(targetCount?: number): void {
+    const wal = this.files.walState()
+    if (wal.salt !== this.salt) {
       // The WAL has started over, so the known frames are gone.
       this.frameOfPage.clear()
-      this.frames = 0
+      this.frameCount = 0
     }
-    this.salt = salt
+    this.salt = wal.salt
 
-    // If a page has several frames, a checkpoint copies only the last. So the database file may never have received the
-    // pages of an earlier state, and they must all be read from the WAL.
-    this.copied = end === undefined ? copied : 0
+    // A state before the last commit cannot rely on checkpoints. Suppose that it ends with frame 3, and that frames 3
+    // and 7 have the same page. A checkpoint copies only frame 7, so frame 3 must still be read from the WAL.
+    this.copiedCount = targetCount === undefined ? wal.copied : 0
 
-    const last = end ?? frames
-    while (this.frames < last) {
-      this.frameOfPage.set(this.readHeader(this.frames).page, this.frames)
-      this.frames++
+    const end = targetCount ?? wal.frames
+    while (this.frameCount < end) {
+      const frame = this.frameCount
+      this.frameOfPage.set(this.readHeader(frame).page, frame)
+      this.frameCount++
     }
   }
 
   /** Returns the pages that were committed after this state, each with the number of its last frame. */
   laterFrames(): Map<number, number> {
-    const { frames, salt } = this.files.walState()
-    // If the WAL has started over, this state is entirely in the database file, and all frames are later ones.
-    if (salt !== this.salt) this.advance(0)
+    const wal = this.files.walState()
+    // If the WAL has started over, this state is entirely in the database file. The same state is then described by 0
+    // frames of the new WAL, and all frames are later ones.
+    if (wal.salt !== this.salt) this.advance(0)
 
     const later = new Map<number, number>()
-    for (let frame = this.frames; frame < frames; frame++) later.set(this.readHeader(frame).page, frame)
+    for (let frame = this.frameCount; frame < wal.frames; frame++) later.set(this.readHeader(frame).page, frame)
     return later
   }
 
   /** Returns the number of frames before the last transaction in the WAL. */
   framesBeforeLastCommit(): number {
-    // Start at the last frame, and go back until the frame before ends an earlier transaction.
-    let frames = this.files.walState().frames - 1
-    while (frames > 0 && !this.readHeader(frames - 1).endsTransaction) frames--
-    return frames
+    // Go back from the last frame to the first one of its transaction. That frame's number is the count before it.
+    let first = this.files.walState().frames - 1
+    while (first > 0 && !this.readHeader(first - 1).endsTransaction) first--
+    return first
   }
 
   /** Fills `into` with consecutive pages, beginning with the page number `first`, and returns it. */
@@ -94,7 +98,7 @@ export class Pages {
       const frame = this.frameOfPage.get(first + at / pageBytes)
       // A frame that a checkpoint has copied must not be read from the WAL. Once all frames are copied, the next commit
       // may overwrite them, even during a read transaction.
-      if (frame !== undefined && frame >= this.copied) this.readFrame(frame, into.subarray(at, at + pageBytes))
+      if (frame !== undefined && frame >= this.copiedCount) this.readFrame(frame, into.subarray(at, at + pageBytes))
     }
     return into
   }
@@ -108,7 +112,7 @@ export class Pages {
    * A header begins with two 32-bit numbers. The first is the page's number, counted from 1. The second is 0, unless
    * the frame is the last of its transaction.
    */
-  private readHeader(frame: number): Frame {
+  private readHeader(frame: number): FrameHeader {
     readFully(this.files.wal, this.header, this.offsetOf(frame))
     return { page: this.header.readUInt32BE(0) - 1, endsTransaction: this.header.readUInt32BE(4) > 0 }
   }

@@ -39,13 +39,13 @@ export interface SqliteMachine<Command, Result, Effect = never> extends StorageM
   readonly migrations: readonly string[]
 }
 
-/** One version of a machine. `source` is the text of its code, from which members compute a checksum to compare. */
-type Version = Definition & { readonly source: string }
+/** The code for one version of a machine. `source` is its text, from which members compute a checksum to compare. */
+type DefinitionWithSource = Definition & { readonly source: string }
 
 /**
- * Remembers the versions of each machine that `sqlite` has returned, in case a later machine names it as `previous`.
+ * Remembers the definitions of each machine that `sqlite` has returned, in case a later machine names it as `previous`.
  */
-const definitionsOf = new WeakMap<object, readonly Version[]>()
+const definitionsOf = new WeakMap<object, readonly DefinitionWithSource[]>()
 
 /**
  * Creates a machine for `replicate` whose state is a SQLite database, the file `state.sqlite` in each member's data
@@ -90,8 +90,9 @@ export function sqlite(
   const { previous } = options
   const migrations = checkedMigrations(options.migrations)
 
-  // `handlers` is undefined unless the options declare `commands`. The list names the other options that are allowed.
-  const handlers = declaredIn(options, migrations.length, ['migrations', 'previous'])
+  // `handlers` is undefined unless the options declare `commands`.
+  const otherAllowedOptions = ['migrations', 'previous']
+  const handlers = declaredIn(options, migrations.length, otherAllowedOptions)
   const apply = handlers?.apply ?? options.apply
   if (typeof apply !== 'function') throw new TypeError('apply: expected a function, unless you define `commands`')
 
@@ -101,20 +102,17 @@ export function sqlite(
     source: handlers?.source ?? String(apply),
   }
 
-  // During a deployment, the cluster still has an earlier schema. If `previous` is given, it has the code for that.
-  // Otherwise, the option `rollout` may let the newest code run on the earlier schemas, back to `handlers.oldest`.
-  const rolloutVersions: Version[] = []
-  for (let version = handlers?.oldest ?? newest.version; version < newest.version; version++)
-    rolloutVersions.push({ ...newest, version, writtenFor: newest.version })
-
-  const earlier = previous === undefined ? rolloutVersions : earlierDefinitions(previous, migrations)
+  // During a deployment, the cluster still has an earlier version of the schema, and needs code for that version too.
+  const earlier =
+    previous === undefined ? rolloutDefinitions(newest, handlers) : earlierDefinitions(previous, migrations)
   const definitions = [...earlier, newest]
 
   const machine: SqliteMachine<unknown, unknown, unknown> & { readonly handlers: Handlers | undefined } = {
     handlers,
     migrations,
     versions: definitions.map(({ version }) => version),
-    // Members publish checksums of these two texts, to notice if their code or their migrations differ.
+    // Members publish checksums of the texts from `sourceOf` and `migrationOf`, to notice if their code or their
+    // migrations differ. Version N is created by the migration at position N - 1.
     sourceOf(version) {
       const definition = definitions.find((candidate) => candidate.version === version)
       return `${definition?.source}${migrations[version - 1]}`
@@ -150,11 +148,22 @@ function checkedMigrations(given: readonly string[]): readonly string[] {
   return migrations
 }
 
-/** Returns the versions of `previous`. Throws a `TypeError` unless `migrations` extends its migrations. */
+/**
+ * Lets the newest code stand in for the earlier versions, back to the one that the option `rollout` starts from.
+ * Without that option, the list is empty.
+ */
+function rolloutDefinitions(newest: DefinitionWithSource, handlers: Handlers | undefined): DefinitionWithSource[] {
+  const definitions: DefinitionWithSource[] = []
+  for (let version = handlers?.oldest ?? newest.version; version < newest.version; version++)
+    definitions.push({ ...newest, version, writtenFor: newest.version })
+  return definitions
+}
+
+/** Returns the definitions of `previous`. Throws a `TypeError` unless `migrations` extends its migrations. */
 function earlierDefinitions(
   previous: Pick<SqliteMachine<never, unknown>, 'migrations'>,
   migrations: readonly string[],
-): readonly Version[] {
+): readonly DefinitionWithSource[] {
   const definitions = definitionsOf.get(previous)
   if (definitions === undefined) throw new TypeError('previous: expected a machine that sqlite() has returned')
   if (previous.migrations.length >= migrations.length)

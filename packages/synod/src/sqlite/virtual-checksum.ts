@@ -4,8 +4,11 @@ import { changesIn, type Fields, type RowChange } from './changeset.ts'
 import { hashedWhole } from './row-hash.ts'
 import { columnsOf, identifier, shadowsAmong, tablesOf, type Shadow } from './tables.ts'
 
-/** Computes what one shadow table adds to the checksum. `changesOf` gives it the recorded changes of any table. */
-type Summand = (changesOf: (table: string) => Iterable<RowChange>) => number
+/** Returns the recorded changes to the rows of a table. */
+type ChangesOf = (table: string) => Iterable<RowChange>
+
+/** Computes how much the recorded changes of one shadow table add to the checksum. */
+type Summand = (changesOf: ChangesOf) => number
 
 /**
  * A running checksum of the virtual tables, which are full-text indexes and R*Trees. Members compare it to detect
@@ -15,6 +18,9 @@ type Summand = (changesOf: (table: string) => Iterable<RowChange>) => number
  * session extension, records the changes to one such table. Each new value adds its hash to the 32-bit sum, and each
  * old value subtracts its hash. So the sum depends only on the data, and not on how the changes are split into
  * transactions.
+ *
+ * The checksum is `sumAtSessionStart` plus the changes that the sessions have recorded. New sessions begin after each
+ * commit or rollback, and after each migration, which the caller encloses in `unwatch` and `watch`.
  */
 export class VirtualChecksum {
   private readonly db: DatabaseSync
@@ -22,7 +28,9 @@ export class VirtualChecksum {
   private readonly sessions = new Map<string, Session>()
   private summands: Summand[] = []
   private sumAtSessionStart = 0
+  /** A rollback returns to this sum. It differs from `sumAtSessionStart` only after a migration in the transaction. */
   private sumAtTransactionStart = 0
+  /** Set when a session could not deliver its changes, until `read` has reported that. */
   private hasMissedChanges = false
 
   constructor(db: DatabaseSync) {
@@ -54,7 +62,7 @@ export class VirtualChecksum {
   }
 
   private sum(): number {
-    const changesOf = (table: string): Iterable<RowChange> => this.changesOf(table)
+    const changesOf: ChangesOf = (table) => this.changesOf(table)
     return this.summands.reduce((sum, summand) => (sum + summand(changesOf)) >>> 0, this.sumAtSessionStart)
   }
 
@@ -71,7 +79,7 @@ export class VirtualChecksum {
     this.restartSessions(tables)
   }
 
-  /** Stops recording, because a session does not survive a change of its table. */
+  /** Stops recording before a migration, because a session does not survive a change to its table's definition. */
   unwatch(): void {
     this.sumAtSessionStart = this.sum()
     this.summands = []
@@ -112,6 +120,7 @@ function textSummand({ name, columns }: Shadow): Summand {
 function sumOfValues(table: string, changes: Iterable<RowChange>, first: number, end: number): number {
   let sum = 0
   for (const { key, before, after } of changes) {
+    // The hashes depend on the table and the row's key, so that moving a value to another row changes the sum.
     const seed = [table, key].reduce(hashedWhole, 0)
     const add = (fields: Fields, sign: number): void => {
       for (const [at, field] of fields.slice(first, end).entries()) {
@@ -164,11 +173,14 @@ function treeSummand(db: DatabaseSync, { name: nodeTable, owner }: Shadow): Summ
   const leafOf = (id: bigint): unknown => query.get(id)?.['nodeno']
 
   const seed = hashedWhole(0, nodeTable)
+
   /**
-   * Returns the sum of a leaf's entries, either before or after the changes. `findLeaf` tells in which leaf a row was
-   * at that time. The result is 0 for an inner node, and for a node that did not exist then.
+   * Returns the sum of a leaf's entries, either before or after the changes. `nodeRow` is the node's row at that time,
+   * and `findLeaf` tells in which leaf an ID was at that time. The result is 0 for an inner node, and for a node that
+   * did not exist.
    */
-  const sumOfNode = (key: Buffer, [, data]: Fields, findLeaf: typeof leafOf): number => {
+  const sumOfNode = (nodeNumber: Buffer, nodeRow: Fields, findLeaf: typeof leafOf): number => {
+    const [, data] = nodeRow
     if (data === undefined) return 0
 
     const count = data.bytes.readUInt16BE(entryCountOffset)
@@ -176,7 +188,7 @@ function treeSummand(db: DatabaseSync, { name: nodeTable, owner }: Shadow): Summ
 
     // A node is a leaf if its first entry is a row that the `_rowid` table places in this node.
     const firstId = data.bytes.readBigInt64BE(nodeHeaderBytes)
-    if (findLeaf(firstId) !== key.readBigInt64BE()) return 0
+    if (findLeaf(firstId) !== nodeNumber.readBigInt64BE()) return 0
 
     let sum = 0
     for (let at = nodeHeaderBytes; at < nodeHeaderBytes + count * entryBytes; at += entryBytes)
@@ -185,18 +197,29 @@ function treeSummand(db: DatabaseSync, { name: nodeTable, owner }: Shadow): Summ
   }
 
   return (changesOf) => {
-    // The query `leafOf` sees only the present. The changes of the `_rowid` table tell in which leaf a row was before.
-    const changes = [...changesOf(rowidTable)]
-    const oldLeaves = new Map(
-      changes.map(({ key, before }) => [key.readBigInt64BE(), before[1]?.bytes.readBigInt64BE()]),
-    )
-    const inserted = new Set(changes.filter(({ before }) => before.length === 0).map(({ key }) => key.readBigInt64BE()))
-    const oldLeafOf = (id: bigint): unknown => (inserted.has(id) ? undefined : (oldLeaves.get(id) ?? leafOf(id)))
+    const rowidChanges = [...changesOf(rowidTable)]
+    const oldLeafOf = oldLeafFinder(rowidChanges, leafOf)
 
     // Hash the user's columns, which begin at column 2, and then the entries of the changed leaves.
-    let sum = sumOfValues(rowidTable, changes, 2, Infinity)
+    let sum = sumOfValues(rowidTable, rowidChanges, 2, Infinity)
     for (const { key, before, after } of changesOf(nodeTable))
       sum = (sum + sumOfNode(key, after, leafOf) - sumOfNode(key, before, oldLeafOf)) >>> 0
     return sum
   }
+}
+
+/** Returns the leaf that has the row with this ID, or undefined if there is no such row. */
+type FindLeaf = (id: bigint) => unknown
+
+/**
+ * Returns a function that tells in which leaf a row was before these changes to the `_rowid` table:
+ *
+ * - A row that has been inserted was in none.
+ * - For a row that has been moved or deleted, the change has the old leaf in column 1.
+ * - Any other row is still in the same leaf, which `currentLeafOf` looks up.
+ */
+function oldLeafFinder(changes: readonly RowChange[], currentLeafOf: FindLeaf): FindLeaf {
+  const oldLeaves = new Map(changes.map(({ key, before }) => [key.readBigInt64BE(), before[1]?.bytes.readBigInt64BE()]))
+  const inserted = new Set(changes.filter(({ before }) => before.length === 0).map(({ key }) => key.readBigInt64BE()))
+  return (id) => (inserted.has(id) ? undefined : (oldLeaves.get(id) ?? currentLeafOf(id)))
 }

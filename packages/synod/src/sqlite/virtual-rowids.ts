@@ -5,8 +5,7 @@ type HasRow = (sql: string) => boolean
 
 /**
  * A virtual table, such as a full-text index or an R*Tree, keeps its data in ordinary _shadow_ tables, which are named
- * after it: `notes_content` for `notes`. SQLite picks the virtual table's next rowid in the shadows with these
- * suffixes.
+ * after it: `notes_content` for `notes`. The virtual table's rowids are those of the shadow tables with these suffixes.
  */
 const suffixes = ['content', 'docsize', 'rowid']
 

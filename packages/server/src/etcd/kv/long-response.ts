@@ -9,7 +9,8 @@ import { answerInSteps } from './held-steps.ts'
 import { ResponseParts, sharedValueBytes } from './response-parts.ts'
 import { encodedBytes, measuredPairsMax } from './response-size.ts'
 
-type Parts = Needs<'member' | 'responses'>
+/** The components of the server that a response needs. */
+type Etcd = Needs<'member' | 'responses'>
 
 /** The protobuf field number of each kind of result in etcd's `ResponseOp`. */
 const opFields = { range: 1, put: 2, deleteRange: 3, txn: 4 } as const
@@ -28,30 +29,31 @@ type RangeTotals = Pick<RangeResult, 'count' | 'more'>
  *
  * The methods that do the work are generators. They `yield` to end a step, whenever `pace` has counted enough work.
  *
- * When the store evaluates a request that returns many pairs, it leaves them out of the result, and passes a reader for
- * them to `readLater`. This class runs the reader when the encoding reaches that result.
+ * The store finds the pairs in steps too. When it evaluates a request that returns many pairs, it leaves them out of
+ * the result. In their place, it calls `readLater` with an `UnreadPairs`, an object that can fetch them. This class
+ * fetches them when the encoding reaches that result.
  */
 export class LongResponse implements LateReader {
-  private readonly etcd: Parts
+  private readonly etcd: Etcd
   private readonly call: Unary
   private readonly reserve: (bytes: number) => boolean
-  /** The readers that `readLater` has received, by the result that they belong to. */
+  /** What `readLater` has received, by the result whose pairs are missing. */
   private readonly unread = new Map<ResponseOp, UnreadPairs>()
   private readonly pace = new Pace()
   /** The bytes that have been encoded so far. */
-  private readonly parts: ResponseParts
+  private readonly body: ResponseParts
   /** After a write, a failure must tell the client that the request may have been applied. */
-  private kind: 'read' | 'write' = 'read'
+  private requestType: 'read' | 'write' = 'read'
 
   /**
-   * `reserve` is asked for memory before pairs from a reader are encoded. If it returns false, this response is
-   * dropped, and the caller must handle the request again when there is memory. It may be asked repeatedly.
+   * Before unread pairs are encoded, `reserve` is called with the memory that they need, perhaps several times. If it
+   * returns false, this response is dropped, and the caller must handle the request again when there is memory.
    */
-  constructor(etcd: Parts, call: Unary, reserve: (bytes: number) => boolean = () => true) {
+  constructor(etcd: Etcd, call: Unary, reserve: (bytes: number) => boolean = () => true) {
     this.etcd = etcd
     this.call = call
     this.reserve = reserve
-    this.parts = new ResponseParts(etcd.responses.out)
+    this.body = new ResponseParts(etcd.responses.out)
   }
 
   readLater(result: ResponseOp, pairs: UnreadPairs): void {
@@ -64,9 +66,9 @@ export class LongResponse implements LateReader {
   }
 
   /** Responds with the result of an operation that has just run. */
-  send(result: ResponseOp, kind: 'read' | 'write'): void {
-    this.kind = kind
-    answerInSteps(this.etcd, this.call, this.sendSteps(result), kind)
+  send(result: ResponseOp, requestType: 'read' | 'write'): void {
+    this.requestType = requestType
+    answerInSteps(this.etcd, this.call, this.sendSteps(result), requestType)
   }
 
   private *readSteps(request: RangeRequest | TxnRequest): Steps<void> {
@@ -77,10 +79,10 @@ export class LongResponse implements LateReader {
   }
 
   private *sendSteps(result: ResponseOp): Steps<void> {
-    const { parts, call } = this
-    parts.add(() => this.etcd.responses.writeHeader(result.revision))
+    const { body, call } = this
+    body.add(() => this.etcd.responses.writeHeader(result.revision))
     const isComplete = yield* this.addFields(result)
-    if (isComplete) parts.respond(call)
+    if (isComplete) body.respond(call)
   }
 
   /**
@@ -88,17 +90,17 @@ export class LongResponse implements LateReader {
    * dropped, because the call has failed or has to wait for memory.
    */
   private *addFields(result: ResponseOp): Steps<boolean> {
-    const { parts } = this
+    const { body } = this
     if (result.type === 'txn') return yield* this.addTxn(result)
 
     // In a deletion's response, the count comes before the pairs. With an empty list, the codec writes only the count.
     if (result.type === 'deleteRange')
-      parts.add((out) => writeDeleteRangeResult(out, { deleted: result.deleted, prevKvs: [] }))
+      body.add((out) => writeDeleteRangeResult(out, { deleted: result.deleted, prevKvs: [] }))
 
     const unread = this.unread.get(result)
     const field = pairFields[result.type]
     if (unread === undefined) {
-      yield* parts.addPairs(field, pairsIn(result), this.pace)
+      yield* body.addPairs(field, pairsIn(result), this.pace)
       if (result.type === 'range') this.addTotals(result)
       return true
     }
@@ -111,12 +113,12 @@ export class LongResponse implements LateReader {
   }
 
   private addTotals(totals: RangeTotals): void {
-    this.parts.add((out) => writeRangeResult(out, { ...totals, kvs: [] }))
+    this.body.add((out) => writeRangeResult(out, { ...totals, kvs: [] }))
   }
 
   /** Reads and adds the pairs that the store left out. Returns their totals, or undefined to drop the response. */
   private *addUnread(field: number, unread: UnreadPairs): Steps<RangeTotals | undefined> {
-    // Each step of the reader appends pairs to `kvs`, and counts them in `unread.found`.
+    // Each step of the generator `reader` appends pairs to `kvs`, and counts them in `unread.found`.
     const kvs: KeyValue[] = []
     const reader = unread.read(kvs, this.pace)
     const isLong = (): boolean => unread.found > measuredPairsMax
@@ -127,7 +129,7 @@ export class LongResponse implements LateReader {
     while (step.done !== true) {
       if (isLong()) {
         if (!this.reserve(Infinity)) return undefined
-        yield* this.parts.addPairs(field, kvs.splice(0), this.pace)
+        yield* this.body.addPairs(field, kvs.splice(0), this.pace)
       }
       yield
       step = reader.next()
@@ -141,7 +143,7 @@ export class LongResponse implements LateReader {
     }
 
     if (!this.reserve(isLong() ? Infinity : encodedBytes(kvs))) return undefined
-    yield* this.parts.addPairs(field, kvs.splice(0), this.pace)
+    yield* this.body.addPairs(field, kvs.splice(0), this.pace)
     return outcome
   }
 
@@ -149,33 +151,36 @@ export class LongResponse implements LateReader {
    * A read is reported as rejected. A write has been applied, so `leaveOpen` reports its outcome as unknown instead.
    */
   private fail(error: StoreError): void {
-    if (this.kind === 'read') refuse(this.call, error)
+    if (this.requestType === 'read') refuse(this.call, error)
     else leaveOpen(this.call, errors.appliedWithoutAnswer)
   }
 
   /** `addFields` for a transaction. It produces the same bytes as `writeTxnResult`, the codec for short responses. */
   private *addTxn({ succeeded, responses }: TxnResult): Steps<boolean> {
-    const { parts } = this
-    parts.add((out) => out.flag(txnFields.succeeded, succeeded))
+    const { body } = this
+    body.add((out) => out.flag(txnFields.succeeded, succeeded))
 
     for (const response of responses) {
       // On the wire, each result is a message inside another message, the `ResponseOp`.
-      const opStart = parts.begin()
-      const resultStart = parts.begin()
+      const opStart = body.begin()
+      const resultStart = body.begin()
 
       // The header of a nested transaction has no revision.
-      parts.add((out) => writeRevisionHeader(out, response.type === 'txn' ? 0 : response.revision))
+      body.add((out) => writeRevisionHeader(out, response.type === 'txn' ? 0 : response.revision))
       const isComplete = yield* this.addFields(response)
       if (!isComplete) return false
 
-      parts.end(opFields[response.type], resultStart)
-      parts.end(txnFields.responses, opStart)
+      body.end(opFields[response.type], resultStart)
+      body.end(txnFields.responses, opStart)
     }
     return true
   }
 }
 
-/** Whether a result is worth a `LongResponse`, because it is large enough to hold a value that need not be copied. */
+/**
+ * Whether a result may have a large value. It is then worth a `LongResponse`, which sends a value of `sharedValueBytes`
+ * or more straight from the store's memory, without a copy.
+ */
 export function isLarge(result: ResponseOp): boolean {
   return bytesIn(result) >= sharedValueBytes
 }

@@ -41,6 +41,7 @@ export function grant(etcd: Parts, call: Unary, message: Uint8Array): void {
 
 export function revoke(etcd: Parts, call: Unary, message: Uint8Array): void {
   const id = readLeaseId(new RequestReader(message))
+  // Revoking a lease deletes its keys, and the deletion of very many keys is reported once it has been applied.
   const keyCount = etcd.member.store.leases.get(id)?.attached.size ?? 0
   const reportIfLarge = etcd.deletions.trackRevocation(call, keyCount, message)
   etcd.access.submitFor(call, { type: 'leaseRevoke', id }, new WriteCall(etcd.responses, call, reportIfLarge))
@@ -81,8 +82,8 @@ function* respondWithTimeToLive(
   const { leases: activeLeases, table: keyTable } = etcd.member.store
   const lease = activeLeases.get(id)
   const grantedSeconds = lease?.ttlSeconds ?? 0
-  const parts = beginResponse(etcd)
-  parts.add((out) => writeTimeToLive(out, id, remainingSeconds, grantedSeconds, []))
+  const response = beginResponse(etcd)
+  response.add((out) => writeTimeToLive(out, id, remainingSeconds, grantedSeconds, []))
 
   // A lease refers to its keys by their numbers in the store's key table.
   const keyNumbers = wantsKeys && lease !== undefined ? yield* lease.keysInOrder() : new Uint32Array(0)
@@ -90,15 +91,15 @@ function* respondWithTimeToLive(
     if (start > 0) yield
     const keys = Array.from(keyNumbers.subarray(start, start + itemsPerStep), (number) => keyTable.view(number))
     // Protobuf omits fields that are zero, so this appends only the keys to the response.
-    parts.add((out) => writeTimeToLive(out, 0n, 0, 0, keys))
+    response.add((out) => writeTimeToLive(out, 0n, 0, 0, keys))
   }
 
-  parts.respond(call)
+  response.respond(call)
 }
 
 /** As in etcd, listing requires permission to read the keys of all leases. */
 function* respondWithLeases(etcd: Parts, call: Unary): Steps<void> {
-  const parts = beginResponse(etcd)
+  const response = beginResponse(etcd)
   const active = yield* etcd.lessor.leasesInSteps()
 
   // Runs at least once, so that the caller is checked even if there are no leases.
@@ -107,16 +108,16 @@ function* respondWithLeases(etcd: Parts, call: Unary): Steps<void> {
     const ids = active.slice(start, start + itemsPerStep).map(({ id }) => id)
     const refused = etcd.access.refusal(call, (store, caller) => refuseList(store, caller, ids))
     if (refused !== undefined) return refuse(call, refused)
-    parts.add((out) => writeLeases(out, ids))
+    response.add((out) => writeLeases(out, ids))
   }
 
-  parts.respond(call)
+  response.respond(call)
 }
 
 function beginResponse({ responses, member }: Parts): ResponseParts {
-  const parts = new ResponseParts(responses.out)
-  parts.add(() => responses.writeHeader(member.store.revision))
-  return parts
+  const response = new ResponseParts(responses.out)
+  response.add(() => responses.writeHeader(member.store.revision))
+  return response
 }
 
 /** Returns why the caller may not read the keys of all these leases, or undefined if it may. */

@@ -113,6 +113,7 @@ export class DelegatedCall {
     return refused === undefined
   }
 
+  /** Ends the client's call with this status's message, and with the code UNKNOWN. */
   refuse(status: Status): void {
     refuse(this.unknownCodeCall, status)
   }

@@ -44,8 +44,9 @@ export class RequestRates {
     let requests = 0
     let seconds = 0
     for (const { kind, path, handling: durations } of this.methods()) {
+      // A call such as Lock lasts until another client acts, so its duration says nothing about the member. The table
+      // `rpcs` marks such methods. Its entries for streams do not have that field.
       const rpc = rpcs.get(path)
-      // A call such as Lock lasts until another client acts, so its duration says nothing about the member.
       const waitsForClients = rpc?.kind !== 'stream' && rpc?.waitsForClients === true
       if (kind !== 'unary' || waitsForClients) continue
 

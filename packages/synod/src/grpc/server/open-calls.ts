@@ -16,11 +16,24 @@ import type { StreamCall, StreamCallOwner } from './stream-call.ts'
 /**
  * The open calls of one server connection: writes their responses, and ends and counts them.
  *
- * A call is counted by `admit`, and then responds through the interface for its kind: `CallOwner` for a unary call,
- * `StreamCallOwner` for a stream, and `PageRequestOwner` for a plain HTTP request, which is called a "page". A gRPC
- * response consists of headers, messages, and trailers with the status. Its HTTP status is 200 even for an error.
+ * Each call has its own HTTP/2 stream. It is counted by `admit`, and then responds through the interface for its kind:
  *
- * Every call ends in `close`, or in `cancelAll` if the connection is lost.
+ * - `CallOwner` for a unary gRPC call, which has one response message.
+ * - `StreamCallOwner` for a streaming gRPC call, which has any number of them.
+ * - `PageRequestOwner` for a plain HTTP request, which is called a "page".
+ *
+ * A gRPC response consists of headers, messages, and trailers with the status. Its HTTP status is 200 even for an
+ * error. Each response is reported to `connection.countResponse`. The connection limits the rate of the client's
+ * control frames, and allows a few more for each response.
+ *
+ * A call can end in these ways:
+ *
+ *                          unary call or page    streaming call
+ *     normally             responseWritten       finish
+ *     with an error        failCall              abort
+ *     in mid-response      resetCall             resetCall
+ *
+ * All of them lead to `close`, which removes the call. If the connection is lost, `cancelAll` does that instead.
  */
 export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
   readonly peer: string
@@ -31,8 +44,12 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
   private readonly shared: ServerContext
   private readonly onIdle: () => void
   private readonly headerWriter: Answers
+  /** Lets `expireOverdue` skip its search when no call has a deadline. */
   private callsWithDeadline = 0
-  /** The number of open calls that an overloaded server could have refused: their route has an `overloadRefusal`. */
+  /**
+   * The number of open calls to methods that may be refused under overload. The route of such a method has an
+   * `overloadRefusal`, which is the error to send.
+   */
   private refusableCalls = 0
   /** The calls whose handlers were waiting to send, and have yet to be told that they may continue. */
   private readonly writableCalls: AnyCall[] = []
@@ -49,17 +66,17 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
   }
 
   /**
-   * Refuses a new stream from its headers alone if the server is overloaded. Returns true if it did, and false if the
+   * Refuses a new call from its headers alone if the server is overloaded. Returns true if it did, and false if the
    * caller should create the call. This must be cheap, because a server whose clients retry refuses several calls for
-   * each one that it serves.
+   * each one that it serves. `endStream` says whether the client has already sent its whole request.
    */
   refuseIfOverloaded(streamId: number, { route, timeoutMs, counts }: RequestHead, endStream: boolean): boolean {
     const { connection, shared } = this
     const refusal = route?.overloadRefusal
     if (refusal === undefined) return false
 
-    // A client that makes one call at a time has no other call open, and is never refused. It does not cause the
-    // overload, and would rarely win a place against the clients that do.
+    // A client that makes one call at a time is never refused. It does not cause the overload, and would rarely be
+    // served if it had to compete with clients that make many calls at once.
     if (this.refusableCalls === 0) return false
     if (!shared.overload.refuses(timeoutMs, connection.lastReceivedAt)) return false
 
@@ -70,7 +87,6 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
     connection.countLimitHit('open_calls')
 
     this.headerWriter.status(streamId, 200, Code.resourceExhausted, refusal.message, refusal.trailers)
-    // Every response raises the client's rate limits for control frames.
     connection.countResponse()
     if (!endStream) this.declineRest(streamId)
     return true
@@ -106,8 +122,9 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
 
   /** Ends a call whose response has been written completely. */
   responseWritten(call: Call): void {
-    // A gRPC call still needs its trailers. A plain HTTP response, which is the kind with a `pageGrpcCode`, has none.
-    if (call.pageGrpcCode === undefined) this.headerWriter.okStatus(call.id)
+    // Only a page has a `pageGrpcCode`, the status under which it is counted. A gRPC call still needs its trailers.
+    const isGrpc = call.pageGrpcCode === undefined
+    if (isGrpc) this.headerWriter.okStatus(call.id)
     this.connection.countResponse()
     this.close(call, call.pageGrpcCode ?? Code.ok)
   }
@@ -176,14 +193,14 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
     this.connection.scheduleFlush()
   }
 
-  /** Sends a part of a streamed page. Each part counts as a response, which raises the client's frame rate limits. */
+  /** Sends a part of a page that `beginPage` has started. */
   writePart(call: Call, bytes: Uint8Array): void {
     this.connection.countResponse()
     this.connection.sender.bytes(call, bytes)
     this.pressure.afterStreamOutput(call)
   }
 
-  /** Ends a streamed page. END_STREAM goes on the last queued frame, or on an empty frame if nothing is queued. */
+  /** Ends such a page. END_STREAM goes on the last queued frame, or on an empty frame if nothing is queued. */
   endPage(call: Call): void {
     call.streamedPage = undefined
     call.lastFlags = Flag.endStream
@@ -198,7 +215,7 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
     return this.shared.limits.streamUnsentBytesMax
   }
 
-  /** Sends a stream's message. The response headers precede the first one. */
+  /** Sends one message of a streaming call. The response headers precede the first one. */
   sendStreamMessage(call: StreamCall, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void {
     call.head.counts.messagesSent++
     this.connection.countResponse()
@@ -210,7 +227,7 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
     this.pressure.afterStreamOutput(call)
   }
 
-  /** Sends a stream's status, and closes the stream. */
+  /** Sends the status that is stored in a streaming call, and closes the call. */
   finish(call: StreamCall): void {
     const { headersSent, code, trailers } = call
     // The usual ending, a plain OK after some messages, has a cached frame.
@@ -234,7 +251,7 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
 
   /** Calls the handlers that may send again. It must not run inside a handler. */
   notifyWritableCalls(): void {
-    // A handler that sends may add its stream to the list again.
+    // A handler that sends may add its call to the list again.
     while (this.writableCalls.length > 0) {
       const calls = this.writableCalls.splice(0)
       for (const call of calls) call.notifyWritable()
@@ -249,22 +266,22 @@ export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
     return this.pressure.isBacklogged(call)
   }
 
-  /** A stream's handler has consumed buffered bytes, so the client may send more. */
+  /** The handler of a streaming call has consumed buffered bytes, so the client may send more. */
   bytesConsumed(call: StreamCall): void {
     this.pressure.recountReceiveBuffer(call)
     this.connection.replenishWindow(call)
     this.connection.scheduleFlush()
   }
 
-  /** Called when a stream has received a message that must be rejected. */
+  /** Called when a streaming call has received a message that must be rejected. */
   rejectMessage(call: StreamCall, { code, message }: MessageFault): void {
     if (code === Code.resourceExhausted) this.connection.countLimitHit('message_size')
     this.abort(call, code, message)
   }
 
   /**
-   * Aborts a stream, drops its queued messages, and tells its handler. The client normally gets the status. If it has
-   * received only part of a message, no status can follow, and the stream is reset instead.
+   * Aborts a streaming call, drops its queued messages, and tells its handler. The client normally gets the status. If
+   * it has received only part of a message, no status can follow, and the call is reset instead.
    */
   abort(call: StreamCall, code: number, message: string): void {
     if (call.isOver) return

@@ -78,6 +78,7 @@ export class ReceivedPageRequest implements PageRequest {
     return this.call.certificateName
   }
 
+  /** True as soon as a response has begun. `call.isOver` becomes true only later, when the call has been closed. */
   get isOver(): boolean {
     return this.call.isAnswered || this.call.isOver
   }

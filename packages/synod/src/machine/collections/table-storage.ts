@@ -45,12 +45,19 @@ interface Replaced {
  * One member's storage for a machine of `collections`. It keeps each table in memory as a `Tree` of _rows_, which are
  * entries in text form. The user's code gets a `TableView` of each table, which calls back `tree` and `put`.
  *
- * A change is _tentative_ until the caller keeps it with `commit`, or undoes it with `rollback`:
+ * A change is _tentative_ until the caller keeps it with `commit`, or undoes it with `rollback`. There are two ways to
+ * undo one:
  *
- * - A command writes to the trees directly. A rollback restores the rows that it has replaced, from an undo log.
- * - A migration works on copies of the trees, and a rollback returns to the originals.
- * - With `execution: 'leader'`, the leader runs commands in a _speculation_, which records their writes and then undoes
- *   them all. Every member later replays the writes from the log.
+ * - A command writes to the trees directly, and `undoLog` collects the rows that it replaces. A rollback restores them.
+ * - A migration works on copies of the trees. A rollback returns to the originals, which are in `beforeMigration`.
+ *
+ * With `execution: 'leader'`, only the leader runs commands, and the replicated log carries their writes. The leader's
+ * state must not change before the members have agreed on those writes. So `writeRecorder` offers three steps:
+ *
+ * 1. `speculate` encloses a series of commands, each of which is committed or rolled back as usual. `commit` then moves
+ *    the command's undo log to `speculationUndoLog`, with which the whole series is undone at its end.
+ * 2. `record` runs one command of that series, and collects its writes.
+ * 3. `replay` later repeats the writes from the replicated log, on every member, including the leader.
  */
 export class TableStorage implements Storage<Views, unknown, unknown, unknown>, RecordingStorage, TableAccess {
   readonly writeRecorder: WriteRecorder = {
@@ -68,7 +75,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   private undoLog: Replaced[] = []
   /** The rows that the committed commands of a speculation have replaced. Undefined outside a speculation. */
   private speculationUndoLog: Replaced[] | undefined
-  /** Collects the current command's writes for the log. It is set only while `record` runs. */
+  /** Collects the current command's writes for the replicated log. It is set only while `record` runs. */
   private recordedWrites: Writes | undefined
   /** True only while the user's `apply` or `migrate` runs. */
   private isWritable = false
@@ -137,7 +144,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
       work()
     } finally {
       this.speculationUndoLog = undefined
-      restore(undoLog)
+      undo(undoLog)
     }
   }
 
@@ -155,8 +162,8 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   private replayWrite(line: string): void {
     const { table, key, row } = parseWrite(line)
 
-    // During a deployment, the leader's code may already have a table that this member's code lacks. The table is
-    // created here, without a view, so that its rows are kept and the deployment can go on.
+    // During a deployment, the leader's code may already declare a table that this member's code lacks. Create a tree
+    // for it, so that its rows are kept. It needs no view, because this member's code never uses it.
     if (!this.contents.trees.has(table)) {
       const trees = new Map([...this.contents.trees, [table, new Tree()]])
       this.contents = { ...this.contents, trees }
@@ -221,7 +228,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   }
 
   rollback(): void {
-    restore(this.undoLog)
+    undo(this.undoLog)
     this.undoLog = []
     this.contents = this.beforeMigration ?? this.contents
     this.beforeMigration = undefined
@@ -233,8 +240,9 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
 
   /** Returns a checksum of the state, which members compare. */
   digest(): DigestSource {
-    // Each tree keeps its checksum up to date, and a snapshot's header lists those, so hashing the header is enough.
-    // `length` is how much data the digest had to read, and no rows are read.
+    // Each tree keeps its own checksum up to date, and `headerOf` lists those as text, so hashing that text is enough.
+    // A digest is computed in steps, and reports as `length` how much data it has read. This one needs a single step,
+    // and reads no rows.
     const digest = { sum: this.checksum(encodeUtf8(headerOf(this.contents.trees))), length: 0 }
     return { step: () => digest }
   }
@@ -275,7 +283,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
 }
 
 /** Undoes the writes of an undo log, newest first. */
-function restore(replaced: readonly Replaced[]): void {
+function undo(replaced: readonly Replaced[]): void {
   for (const { tree, key, row } of replaced.toReversed()) tree.put(key, row)
 }
 

@@ -106,10 +106,10 @@ export class TableView implements Table<TableKey, unknown> {
 
       // `rows` is stale once the tree has counted another write, or a migration or a snapshot has replaced the tree.
       while (rows !== '' && tree.writes === writesAtFetch && this.#access.tree(this.#name) === tree) {
-        // Take the first row when going forward, and the last one when going backward.
-        const at = side === 'after' ? rowEnd(rows, 0) : rowStart(rows, rows.length - 1)
-        const row = side === 'after' ? rows.slice(0, at) : rows.slice(at)
-        rows = side === 'after' ? rows.slice(at) : rows.slice(0, at)
+        // Cut off the first row when going forward, and the last one when going backward.
+        const cutAt = side === 'after' ? rowEnd(rows, 0) : rowStart(rows, rows.length - 1)
+        const row = side === 'after' ? rows.slice(0, cutAt) : rows.slice(cutAt)
+        rows = side === 'after' ? rows.slice(cutAt) : rows.slice(0, cutAt)
 
         const key = keyAt(row, 0)
         if (isOutside(key)) return

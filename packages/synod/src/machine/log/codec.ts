@@ -22,6 +22,7 @@ export function writeOperation(operation: Operation, rules: Rules, out: Writer):
     if (isWritten) return
   }
 
+  // Two types of operations exist only in the earlier encoding, so they must not get this far.
   const { type } = operation
   assert(type !== 'content' && type !== 'nothing', 'the operation has a plain encoding')
 

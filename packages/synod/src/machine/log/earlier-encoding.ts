@@ -1,17 +1,19 @@
 /**
- * How log operations are encoded at cluster levels 0 and 1, where members of earlier builds may have to read them.
- * Later levels use plain-encoding.ts.
+ * How log operations are encoded at cluster levels 0 and 1. The _cluster level_ rises once all members run a newer
+ * release. At these two levels, a member of an earlier release, back to 0.1.0, may still have to read the log. Later
+ * levels use plain-encoding.ts.
  *
- * An earlier build cannot read a new field or a new kind of operation. Each addition was therefore disguised as
- * something that such a build either ignores or safely stops at. No other module knows these disguises:
+ * An earlier release cannot read a new field or a new kind of operation. Each addition is therefore disguised as
+ * something that such a release either ignores or safely stops at. No other module knows these disguises:
  *
- * - A _strict_ command is checked for mistakes in the user's code. Its text gets a leading space. A _rich_ text, which
- *   has values beyond JSON, gets none, because it is always strict.
- * - A command _among dialects_ was proposed while members had libraries that behave differently. Its text gets a
- *   trailing tab.
+ * - The flag `isStrict` has a command checked for mistakes in the user's code. It is written as a space before the
+ *   command's JSON text. A _rich_ text, which has values beyond JSON, gets no space, because it is always strict.
+ * - The flag `isAmongDialects` says that the members' libraries, such as SQLite, were known to behave differently when
+ *   the command was proposed. It is written as a tab after the text.
  * - A _note_, which is a message between members, is written as JSON in a command of session 0. That session never
  *   exists. The same is done for an entry's _inputs_: the time and the random seed of its commands.
- * - A _raise_ of the cluster level is written as a switch to `reservedVersion` of the user's machine.
+ * - A _raise_ of the cluster level is written as an `upgrade`, the operation that switches the user's machine to
+ *   another version. It names `reservedVersion`.
  *
  * @module
  */
@@ -26,15 +28,18 @@ import { encodingOf } from './plain-encoding.ts'
 const kinds = { command: 2, digest: 4, timedCommand: 5, identifiedCommand: 7 } as const
 
 /**
- * A version that no machine has. A build of 0.1.0 must stop when the level is raised, and keep its files. It does just
- * that at a version of the machine that it lacks. An unknown operation would not do, because it skips that under PBFT,
- * and neither would an unknown snapshot format, which it discards as damaged.
+ * A version that no machine has. When the level is raised, a member of release 0.1.0 must stop and keep its files. That
+ * is how it reacts to an upgrade to a version that its machine lacks. The two obvious alternatives do not work:
+ *
+ * - An unknown operation would be skipped under PBFT.
+ * - A snapshot in an unknown format would be discarded as damaged.
  */
 export const reservedVersion: number = Number.MAX_SAFE_INTEGER
 
 /**
- * A switch to a version also names the kind of machine. In a raise, that name says which level is meant. The names are
- * worded to fit into the error that a build of 0.1.0 prints: "the log holds the state of a … machine".
+ * An `upgrade` also names the kind of machine, such as `sqlite`. A disguised raise has no field for its level, so it
+ * uses one of these made-up machine kinds, by level. They are worded to fit into the error that release 0.1.0 prints:
+ * "the log holds the state of a … machine".
  */
 export const reservedKinds: ReadonlyMap<number, string> = new Map([
   [1, "newer Synod release's"],
@@ -45,8 +50,8 @@ export const reservedKinds: ReadonlyMap<number, string> = new Map([
 export const firstPlainLevel = 2
 
 /**
- * Returns the level to which one operation can take the cluster on its way to `target`. The earlier encoding can name
- * no level above `firstPlainLevel`, so a cluster stops there first.
+ * Returns the level to which one raise can take the cluster on its way to `target`. `reservedKinds` has no name for a
+ * level above `firstPlainLevel`. So a cluster that goes from level 1 to level 4 is raised to 2 first, and then to 4.
  */
 export function nextLevel(current: number, target: number): number {
   return current < firstPlainLevel ? Math.min(target, firstPlainLevel) : target
@@ -93,7 +98,7 @@ const noteCarrier: CommandOperation = {
   isAmongDialects: false,
 }
 
-/** Adds the leading space of a strict command, and the trailing tab of a command among dialects. */
+/** Adds the leading space for `isStrict`, and the trailing tab for `isAmongDialects`. */
 function markedText({ text, isStrict, isAmongDialects }: CommandOperation): string {
   const prefix = isStrict && !isRichText(text) ? ' ' : ''
   const suffix = isAmongDialects ? '\t' : ''
@@ -117,11 +122,11 @@ function writeCommand(command: CommandOperation, text: string, out: Writer): voi
 }
 
 function writeRaise(level: number, out: Writer): void {
-  const kind = present(reservedKinds.get(level), `level ${level} can be reached from an earlier encoding`)
+  const machineKind = present(reservedKinds.get(level), `level ${level} can be reached from an earlier encoding`)
   const encoding = encodingOf('upgrade')
 
   out.u8(encoding.kind)
-  encoding.write(out, { type: 'upgrade', version: reservedVersion, time: 0, kind })
+  encoding.write(out, { type: 'upgrade', version: reservedVersion, time: 0, kind: machineKind })
 }
 
 export function isEarlierCommand(kind: number): boolean {
@@ -171,6 +176,6 @@ export function undisguised(operation: Operation): Operation {
   if (operation.type === 'command' && operation.session === 0) return parseNote(operation.text)
   if (operation.type !== 'upgrade' || operation.version !== reservedVersion) return operation
 
-  for (const [level, kind] of reservedKinds) if (kind === operation.kind) return { type: 'raise', level }
+  for (const [level, machineKind] of reservedKinds) if (machineKind === operation.kind) return { type: 'raise', level }
   return operation
 }

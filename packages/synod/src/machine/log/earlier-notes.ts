@@ -14,6 +14,7 @@ import type { InputsOperation, Note } from './operations.ts'
 type JsonOperation = Note | InputsOperation | { readonly type: 'nothing' }
 type Fields = Readonly<Record<string, unknown>>
 
+/** An operation without any effect, which takes the place of a text that cannot be parsed. */
 const nothing: JsonOperation = { type: 'nothing' }
 
 export function noteText(operation: JsonOperation): string {

@@ -18,11 +18,11 @@ const syncEvery: Milliseconds = 1000
 
 export type OutcomePorts = Pick<Ports, 'disk' | 'checksum' | 'log'> & { readonly clock: Pick<Ports['clock'], 'now'> }
 
-/** The first record. Its `disk` is `OutcomeFile.diskId`, and the other fields have the same names in that class. */
+/** The first record. It stores the fields `diskId` (as `disk`), `after` and `code` of `OutcomeFile`. */
 type HeadRecord = { readonly disk: string; readonly after: number; readonly code?: CodeSums | undefined }
 /** One rejected command, with the error that `apply` has thrown. */
 type RejectionRecord = { readonly command: number } & Omit<Thrown, 'type'>
-/** The last record. Its fields are those of `OutcomeFile` with the same names. */
+/** The last record. It stores the fields of `OutcomeFile` that have these names. */
 type ProgressRecord = { readonly through: number; readonly overruled: number; readonly overruledAt: Index }
 type FileRecord = HeadRecord | RejectionRecord | ProgressRecord
 
@@ -38,11 +38,15 @@ const recordHeaderBytes = 8
  *
  *     HeadRecord, RejectionRecord, RejectionRecord, ..., ProgressRecord
  *
- * A write usually overwrites only the progress record, with any new rejections and a new progress record. Each checksum
- * also covers all earlier records, so after a power loss the file either is an earlier version or has no last record.
+ * A write usually begins where the progress record is. It puts any new rejections there, followed by a new progress
+ * record. Each record's checksum also covers all earlier records, so a reader notices a mix of old and new bytes after
+ * a power loss, and keeps only the records before it.
  *
- * The file is written before callers get their responses, which is enough to survive a process crash. It is synced in
- * the background. A power loss may lose its end, but the members' votes in the log still protect the rejected commands.
+ * A change becomes durable in two steps:
+ *
+ * 1. `write` puts it into the page cache before callers get their responses. That is enough to survive a process crash.
+ * 2. `maintain` syncs the file in the background, at most once a second. A power loss before that may lose the newest
+ *    outcomes, but the members' votes in the log still protect the rejected commands.
  */
 export class OutcomeFile {
   /** The known range begins after this command. */
@@ -50,13 +54,13 @@ export class OutcomeFile {
   /** The last command of the known range. */
   through = 0
   /**
-   * A command for which the majority has chosen the opposite of this member's outcome, or 0 if there is none. It is
-   * cleared once the member's state follows the majority.
+   * The members vote on rejected commands. This is a command on which the majority has chosen the opposite of this
+   * member's outcome, or 0 if there is none. It is cleared once the member's state follows the majority.
    */
   overruled = 0
-  /** The log index at which this member was last overruled, or 0. */
+  /** The log index at which this member last had to give up its state, for example by being overruled, or 0. */
   overruledAt: Index = 0
-  /** The checksums of the code that has last applied new commands here. Undefined if the file does not record them. */
+  /** The checksums of the user's code that has last applied new commands here. Undefined if they are not recorded. */
   code: CodeSums | undefined
   private readonly rejected = new Map<number, Thrown>()
   /** Identifies the member to which the outcomes belong. A new member in the same directory gets a new ID. */
@@ -64,24 +68,29 @@ export class OutcomeFile {
   private readonly ports: OutcomePorts
   private readonly halt: (reason: Halt) => void
   private readonly out = new Writer(256)
+
+  // Step 1: writing.
+  /** Whether the file has all changes, at least in the page cache. */
+  private isWritten = true
+  /** The rejected commands that the next write must append. */
+  private unwritten: number[] = []
   /**
    * Where the next write begins, which is at the progress record, and the checksum of the records before that.
    * Undefined if the whole file must be written.
    */
   private appendPoint: { readonly offset: number; readonly checksum: number } | undefined
-  /** The rejected commands that the next write must append. */
-  private unwritten: number[] = []
-  /** Whether the file has all changes, at least in the page cache. */
-  private isWritten = true
-  /** Whether `maintain` has begun a sync since the last write. */
-  private isSynced = true
-  /** Whether that sync is still running. */
+
+  // Step 2: syncing.
+  /** Set by each write, and cleared when `maintain` begins a sync. */
+  private needsSync = false
   private isSyncing = false
   /** Whether the directory has been synced since the file was created. */
   private hasDurableName = false
-  /** Set after a failed write or sync. Nothing is written until `maintain` tries again at `nextSync`. */
-  private hasFailed = false
+  /** `maintain` does nothing before this time. */
   private nextSync: Milliseconds = 0
+
+  /** Set if either step has failed. Nothing is written until `maintain` tries again. */
+  private hasFailed = false
 
   constructor(ports: OutcomePorts, halt: (reason: Halt) => void) {
     this.ports = ports
@@ -134,6 +143,7 @@ export class OutcomeFile {
     }
   }
 
+  /** Takes over the fields of one record. Records have no tag, so their types are told apart by their fields. */
   private restore(record: FileRecord): void {
     if ('disk' in record) {
       this.diskId = record.disk
@@ -235,7 +245,8 @@ export class OutcomeFile {
     const { out, appendPoint, after, through, overruled, overruledAt } = this
     let checksum = appendPoint?.checksum ?? 0
     const add = (record: FileRecord): void => {
-      // Leave space for the checksum, which is filled in below. `out.control` is the writer's buffer.
+      // A record is a checksum, a length and the JSON text. The checksum is written as 0 first, and filled in once the
+      // text is in the writer's buffer, `out.control`.
       const at = out.length
       out.u32(0)
       out.text(JSON.stringify(record))
@@ -269,7 +280,7 @@ export class OutcomeFile {
     const error = this.ports.disk.write(fileName, offset, out.control.subarray(0, out.length))
     if (error !== undefined) return this.failed(error)
     this.isWritten = true
-    this.isSynced = false
+    this.needsSync = true
   }
 
   /** Writes the changes, and begins to sync them at once. The syncs finish even if the member halts. */
@@ -285,7 +296,7 @@ export class OutcomeFile {
   }
 
   get isDurable(): boolean {
-    return this.isWritten && this.isSynced && !this.isSyncing
+    return this.isWritten && !this.needsSync && !this.isSyncing
   }
 
   /** Called until `isDurable` is true: syncs the file, and repeats a write that failed. */
@@ -295,10 +306,10 @@ export class OutcomeFile {
 
     this.hasFailed = false
     this.write()
-    if (this.isSynced) return
+    if (!this.needsSync) return
 
     this.nextSync = clock.now() + syncEvery
-    this.isSynced = true
+    this.needsSync = false
     this.isSyncing = true
 
     const synced = (error: DiskError | undefined): void => {

@@ -46,6 +46,8 @@ interface Waiting {
   wake?: () => void
 }
 
+/** Commands are numbered from 1. */
+const noCommand = 0
 /** This many commands before the newest snapshot are remembered too, because votes on them may still be in flight. */
 const commandsKept = 20_000
 const votesPerNoteMax = 10_000
@@ -53,15 +55,18 @@ const votesPerNoteMax = 10_000
 const verdictTimeout: Milliseconds = 5000
 
 /**
- * Makes sure that an applied command stays applied, and a rejected one stays rejected, even if `apply` changes. A
- * command is rejected if `apply` throws. The log holds only the command and not its outcome, so a replay with different
- * code could otherwise contradict what the caller was told. There are three rules:
+ * Makes sure that an applied command stays applied, and a rejected one stays rejected, even if the user's `apply`
+ * changes. A command is rejected if `apply` throws. The log holds only the command, so a replay with different code
+ * could otherwise contradict what the caller was told.
+ *
+ * A command's _outcome_ is what this member has done with it: applied it, or rejected it with some error. The _verdict_
+ * is what the cluster has decided about it. There are three rules:
  *
  * 1. A member never changes an outcome by itself. It records its outcomes in an `OutcomeFile`. On replay, it skips the
  *    commands that it has rejected, and halts if a command that it has applied now throws.
- * 2. The members agree. A member whose `apply` throws puts a vote into the log, and the others respond with theirs. The
- *    result is the _verdict_. It binds all members, including those that first see the command with different code. A
- *    member whose own outcome contradicts the verdict is _overruled_, and halts.
+ * 2. The members agree. A member whose `apply` throws puts its outcome into the log as a _vote_, in a message called a
+ *    _note_, and the others respond with theirs. The votes give the verdict. It binds all members, including those that
+ *    first see the command with different code. A member whose outcome contradicts it is _overruled_, and halts.
  * 3. A member does not vote against a command that its previous code may have applied. It waits for the others'
  *    verdict, and halts if there is none.
  *
@@ -77,6 +82,8 @@ export class OutcomeGuard implements Guard {
   private openedMember: GuardedMember | undefined
   /** The last index in the log at startup. A previous run, perhaps with other code, may have applied up to there. */
   private inheritedThrough: Index = 0
+  private appliedIndex: Index = 0
+
   /** The number of the command that has thrown each error. */
   private readonly commandOfError = new WeakMap<Thrown, number>()
   /** Commands on which this member may have to vote. */
@@ -85,11 +92,14 @@ export class OutcomeGuard implements Guard {
   private decidedNotes: DecidedNote[] = []
   /** How many of `decidedNotes` are applied. They are removed all at once, because a replay may have very many. */
   private appliedNoteCount = 0
-  /** Snapshots that are taken, but not yet adopted by the engine. A restart may still replay the commands in them. */
-  private snapshots: { readonly index: Index; readonly commands: number }[] = []
-  /** Number of commands in the newest snapshot or saved database. A restart cannot change their outcomes. */
+
+  /** The number of commands in the newest snapshot or saved database. Their outcomes are part of the saved state. */
   private savedCommands = 0
-  private appliedIndex: Index = 0
+  /**
+   * The machine takes a snapshot first, and the consensus engine later makes it the point at which a restart begins.
+   * These snapshots are between the two steps, so a restart may still replay their commands.
+   */
+  private pendingSnapshots: { readonly index: Index; readonly commands: number }[] = []
 
   constructor(parts: OutcomeGuardParts) {
     this.parts = parts
@@ -113,16 +123,25 @@ export class OutcomeGuard implements Guard {
     return this.member.status.committedMembership.voters
   }
 
-  /** Up to this index, the state checksums that this member has reported may describe a state that it has discarded. */
+  /**
+   * Members report checksums of their states through the log. If this member has discarded its state, its reports up to
+   * this index no longer count. Being overruled is one cause of that, so the file stores the index as `overruledAt`.
+   */
   get discardedThrough(): Index {
     return this.file.overruledAt
   }
 
-  /** Sets `discardedThrough` durably, because a repair or a restart has replaced the state. */
+  /** Sets `discardedThrough` durably, for the other causes: a repair or a restart replaces the state. */
   discardReports(index: Index): void {
-    this.file.belongTo(this.member.diskId ?? '')
+    this.dropForeignOutcomes()
+    // Change only the index, and keep the number of the overruled command as it is.
     this.file.markOverruled(this.file.overruled, index)
     this.file.flush()
+  }
+
+  /** Empties the file if an earlier member in the same directory has written it. Such a member had another disk ID. */
+  private dropForeignOutcomes(): void {
+    this.file.belongTo(this.member.diskId ?? '')
   }
 
   /** Whether this member knows of a rejection on which there is no verdict yet. */
@@ -138,8 +157,8 @@ export class OutcomeGuard implements Guard {
   /** Called once the member has read its log, before it hears from any peer. */
   opened(member: GuardedMember): void {
     const { lastAccepted, lastIndex } = member.status
-    // Some engines keep undecided entries outside their log, and report the highest of those as `lastAccepted`.
     this.openedMember = member
+    // Some engines keep undecided entries outside their log, and report the highest of those as `lastAccepted`.
     this.inheritedThrough = lastAccepted ?? lastIndex
   }
 
@@ -162,39 +181,41 @@ export class OutcomeGuard implements Guard {
     if (this.hasStopped) return errorAfterStop
 
     const { file } = this
-    file.belongTo(this.member.diskId ?? '')
-    // The member has restarted after it was overruled on this command, and now follows the verdict.
-    if (command === file.overruled) file.markOverruled(0)
+    this.dropForeignOutcomes()
+    // If the member was overruled on this command, it has restarted since then, and is about to follow the verdict.
+    if (command === file.overruled) file.markOverruled(noCommand)
 
     // The outcome recorded before a restart: 'applied', the error that rejected the command, or undefined if none.
     const recorded = file.get(command)
     const verdict = this.verdicts.get(command)
     if (this.stopIfOverruled(command)) return errorAfterStop
+    // Rule 1: a command that was rejected is rejected again with the same error, without being run.
     if (typeof recorded === 'object') return this.noteRejection(command, recorded)
 
-    // Run the command. It must not throw if it is known to be applied, from this member's record or from the verdict.
     const thrown = attempt()
-    if (thrown !== undefined && (recorded ?? verdict) === 'applied') {
-      this.stop(
-        `command ${command} was applied ${recorded === undefined ? 'by the other members' : 'before this restart'}, but ` +
-          `now \`apply\` throws ${thrown.name} ${JSON.stringify(thrown.message.slice(0, 200))}. Its caller may have been ` +
-          'told that it succeeded: start this member with a version of `apply` that accepts the command',
-      )
+    const expected: Verdict | undefined = recorded ?? verdict
+
+    // Rules 1 and 2: a command that this member or the cluster has applied must not throw now.
+    if (thrown !== undefined && expected === 'applied') {
+      const appliedWhere = recorded === undefined ? 'by the other members' : 'before this restart'
+      this.stop(nowThrowsMessage(command, appliedWhere, thrown))
       return errorAfterStop
     }
 
-    // An entry that has arrived since startup has met only the current code, so record that code as the one in use. An
-    // older entry may have met the previous code. If it throws now, and nothing is known about it, rule 3 applies.
-    if (place.index > this.inheritedThrough) file.setCode(this.parts.code)
-    else if (thrown !== undefined && (recorded ?? verdict) === undefined && this.mayHaveBeenApplied(place)) {
+    // Once a new entry is applied, the current code is the one that the next start must compare itself with.
+    const isNewEntry = place.index > this.inheritedThrough
+    if (isNewEntry) file.setCode(this.parts.code)
+
+    // Rule 3: an inherited command throws, and nothing shows what the previous code did with it.
+    if (!isNewEntry && thrown !== undefined && expected === undefined && this.mayHaveBeenApplied(place)) {
       this.stage = { type: 'waiting', command, index: place.index, thrown, since: this.parts.ports.clock.now() }
       return thrown
     }
 
-    // A command that the majority has rejected is rejected here too, even if it has not thrown.
-    const outcome = thrown ?? (verdict === 'rejected' ? rejectedByMajority() : undefined)
-    if (recorded === undefined) file.set(command, outcome ?? 'applied')
-    return outcome && this.noteRejection(command, outcome)
+    // Rule 2: a command that the majority has rejected is rejected here too, even if it has not thrown.
+    const rejection = thrown ?? (verdict === 'rejected' ? rejectedByMajority() : undefined)
+    if (recorded === undefined) file.set(command, rejection ?? 'applied')
+    return rejection === undefined ? undefined : this.noteRejection(command, rejection)
   }
 
   /**
@@ -205,6 +226,7 @@ export class OutcomeGuard implements Guard {
    * members withhold their vote, no majority can reject it.
    */
   private mayHaveBeenApplied({ index, version }: Place): boolean {
+    // The code has one checksum for each version of the machine.
     const previous = this.file.code?.[version]
     return previous !== undefined && previous !== this.parts.code[version] && !this.isCoveredBySnapshot(index)
   }
@@ -239,10 +261,11 @@ export class OutcomeGuard implements Guard {
 
   /** Whether the verdict rejects the command or, while there is no verdict, whether this member has rejected it. */
   isRejected(command: number): boolean {
-    this.file.belongTo(this.member.diskId ?? '')
+    this.dropForeignOutcomes()
     return (this.verdicts.get(command) ?? this.ownVote(command)) === 'rejected'
   }
 
+  /** Schedules this member's vote against the command, and returns `thrown`. */
   private noteRejection(command: number, thrown: Thrown): Thrown {
     this.commandOfError.set(thrown, command)
     this.unvoted.add(command)
@@ -289,9 +312,12 @@ export class OutcomeGuard implements Guard {
    */
   private stopIfOverruled(command: number): boolean {
     const verdict = this.verdicts.get(command)
-    if (verdict === undefined || (this.ownVote(command) ?? verdict) === verdict) return false
+    if (verdict === undefined) return false
+    const ownVote = this.ownVote(command)
+    if (ownVote === undefined || ownVote === verdict) return false
 
-    // Record the verdict in place of this member's outcome, for the next start.
+    // Record the verdict in place of this member's outcome, for the next start. The present state will be discarded
+    // then, so `discardedThrough` moves up to the newest note or, if all notes are applied, to the last applied entry.
     this.file.set(command, verdict === 'applied' ? verdict : rejectedByMajority())
     this.file.markOverruled(command, this.decidedNotes.at(-1)?.index ?? this.appliedIndex)
     this.file.flush()
@@ -313,22 +339,22 @@ export class OutcomeGuard implements Guard {
 
   /** Called when a snapshot or a saved database holds the state after this number of commands. */
   snapshotAt(commands: number): void {
-    this.snapshots.push({ index: this.appliedIndex, commands })
+    this.pendingSnapshots.push({ index: this.appliedIndex, commands })
     this.savedCommands = commands
 
-    // Nothing more is to do unless the snapshot contains a command on which this member was overruled (0 means none).
+    // Nothing more is to do unless the snapshot contains a command on which this member was overruled.
     const { overruled } = this.file
-    if (overruled === 0 || commands < overruled || this.hasStopped) return
+    if (overruled === noCommand || commands < overruled || this.hasStopped) return
 
     // Before the member has opened, the snapshot is its own, and has the wrong outcome. Later, it comes from a peer,
     // and has the right one.
     if (this.openedMember === undefined) this.stop(wrongSnapshotMessage(overruled), true)
-    else this.file.markOverruled(0)
+    else this.file.markOverruled(noCommand)
   }
 
   /**
-   * Returns the verdict on the command that has thrown this error, or `pending` while the members vote. It is `unknown`
-   * if no verdict can be expected, because the outcome came with a snapshot, or the votes on it may have.
+   * Returns the verdict on the command that has thrown this error, or `pending` while the members vote. Returns
+   * `unknown` if a snapshot has covered the command: this member may then never see the votes on it.
    */
   verdictOn(thrown: Thrown): Verdict | 'pending' | 'unknown' {
     const command = this.commandOfError.get(thrown)
@@ -346,14 +372,16 @@ export class OutcomeGuard implements Guard {
     let count = 0
 
     for (const command of this.unvoted) {
-      // Drop the commands that need no vote from this member. The others stay in `unvoted` until their vote is in the
-      // log.
       const vote = isVoter && this.verdicts.needsVote(command, parts.self) ? this.ownVote(command) : undefined
-      if (vote === undefined) this.unvoted.delete(command)
-      else if (count < votesPerNoteMax) {
-        votes[vote].push(command)
-        count++
-      } else break
+      // A command leaves `unvoted` only when it needs no vote anymore. So a vote whose note gets lost is sent again.
+      if (vote === undefined) {
+        this.unvoted.delete(command)
+        continue
+      }
+
+      if (count >= votesPerNoteMax) break
+      votes[vote].push(command)
+      count++
     }
 
     return count === 0 ? undefined : { type: 'votes', voters: voters.length, ...votes }
@@ -363,15 +391,18 @@ export class OutcomeGuard implements Guard {
     return this.isWaiting || !this.file.isDurable
   }
 
-  /** Called inside the member. Reviews a wait, forgets the commands that no restart will replay, and syncs the file. */
+  /**
+   * Ends an overdue wait, forgets the commands that no restart will replay, and syncs the file. Call it periodically
+   * while `needsMaintenance` is true, and within `member.enter`, because it may resume or halt the member.
+   */
   maintain(): void {
     if (this.stage.type === 'waiting') this.endWaitIfDue(this.stage)
 
-    // A restart begins at the snapshot that the engine has adopted, so the outcomes before that are no longer needed.
-    const durableIndex = this.member.status.snapshot?.index ?? -1
-    const newest = this.snapshots.findLast(({ index }) => index <= durableIndex)
+    // A restart begins at the engine's snapshot, so the outcomes before that are no longer needed.
+    const restartIndex = this.member.status.snapshot?.index ?? -1
+    const newest = this.pendingSnapshots.findLast(({ index }) => index <= restartIndex)
     if (newest !== undefined) {
-      this.snapshots = this.snapshots.filter(({ index }) => index > durableIndex)
+      this.pendingSnapshots = this.pendingSnapshots.filter(({ index }) => index > restartIndex)
       this.file.forgetThrough(newest.commands - commandsKept)
       this.verdicts.forgetThrough(newest.commands - commandsKept)
     }
@@ -385,6 +416,14 @@ const errorAfterStop: Thrown = { type: 'thrown', name: 'Error', message: 'this m
 
 function rejectedByMajority(): Thrown {
   return { type: 'thrown', name: 'Error', message: storedOutcomes.rejectedByMajority }
+}
+
+function nowThrowsMessage(command: number, appliedWhere: string, { name, message }: Thrown): string {
+  return (
+    `command ${command} was applied ${appliedWhere}, but ` +
+    `now \`apply\` throws ${name} ${JSON.stringify(message.slice(0, 200))}. Its caller may have been ` +
+    'told that it succeeded: start this member with a version of `apply` that accepts the command'
+  )
 }
 
 function overruledMessage(command: number, verdict: Verdict, isSaved: boolean): string {

@@ -43,8 +43,8 @@ export class Rejections {
   }
 
   /**
-   * Waits for the vote on the command that has thrown this error, at most until the time `until`. Returns true if no
-   * restart or change of `apply` can revive the command, and false if the command may yet count as applied.
+   * Waits for the vote on the command that has thrown this error, at most until the time `until`. Returns true if the
+   * command stays rejected even after a restart or a change of `apply`, and false if it may yet count as applied.
    */
   async isFinal(thrown: Thrown, until: number): Promise<boolean> {
     const { member, guard } = this.parts
@@ -55,6 +55,7 @@ export class Rejections {
 
     // With an old voter, a verdict may never come. This member's own rejection then counts, unless the vote has gone
     // against it, or the member has stopped.
+    // A member has a `refusal`, the error for new calls, only once it has stopped.
     const isRunning = member.refusal === undefined
     return this.hasOldVoter && verdict !== 'applied' && isRunning
   }

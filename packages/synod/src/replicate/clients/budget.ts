@@ -45,8 +45,8 @@ export function limitsFor(heapBytes: number): Limits {
     oneDecodedInput: heapBytes / 4,
     output,
     connectionOutput: output / 16,
-    // A value is admitted while its count is below the limit, so `partialInput` and `output` can each be exceeded by
-    // one.
+    // A message is admitted as long as the use is below the limit. So `partialInput` and `output` can each be exceeded
+    // by one message of the greatest length, which must not yet close connections.
     buffered: partialInput + output + 2 * valueLengthMax,
   }
 }
@@ -55,7 +55,10 @@ export function limitsFor(heapBytes: number): Limits {
 export interface Waiter {
   /** Whether it still has such calls. */
   readonly isWaiting: boolean
-  /** Whether its client has read nearly all of its own responses. If it waits anyway, other clients are the cause. */
+  /**
+   * Whether its client has read nearly all of its own responses. If such a connection has to wait, the output is being
+   * used up by other clients.
+   */
   readonly keepsUpWithResponses: boolean
   /** Lets one call continue. Returns false if none fits. */
   admitNext(): boolean
@@ -68,8 +71,8 @@ const stalledTicksMax = 50
  * Counts the memory that a member spends on its clients, and wakes waiting calls when some is freed. A member has one
  * budget, and each of its connections updates the counts through a `Share`.
  *
- * A call is admitted whenever the count is below its limit, whatever the call's own size. Otherwise a very large call
- * might never get its turn.
+ * A call is admitted whenever the current use is below the limit, even if the call's own size takes it beyond.
+ * Otherwise a very large call might never get its turn.
  */
 export class Budget {
   readonly limits: Limits
@@ -78,15 +81,22 @@ export class Budget {
   input = 0
   partialInput = 0
   decodedInput = 0
+
+  // The sum of the next two is bounded by `limits.output`.
   /** The length of the responses that the operating system has not accepted yet. */
   unsent = 0
-  /** The expected size of the responses that calls in flight have reserved. */
+  /** The expected length of the responses to the calls that are still running. */
   reserved = 0
+
+  // These predict how much a call must add to `reserved`.
   readonly commandResults: ResultSizes
   readonly queryResults: ResultSizes
+
   /** The connections with waiting calls, in the order of their turns. */
   private readonly waiters = new Set<Waiter>()
+  /** Whether a microtask for `admitWaitingCalls` is queued. */
   private isScheduled = false
+  /** For how many ticks in a row slow readers have held up the other clients. */
   private stalledTicks = 0
 
   constructor(limits: Limits) {
@@ -95,7 +105,10 @@ export class Budget {
     this.queryResults = new ResultSizes(limits.connectionOutput)
   }
 
-  /** Whether slow readers have used up the output for so long that the listener must disconnect one of them. */
+  /**
+   * Clients that do not read their responses can fill `limits.output`, and then all others have to wait. This is true
+   * once that has lasted for so long that the listener must disconnect one of the slow readers.
+   */
   get isStalled(): boolean {
     return this.stalledTicks >= stalledTicksMax && this.unsent >= this.limits.output
   }

@@ -14,7 +14,7 @@ export const protocolVersion = 1
 /** The longest value. It leaves space for the largest command that a member accepts. */
 export const valueLengthMax: number = 20 * 2 ** 20
 export const headLengthMax: number = 64 * 1024
-/** The sequence number of a client's newest command is less than this far ahead of its oldest unfinished command. */
+/** For any one client, the `sequence` of its newest command minus that of its oldest unfinished one is below this. */
 export const sequenceWindow = 4096
 /** A stream pauses while items of this total length have been sent, but not yet reported as `consumed`. */
 export const streamWindow: number = 2 ** 20
@@ -49,8 +49,9 @@ export interface CommandRequest {
   /** The client no longer waits for any command with a lower sequence number. */
   readonly lowest: number
   /**
-   * How many commands the cluster had applied, as far as the client knew, when it first sent this call. A member
-   * without a record of the client can tell from it whether it may have applied the call and forgotten that.
+   * How many commands the cluster had applied, as far as the client knew, when it first sent this call. The cluster
+   * remembers only a limited number of clients. If it has forgotten any since then, it may have applied this call and
+   * lost the record of that, so it can refuse the call instead of applying it twice.
    */
   readonly since: number
   /** For how many more milliseconds the client waits. Earlier releases neither send nor read it. */

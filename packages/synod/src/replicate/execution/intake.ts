@@ -17,12 +17,16 @@ interface IntakeParts {
 }
 
 /**
- * With `execution: 'leader'`, every member sends its calls to the leader, which alone runs them. The intake receives
- * those calls on the leader. It gives each one to the `Executor` as a job, or refuses it.
+ * With `execution: 'leader'`, every member sends its calls to the leader, which alone runs their commands. The intake
+ * receives those calls on the leader. It gives each one to the `Executor` as a job, or refuses it.
  *
  * A member may send a call several times, in numbered _attempts_. A refusal promises that one attempt will never be
- * applied, so the intake must be sure that nobody has accepted that attempt before. It therefore responds only to
- * attempts that are addressed to a term that this very process has led, and only the first time that they arrive.
+ * applied. That promise would be false if the message were a duplicate, and its first copy had been accepted. So the
+ * intake ignores an attempt unless it is sure to be the first to see it:
+ *
+ * - The attempt must be addressed to the term that this very process has led last. An attempt for another term may have
+ *   been accepted by another leader, or by this member before a restart.
+ * - Its number must be higher than all that have arrived from its sender in that term.
  */
 export class Intake implements CallOwner {
   /** Delivers the refusals of the leader's own calls, which need no message. */
@@ -50,22 +54,25 @@ export class Intake implements CallOwner {
     this.highestAttempts.clear()
   }
 
-  /** Handles a peer's message with calls. Ignoring a call is safe, because the peer sends it again. */
-  receive(origin: NodeId, { term, attempt, codeVersion, requests }: Requests): void {
+  /**
+   * Handles a peer's message, which has one request for each call, and one attempt number for all of them. Ignoring a
+   * request is safe, because the peer sends it again.
+   */
+  receive(origin: NodeId, { term, attempt: attemptNumber, codeVersion, requests }: Requests): void {
     const { member, handlers } = this.parts
     this.noteLeadership()
     if (term !== this.ledTerm) return
 
-    // A sender's attempt numbers only grow. A request with an old number may be a duplicate of one that was accepted,
-    // so it must not be refused.
-    const unseen = requests.filter(({ command }) => attempt > (this.highestAttempts.get(command.session) ?? 0))
-    for (const { command } of unseen) this.highestAttempts.set(command.session, attempt)
+    const unseen = requests.filter(({ command }) => attemptNumber > (this.highestAttempts.get(command.session) ?? 0))
+    for (const { command } of unseen) this.highestAttempts.set(command.session, attemptNumber)
 
+    // During a deployment, the sender's code may differ from the leader's. The check needs this to compare them.
     const context = { handlers, senderVersion: codeVersion, leader: nameIn(member.self) }
     const now = member.now()
     for (const request of unseen) {
       const { command, timeLeft } = request
-      this.checkAndAccept({ origin, attempt, command, until: now + timeLeft }, request, context)
+      const attempt: Attempt = { origin, attempt: attemptNumber, command, until: now + timeLeft }
+      this.checkAndAccept(attempt, request, context)
     }
   }
 
@@ -115,9 +122,10 @@ export class Intake implements CallOwner {
   }
 
   /** Tells the member that has sent an attempt that the attempt will never be applied. */
-  refuse({ origin, attempt, command }: Attempt, reason: Rejected): void {
+  refuse({ origin, attempt: attemptNumber, command }: Attempt, reason: Rejected): void {
     const { member } = this.parts
-    const refusal: Refusal = { type: 'refusal', session: command.session, sequence: command.sequence, attempt, reason }
+    const { session, sequence } = command
+    const refusal: Refusal = { type: 'refusal', session, sequence, attempt: attemptNumber, reason }
     if (origin === member.self) return this.ownCallRefused.emit(refusal)
 
     const { out } = this

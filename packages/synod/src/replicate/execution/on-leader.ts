@@ -39,7 +39,7 @@ export class OnLeader implements Execution {
   private readonly log: Logger
   private readonly intake: Intake
   private readonly forwarder: Forwarder
-  private readonly timers: TimerJobs
+  private readonly timerJobs: TimerJobs
 
   constructor(parts: OnLeaderParts) {
     const executor = new Executor(parts)
@@ -48,7 +48,7 @@ export class OnLeader implements Execution {
     this.log = parts.log
     this.intake = intake
     this.forwarder = new Forwarder({ ...parts, machine: parts.machine.state, intake })
-    this.timers = new TimerJobs({ ...parts, machine: parts.machine.state, executor })
+    this.timerJobs = new TimerJobs({ ...parts, machine: parts.machine.state, executor })
 
     parts.signals.received.on(({ from, bytes }) => this.received(from, bytes))
 
@@ -60,7 +60,7 @@ export class OnLeader implements Execution {
     })
   }
 
-  /** Whether any call of this member still waits for its outcome. */
+  /** Whether a caller on this member still waits for the outcome of a command. */
   get hasCalls(): boolean {
     return !this.forwarder.isIdle
   }
@@ -76,7 +76,7 @@ export class OnLeader implements Execution {
   }
 
   async fire(count: number): Promise<boolean> {
-    return this.timers.fire(count)
+    return this.timerJobs.fire(count)
   }
 
   /** Handles a peer's message: either commands for this member as the leader, or the leader's refusal of a command. */

@@ -37,7 +37,8 @@ export interface PeerTls {
 }
 
 /**
- * What a peer claims to be: its ID, and its contact, which is the text in which a member publishes its name and URLs.
+ * What a peer says about itself in the handshake: its ID and its contact. A _contact_ is the text in which a member
+ * publishes its name and URLs. The membership has a contact for each member too, and only that one can be trusted.
  */
 export interface Claim {
   readonly id: NodeId
@@ -60,6 +61,8 @@ export interface HostDirectory {
  *
  * - Normally the certificate contains a member's name, which must be the name of that ID (`nameProblem`).
  * - With `identifiesByHost`, it may contain only hosts, one of which must be the host of that ID (`hostProblem`).
+ *
+ * Before either check, `certificateProblem` makes sure that the certificate could belong to a member at all.
  *
  * Each function named `…Problem` returns the reason to refuse the peer, or undefined to accept it.
  */
@@ -93,7 +96,9 @@ export class Authentication {
    */
   private hostProblem(certificate: X509Certificate, { id, contact }: Claim): string | undefined {
     const contacts = this.contacts()
-    const name = Object.hasOwn(contacts, id) ? this.nameOf(id, contacts[id]) : (contactIn(contact)?.name ?? '')
+    // The name only helps to look up the hosts. For an ID that is not in the membership yet, the claimed one is used.
+    const isInMembership = Object.hasOwn(contacts, id)
+    const name = isInMembership ? this.nameOf(id, contacts[id]) : (contactIn(contact)?.name ?? '')
     const hosts = this.directory.hostsOf(id, name)
     if (hosts.some((host) => namesHost(certificate, host))) return undefined
 
@@ -103,37 +108,46 @@ export class Authentication {
     return `its certificate names no member, and no known member has confirmed the address of ${id} yet`
   }
 
-  /** Checks a certificate that contains the names of one or more members. */
-  private nameProblem(certificate: X509Certificate, { id, contact }: Claim): string | undefined {
+  /** Checks a certificate that contains the names of one or more members. The name of the claimed ID must be one. */
+  private nameProblem(certificate: X509Certificate, claim: Claim): string | undefined {
+    const { id } = claim
     const contacts = this.contacts()
-    const knownContact = Object.hasOwn(contacts, id) ? contacts[id] : undefined
+    const name = this.nameOf(id, Object.hasOwn(contacts, id) ? contacts[id] : undefined)
+    if (name === '') return this.newMemberProblem(certificate, claim, contacts)
+
     const certifiedNames = memberNamesIn(certificate)
-    const issuedTo = `its certificate was issued to member ${certifiedNames.join(' and ')}`
+    return certifiedNames.includes(name) ? undefined : `${issuedTo(certifiedNames)}, but member ${id} is named ${name}`
+  }
 
-    // The usual case: the name of this ID is known, and the certificate must have it.
-    const name = this.nameOf(id, knownContact)
-    if (name !== '') return certifiedNames.includes(name) ? undefined : `${issuedTo}, but member ${id} is named ${name}`
-
-    // No name is known, because the member was added recently. Then the certificate must be valid for the member's
-    // host: the one with which it was added, or, if this member has not heard of the addition yet, the one that it
-    // claims.
-    const parsed = contactIn(knownContact ?? contact)
-    const hosts = parsed?.peerUrls.flatMap((url) => addressIn(url)?.host ?? []) ?? []
+  /**
+   * Takes the place of `nameProblem` if the claimed ID has no known name, because its member was added recently. The
+   * certificate must then be valid for the member's host, and its names must not contradict the claim.
+   */
+  private newMemberProblem(
+    certificate: X509Certificate,
+    { id, contact: claimedContact }: Claim,
+    contacts: Readonly<Record<NodeId, string>>,
+  ): string | undefined {
+    // If this member has heard of the addition, it knows the host. Otherwise it uses the one that the peer claims.
+    const knownContact = Object.hasOwn(contacts, id) ? contacts[id] : undefined
+    const contact = contactIn(knownContact ?? claimedContact)
+    const hosts = contact?.peerUrls.flatMap((url) => addressIn(url)?.host ?? []) ?? []
     if (!hosts.some((host) => namesHost(certificate, host)))
       return `its certificate is not valid for ${hosts.join(' or ')}, where member ${id} is`
 
     // If the ID is not in the local membership, the peer must at least not claim a name that its certificate lacks.
+    const certifiedNames = memberNamesIn(certificate)
     if (knownContact === undefined) {
-      const claimedName = parsed?.name ?? ''
+      const claimedName = contact?.name ?? ''
       if (claimedName === '' || certifiedNames.includes(claimedName)) return undefined
-      return `${issuedTo}, but it claims to be ${claimedName}`
+      return `${issuedTo(certifiedNames)}, but it claims to be ${claimedName}`
     }
 
     // The ID is in the membership. Another member on the same host would have passed the check of the host too, so make
     // sure that the certificate does not have another member's name.
     const isCertified = (other: NodeId): boolean => certifiedNames.includes(this.nameOf(other, contacts[other]))
     const actualId = Object.keys(contacts).find((other) => other !== id && isCertified(other))
-    return actualId === undefined ? undefined : `${issuedTo}, whose ID is ${actualId}, not ${id}`
+    return actualId === undefined ? undefined : `${issuedTo(certifiedNames)}, whose ID is ${actualId}, not ${id}`
   }
 
   /** A member's published name, or else its name as an initial member. It is empty if there is neither. */
@@ -145,6 +159,10 @@ export class Authentication {
     const initial = Object.hasOwn(firstNames, id) ? firstNames[id] : undefined
     return initial ?? ''
   }
+}
+
+function issuedTo(memberNames: readonly string[]): string {
+  return `its certificate was issued to member ${memberNames.join(' and ')}`
 }
 
 /** Returns why a certificate cannot belong to any member (a client's, for example), or undefined if it can. */

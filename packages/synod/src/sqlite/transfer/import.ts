@@ -126,7 +126,7 @@ function snapshotHead(appliedMigrations: number): Head {
     clock: 0,
     // A cluster that has applied no command assumes that its state is empty, so the import counts as command 1.
     commands: 1,
-    // The members first compare checksums (digests) of their states after command 2.
+    // Members compare checksums (digests) of their states from time to time. The first is due after the next command.
     digests: { next: 2, reports: [] },
     // A SQLite machine's version is the number of its migrations.
     version: appliedMigrations,

@@ -16,7 +16,7 @@ export class PendingCall {
   isSigned = false
   /** Whether the caller has its response. */
   isSettled = false
-  /** How often correct members have given different results for this query. */
+  /** How often correct members have given different results for this query. The client gives up after a few times. */
   splits = 0
   private readonly resolve: Call['resolve']
   private readonly reject: Call['reject']
