@@ -17,7 +17,7 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 
   // If the output reports a write to the cluster, that write may have been applied. The exit code `failed` would tell a
   // script that it was not.
-  process.exit(reader.waitsForWrite ? exitCodes.unknown : exitCodes.failed)
+  process.exit(reader.hasWrittenToCluster ? exitCodes.unknown : exitCodes.failed)
 })
 
 // If standard error fails, there is nowhere left to report that, and a server must keep running.

@@ -8,6 +8,7 @@ import type { BackupDirectory } from './backup-directory.ts'
 /** The disk space that is reserved for the journal. On a small disk, half of the disk is reserved instead. */
 const journalBytes = 512 * 1024 * 1024
 
+/** The member's own data: its data directory, and a function that returns its current store. */
 interface StoredData {
   readonly directory: string
   store(): Pick<Store, 'sizeBytes' | 'revision'>

@@ -38,9 +38,12 @@ export function storeHeapMax({ heapBytes }: Memory): number {
 
 const defaultQuotaMax = 2 * 1024 * mebibyte
 
-/** The largest quota that fits in memory. The process uses up to three times the quota while it receives a snapshot. */
+/** While a member receives a snapshot, the process uses up to this many times the quota. */
+const peakPerQuota = 3
+
+/** The largest quota that fits in memory. */
 export function quotaMax({ machineBytes }: Memory): number {
-  return Math.floor(machineBytes / 3)
+  return Math.floor(machineBytes / peakPerQuota)
 }
 
 export function defaultQuota(memory: Memory): number {
@@ -60,7 +63,7 @@ export function quotaOf(setting: number, memory: Memory): number {
 export function quotaWarning(quotaBytes: number, memory: Memory): string | undefined {
   if (quotaBytes <= quotaMax(memory)) return undefined
   return (
-    `--quota-backend-bytes ${quotaBytes}: a store of ${size(quotaBytes)} may need ${size(3 * quotaBytes)} of memory, but this machine or ` +
+    `--quota-backend-bytes ${quotaBytes}: a store of ${size(quotaBytes)} may need ${size(peakPerQuota * quotaBytes)} of memory, but this machine or ` +
     `container has ${size(memory.machineBytes)}, so the system may kill this member. The largest safe quota is ${size(quotaMax(memory))}`
   )
 }

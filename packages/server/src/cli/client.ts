@@ -24,8 +24,8 @@ export interface ClientOptions extends ClientTlsOptions, UserOptions {
  *
  * The base class does the networking. Its `change` sends a write to any endpoint, and its `changeAt` to a given one.
  * Both are overridden here for the sake of the exit code. A command whose standard output is closed normally exits with
- * the code that means "not applied", which would be false after a successful write. Setting `reader.waitsForWrite`
- * tells the output code that a write has been applied.
+ * the code that means "not applied", which would be false after a successful write. Setting
+ * `reader.hasWrittenToCluster` tells the output code that a write has been applied.
  */
 export class Client extends Cluster {
   constructor(options: ClientOptions) {
@@ -54,7 +54,7 @@ export class Client extends Cluster {
     options?: ChangeOptions,
   ): Promise<Answer> {
     const answer = await super.change(path, write, read, options)
-    reader.waitsForWrite = true
+    reader.hasWrittenToCluster = true
     return answer
   }
 
@@ -66,7 +66,7 @@ export class Client extends Cluster {
     options?: ChangeOptions,
   ): Promise<Answer> {
     const answer = await super.changeAt(endpoint, path, write, read, options)
-    reader.waitsForWrite = true
+    reader.hasWrittenToCluster = true
     return answer
   }
 }

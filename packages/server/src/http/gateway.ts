@@ -44,7 +44,8 @@ export class Gateway {
   constructor(options: GatewayOptions) {
     this.options = options
 
-    // `gatewayRoutes` maps each URL path, such as `/v3/kv/put`, to the schema of its gRPC method.
+    // `gatewayRoutes` maps each URL path, such as `/v3/kv/put`, to the schema of its gRPC method. A schema's `method`
+    // is the method's gRPC path, such as `/etcdserverpb.KV/Put`, by which `options.routes` has its handler.
     const grpcMethods = [...gatewayRoutes.values()].map(({ method }) => method)
     const kindOf = (method: string): 'unary' | 'stream' =>
       options.routes.get(method)?.stream === undefined ? 'unary' : 'stream'
@@ -66,10 +67,9 @@ export class Gateway {
    * origin.
    */
   serve(exchange: Exchange, isOriginAllowed: boolean): void {
-    const { method, path } = exchange
-    const route = gatewayRoutes.get(path.replace(/^\/v3beta\//, '/v3/'))
-    if (route === undefined) return refuse(exchange, code.notFound, 'Not Found')
-    if (method !== 'POST') return refuse(exchange, code.unimplemented, 'Method Not Allowed')
+    const schema = gatewayRoutes.get(exchange.path.replace(/^\/v3beta\//, '/v3/'))
+    if (schema === undefined) return refuse(exchange, code.notFound, 'Not Found')
+    if (exchange.method !== 'POST') return refuse(exchange, code.unimplemented, 'Method Not Allowed')
 
     // Prevent cross-site request forgery: any web page in a browser on this machine could post here.
     if (exchange.header('origin') !== undefined && !isOriginAllowed) {
@@ -80,32 +80,32 @@ export class Gateway {
       )
     }
 
-    this.answer(exchange, route)
+    this.answer(exchange, schema)
   }
 
   /** Handles a request without the checks of `serve`. The caller must have checked the request's origin. */
-  answer(exchange: Exchange, route: Method): void {
-    exchange.readBody((body) => this.dispatch(exchange, route, body))
+  answer(exchange: Exchange, schema: Method): void {
+    exchange.readBody((body) => this.dispatch(exchange, schema, body))
   }
 
-  private dispatch(exchange: Exchange, route: Method, body: Buffer): void {
+  private dispatch(exchange: Exchange, schema: Method, body: Buffer): void {
     const { routes, log } = this.options
     // A method that has no gateway path, but is passed to `answer`, gets counters that are not reported.
-    const counts = this.countsByMethod.get(route.method) ?? new MethodCounts(route.method, 'unary')
+    const counts = this.countsByMethod.get(schema.method) ?? new MethodCounts(schema.method, 'unary')
     const source = decodeUtf8(body)
     if (source === undefined) return refuse(exchange, code.invalidArgument, 'invalid UTF-8')
 
     const json = new JsonReader(source, this.options.jsonLimits)
-    const handler = routes.get(route.method)
-    if (handler?.stream === undefined) this.callUnary(new GatewayCall(exchange, route, counts, log), route, json)
-    else new GatewayStream(exchange, route, counts, json, log).open(handler)
+    const handler = routes.get(schema.method)
+    if (handler?.stream === undefined) this.callUnary(new GatewayCall(exchange, schema, counts, log), schema, json)
+    else new GatewayStream(exchange, schema, counts, json, log).open(handler)
   }
 
-  private callUnary(call: GatewayCall, route: Method, json: JsonReader): void {
+  private callUnary(call: GatewayCall, schema: Method, json: JsonReader): void {
     const { routes, messageBytesMax, log } = this.options
-    const handler = routes.get(route.method)
+    const handler = routes.get(schema.method)
     if (handler?.unary === undefined) {
-      const [service, method] = route.method.slice(1).split('/')
+      const [service, method] = schema.method.slice(1).split('/')
       return call.fail(code.unimplemented, `unknown method ${method} for service ${service}`)
     }
 
@@ -116,7 +116,7 @@ export class Gateway {
 
     const { out } = this
     try {
-      writeJson(out.reset(), route.request, json)
+      writeJson(out.reset(), schema.request, json)
       const message = out.finish()
       if (message.length > messageBytesMax) {
         const sizes = `${message.length} vs. ${messageBytesMax}`
@@ -127,11 +127,11 @@ export class Gateway {
       handler.unary(call, message)
     } catch (error) {
       // The request has more elements than the limits allow. Some methods have their own error for that.
-      if (error instanceof TooMany) return refuseTooMany(call, error, rpcAt(route.method).tooManyError)
+      if (error instanceof TooMany) return refuseTooMany(call, error, rpcAt(schema.method).tooManyError)
       if (error instanceof JsonError)
         return call.fail(code.invalidArgument, error.message, handler.trailers?.(beforeHandler))
 
-      log.error('a handler failed', { path: route.method, peer: call.peer, error })
+      log.error('a handler failed', { path: schema.method, peer: call.peer, error })
       call.fail(code.internal, 'internal error', handler.trailers?.(afterHandler))
     }
   }

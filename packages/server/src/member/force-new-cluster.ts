@@ -182,7 +182,7 @@ async function replaceFiles(directory: string, log: Logger): Promise<void> {
     move(newFiles, directory, [identityName])
   }
 
-  move(newFiles, directory, filesIn(newFiles))
+  move(newFiles, directory, memberFilesIn(newFiles))
   rmSync(newFiles, { recursive: true })
   syncDirectory(directory)
 }
@@ -194,13 +194,13 @@ async function setOldFilesAside(directory: string, log: Logger): Promise<void> {
   mkdirSync(kept, { recursive: true, mode: 0o700 })
   syncDirectory(directory)
 
-  move(directory, kept, filesIn(directory))
+  move(directory, kept, memberFilesIn(directory))
   move(directory, kept, [identityName])
   log.info(`the files of the old cluster are kept in ${kept}; delete that directory when you no longer need it`)
 }
 
 /** The files of a member, except for its identity and its lock. Other files are the operator's, and stay. */
-function filesIn(directory: string): string[] {
+function memberFilesIn(directory: string): string[] {
   const memberFile =
     /^(?:peers|openings|watermarks|removed|forced|diverged|journal-\d+|(?:snapshot|increment)(?:-\d+)+)$/
   return readdirSync(directory).filter((name) => memberFile.test(name))

@@ -10,15 +10,19 @@ import { CommandError } from '../base/exit.ts'
 import { hasSameMembers, memberWithKey, peerUrlsOf } from '../base/identity.ts'
 import { signerText, type SigningSettings } from '../config/signers.ts'
 
-// A member's identity is its own ID and its cluster's. At startup it is read from the data directory. On the first
 // A member's identity consists of its own ID and its cluster's ID. It is normally read from the data directory. On the
 // first start, the directory is empty, and there are two cases:
 //
 // - An initial member (`--initial-cluster-state=new`) derives its identity from the flags.
 // - A member that joins an existing cluster asks the seed peers, which are the other members in `--initial-cluster`.
-//
-// In the settings, `cluster` is the parsed `--initial-cluster`, and `cluster.text` is the cluster ID derived from it.
-// `self` is this member's entry in it, and an entry's `node` is that member's ID. `signing` is set only with PBFT.
+
+/**
+ * The settings from which an initial member derives its identity.
+ *
+ * - `cluster` is the parsed `--initial-cluster`. Its `text` is the cluster ID, and each member's `node` is its ID.
+ * - `self` is this member's entry in `cluster`.
+ * - `signing` is set only with PBFT.
+ */
 type InitialMemberSettings = Pick<ServerConfig, 'cluster' | 'self'> & {
   readonly signing?: Pick<SigningSettings, 'publicKeys'> | undefined
 }
@@ -76,8 +80,9 @@ export async function identifyMember(
     throw isUnusable ? new CommandError(`--data-dir: ${error.message}`) : error
   })
 
-  // Other engines tolerate changed settings, and use them only as addresses.
-  if (faultModels[config.engine].isByzantine && hasOtherSettings(config, identity)) {
+  // With PBFT, the flags that describe the initial members must not change. The other engines tolerate a change, and
+  // take only the new addresses from it.
+  if (faultModels[config.engine].isByzantine && hasOtherInitialMembers(config, identity)) {
     throw new CommandError(
       `--data-dir ${config.directory} belongs to another cluster: with --engine ${config.engine}, --initial-cluster, its token and ` +
         '--signers-file must not change after the first start. If members have moved, add --initial-cluster-state=existing',
@@ -90,10 +95,9 @@ export async function identifyMember(
 }
 
 /**
-/**
  * Whether the flags describe other initial members than the data directory does, for example after a change of address.
  */
-export function hasOtherSettings(config: ServerConfig, { cluster }: MemberIdentity): boolean {
+export function hasOtherInitialMembers(config: ServerConfig, { cluster }: MemberIdentity): boolean {
   // There is nothing to compare for a member that joined later. Nor is there if the `--initial-*` flags have been
   // removed after the first start, which etcd allows. The peer URL then has its default value.
   const describesInitialMembers = config.state === 'new' && !config.hasDefaultPeerUrl
@@ -115,7 +119,8 @@ export function discoveryOf(
     seeds: cluster.members
       .filter(({ peerUrl }) => peerUrl !== self.peerUrl)
       .flatMap((member) => (faultModels[engine].isByzantine ? member.peerUrl : peerUrlsOf(member))),
-    // A Byzantine member could publish this member's peer URL as its own. The ID, derived from the key, settles that.
+    // A Byzantine member could publish this member's peer URL as its own, so that two members have that URL. With PBFT,
+    // a member's ID is derived from its public key, which tells the two apart.
     isSelf: (id) => key !== undefined && id === memberWithKey(signerText(key)),
   }
 }

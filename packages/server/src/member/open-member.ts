@@ -24,7 +24,7 @@ import { checkListenAddresses } from './listening.ts'
 import { ApplyMeters } from '../observe/metrics/applying.ts'
 import { PeerWatch } from '../etcd/cluster/peer-watch.ts'
 import { keysOf, wrongKey } from './member-keys.ts'
-import { addressBookOf, explainRemoval, hasOtherSettings, identifyMember } from './member-identity.ts'
+import { addressBookOf, explainRemoval, hasOtherInitialMembers, identifyMember } from './member-identity.ts'
 import { SlowLog } from '../observe/slow-log.ts'
 
 /** The member has halted, and will halt again unless the cause is fixed. If it was removed, the exit code is 0. */
@@ -48,8 +48,9 @@ export async function openMember(
 ): Promise<OpenedMember & { readonly meters: MemberMeters }> {
   // In Byzantine mode, a budget limits what one command may cost, because a faulty member could propose anything.
   const budget = faultModels[config.engine].isByzantine ? new Budget() : undefined
-  const defaultKeysPerStep = undefined
-  const machine = new ReplicatedStore(nativeChecksum, defaultKeysPerStep, budget)
+  // Leave the number of keys that a large deletion removes in one step at its default.
+  const keysPerStep = undefined
+  const machine = new ReplicatedStore(nativeChecksum, keysPerStep, budget)
 
   // Hooks and trackers that only observe the member, for its metrics, its log and its status.
   const applyMeters = new ApplyMeters()
@@ -60,7 +61,7 @@ export async function openMember(
   // must keep running adds itself to this set. While the set is not empty, syncs run on another thread.
   const needResponsiveness = new Set<object>()
 
-  // What the callbacks of `launchMember` find out during the start.
+  // The callbacks below fill these in while `launchMember` runs.
   const ownId = withResolvers<NodeId>()
   const start = { ignoredForceFlag: false, hasHalted: false }
 
@@ -104,8 +105,8 @@ export async function openMember(
   // Accept clients only after the member has recovered the data that it had before the restart.
   await new Promise<void>((resolve) => member.replay.whenSettled(resolve))
 
-  // `--force-new-cluster` is ignored if it was applied before. But the operator may have given it again because the
-  // peers are gone once more. So without a quorum, fail with advice instead of waiting forever.
+  // `--force-new-cluster` takes effect only once, and is ignored at later starts. But the operator may have meant it,
+  // because the peers are gone a second time. So if there is no quorum, fail with advice instead of waiting forever.
   if (start.ignoredForceFlag && !(await awaitQuorum(member, config)) && !start.hasHalted) {
     await running.close()
     throw forcedWithoutQuorum(config.directory)
@@ -160,10 +161,10 @@ function logRecovery({ store }: ReplicatedStore, log: Logger): void {
 
 function metersOf(
   member: Member<unknown, unknown, StoreContext>,
-  store: ApplyMeters,
+  applyMeters: ApplyMeters,
   disk: MemberMeters['disk'],
 ): MemberMeters {
-  return { counters: member.counters, pending: () => member.proposals.outstanding, store, disk }
+  return { counters: member.counters, pending: () => member.proposals.outstanding, store: applyMeters, disk }
 }
 
 /**
@@ -190,15 +191,18 @@ async function assemble(
 ): Promise<Assembled> {
   const engine = await engineOf(config)
 
-  // The hooks below use `member`, which is created at the end of this function. They run only after that.
+  // The hooks `started` and `decided` use `member`, which is created at the end of this function. They run only later.
+
+  // Once the engine has started, its log shows whether a change of the users may be missing from the store.
   const restored = { mayLackUsersChange: false }
   const started = (): void => {
     const undecided = engine.undecided(member.engine.state)
     restored.mayLackUsersChange = mayLackUsersChange(member.status.repairing, undecided)
   }
 
-  // The cluster level says which features all members support. With PBFT, a faulty member could propose to raise it too
-  // early. So the filter notes the membership when an entry is committed, and judges a raise by it when it is applied.
+  // The cluster's _level_ says which features the members may use. With PBFT, a faulty member could propose to raise it
+  // before all members support the new level. So `raises` notes the membership at each entry when that is decided. When
+  // the store later applies a raise, it asks `raises` whether those members support the level.
   const raises = new RaiseFilter()
   machine.admitsRaise = (index, level) => raises.admits(index, level)
   const decided = (index: Index): void => {
@@ -224,8 +228,8 @@ async function assemble(
       acceptRevertedMajority: config.acceptRevertedMajority,
       segmentBytes: config.journalSegmentBytes,
       changes: { learners: config.maxLearners },
-      // Write one piece of a snapshot per tick, so that clients are not held up. A piece holds about 800 revisions, and
-      // takes about as long to write as the puts of one tick take to apply.
+      // Write only one piece of a snapshot in each tick (a "turn"), so that clients are not held up. A piece
+      // holds about 800 revisions, and takes about as long to write as the puts of one tick take to apply.
       snapshots: { entries: config.snapshotEntries, piecesPerTurn: 1, fetchBytesMax },
       proposals: pendingLimits(config.engine),
     },
@@ -263,7 +267,7 @@ function checkDirectory(config: ServerConfig, identity: MemberIdentity, membersh
   const refused = wrongKey(config, identity, membership)
   if (refused !== undefined) throw refused
 
-  if (hasOtherSettings(config, identity)) {
+  if (hasOtherInitialMembers(config, identity)) {
     log.warn(
       `${directory} has data, so this is still member ${self} of cluster ${cluster}. --initial-cluster or its token has changed ` +
         "since the first start, and is used only to find the members' current addresses",

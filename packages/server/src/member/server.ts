@@ -24,7 +24,7 @@ import type { Sources } from '../observe/metrics/sources.ts'
 import { synodMetrics } from '../observe/metrics/synod-metrics.ts'
 import { advertisedUrls, listenForClients, listenForMetrics, type ClientPort } from './listening.ts'
 import { MemberHalted, openMember } from './open-member.ts'
-import { hasOtherSettings } from './member-identity.ts'
+import { hasOtherInitialMembers } from './member-identity.ts'
 import { checkRecordPaths, RecordKeeping } from '../observe/record-keeping.ts'
 import { openCredentials } from '../tls/open.ts'
 
@@ -170,7 +170,7 @@ function publishMetadata(
   config: ServerConfig,
   listening: readonly string[],
 ): void {
-  const changedPeerUrls = hasOtherSettings(config, identity) ? { peerUrls: peerUrlsOf(config.self) } : {}
+  const changedPeerUrls = hasOtherInitialMembers(config, identity) ? { peerUrls: peerUrlsOf(config.self) } : {}
   const clientUrls = advertisedUrls(config, listening)
   replica.publish({ name: config.name, clientUrls, features: publishedFeatures(), ...changedPeerUrls })
 }

@@ -5,7 +5,7 @@ import { syncDirectory } from 'synod/internal/runtime'
 // Two marker files keep a data directory from being misread. This module writes them, and detects the problems that
 // they are meant to prevent.
 
-/** Marks an incomplete import. It exists from before a restore writes its first file until its last one is durable. */
+/** Marks an unfinished `synod snapshot restore`. It exists from before the first write until the last is durable. */
 export const restoringFile = 'restoring'
 /** etcd keeps its data in a subdirectory of this name. If a plain file has the name instead, etcd does not start. */
 const etcdName = 'member'

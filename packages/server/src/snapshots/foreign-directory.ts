@@ -61,6 +61,7 @@ interface ImportPaths {
 function importSteps({ source, beside }: ImportPaths, settings: Settings): string {
   const { name, initialCluster, initialAdvertisePeerUrls, initialClusterToken, engine, signersFile } = settings
   const target = targetBeside(beside)
+  // Only etcd's data directory is imported beside itself. Any other source is a single file.
   const isDirectory = source === beside
 
   // An undefined value leaves its flag out, as for a setting that has its default.

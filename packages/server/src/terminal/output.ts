@@ -14,10 +14,10 @@ export const reader = {
   /** Whether the command is pointless without a reader. If so, it exits when its output is closed. */
   needed: true,
   /**
-   * Whether the output reports a write to the cluster. If printing then fails, the write has still happened, so the
-   * command must not exit with the code for "not applied".
+   * Whether the command has already written to the cluster. If printing then fails, the write has still happened, so
+   * the command must not exit with the code for "not applied".
    */
-  waitsForWrite: false,
+  hasWrittenToCluster: false,
 }
 
 /** Prints one JSON object on standard output. The escapes of `printable` are also JSON's, so no value changes. */

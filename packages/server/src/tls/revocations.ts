@@ -39,12 +39,14 @@ export function revocationProblem(
   if ([...revoked.values()].some((serials) => serials.has(serialOf(leaf.serialNumber))))
     return `its certificate was revoked (${describe(leaf)})`
 
-  // Walk up the chain, through the issuers that the other side has sent and through our own CAs. `isOf(a, b)` is true
-  // if `b` issued `a`. Iterating over a Set also visits the certificates that are added meanwhile.
+  // The leaf is fine, so check the CAs above it. `chain` grows as the loop finds each certificate's issuers, and
+  // iterating over a Set also visits what is added meanwhile.
   const chain = new Set([leaf])
   for (const certificate of chain) {
+    // The other side may have sent the issuer, or it may be one of our own CAs. `isOf(a, b)` is true if `b` issued `a`.
     if (certificate.issuerCertificate !== undefined) chain.add(certificate.issuerCertificate)
     for (const authority of authorities) if (isOf(certificate, authority)) chain.add(authority)
+
     if (isListed(certificate, revoked)) return `a CA of its certificate was revoked (${describe(certificate)})`
   }
 

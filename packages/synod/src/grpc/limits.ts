@@ -25,11 +25,12 @@ export interface Limits extends ConnectionLimits {
   /** Like `partialBytesMax`, for all connections together. Defaults to 512 MiB. */
   readonly partialBytesInAllMax: number
   /**
-   * The maximum unread response bytes on one connection, above which it is closed. Defaults to 512 MiB.
+   * The hard limit for response bytes that one client has not read. Above it, the connection is closed. Defaults to
+   * 512 MiB.
    *
-   * This is the last resort against handlers that send without waiting (see `Unary.reserve` and `Streaming.maySend`). A
-   * connection stops handling new requests at `unsentBytesMax`, but responses to earlier requests can still add up to
-   * this limit.
+   * A connection stops handling new requests much earlier, at the inherited limit `unsentBytesMax`. But responses to
+   * earlier requests can still add up, if their handlers send without waiting (see `Unary.reserve` and
+   * `Streaming.maySend`). This limit is the last resort against that.
    */
   readonly unreadBytesMax: number
   /**

@@ -22,10 +22,16 @@ import type { ReplicaParts } from './replica-parts.ts'
 import type { Signals } from './signals.ts'
 import type { ReplicaState } from './states.ts'
 
+/**
+ * The member rejects an operation if this many are in flight. That should not happen to commands, or to the records of
+ * performed effects. Each of the two waits at a limit of its own, 5,000, so this one is higher than their sum.
+ */
+const operationsMax = 12_000
+
 export interface AssembledMember {
   /** Remembers across restarts that the state is wrong, or may be. */
   readonly quarantine: Quarantine
-  /** Checks that a command is applied or rejected alike on every member, and in every run. */
+  /** Checks that a command is applied or rejected alike on every member, and again when a restart replays it. */
   readonly guard: OutcomeGuard
   readonly machine: ReplicatedMachine
   readonly member: MachineMember
@@ -56,6 +62,7 @@ export function assembleMember(parts: ReplicaParts, outer: Outer): AssembledMemb
     self: settings.self,
     ports,
     isByzantine,
+    // A checksum of the source of each version of the machine.
     code: code.sums,
     halt: (reason) => signals.failed.emit(reason),
     contradicted: (message, isSaved) => signals.contradicted.emit({ message, isSaved }),
@@ -72,12 +79,9 @@ export function assembleMember(parts: ReplicaParts, outer: Outer): AssembledMemb
       machine,
       settings: {
         ...settings,
-        // A follower acknowledges new entries before it applies earlier ones, so that the leader need not wait for
-        // that.
+        // A follower acknowledges new entries before it applies earlier ones, so that the leader is not kept waiting.
         acknowledgesFirst: !isByzantine,
-        // The member rejects any operation beyond `operations` in flight. Commands and the records of effects have
-        // lower limits of their own, at which they wait instead. This one is higher, so that they are not rejected.
-        proposals: { ...settings.proposals, operations: 12_000, operationBytes: operationBytesFor(isByzantine) },
+        proposals: { ...settings.proposals, operations: operationsMax, operationBytes: operationBytesFor(isByzantine) },
       },
       hooks: hooksOf(parts, outer, { quarantine, guard, machine }, () => member.status.term),
     }),
@@ -111,8 +115,9 @@ function createMachine(
     limits,
     loadsInSteps,
     verifyBatch,
-    // These two wrappers control what `Date` and the random functions return inside the user's code. While an upgrade
-    // of Synod is on hold, the first also reports that a command has used them.
+    // While the user's code runs, `Date` and the random functions are replaced, so that all members get the same
+    // values. `withInputs` supplies a command's time and seed, and `aroundStep` installs the replacements. While an
+    // upgrade of Synod is on hold, `watchingInputs` also reports that a command has used them.
     withInputs: parts.holdUpgrade === true ? watchingInputs(() => signals.inputsUsed.emit()) : withInputs,
     aroundStep: withStandIns,
     indexSeed: hashOf(0, host.seed()),
@@ -162,12 +167,14 @@ function hooksOf(
     hasRequests: hasForwardedCalls,
     proposing: () => signals.proposing.emit(),
     flushed: () => signals.ticked.emit(),
+    // While the state may be wrong, the member reports that, and avoids saving the state in a snapshot.
     isDiverged: () => state.isDoubted,
     defersSaving: () => !state.allows.saving,
     lastCommandIndex: () => inner.machine.lastCommandIndex,
     callerOf: (context) => context.caller,
-    // The member begins each log entry with this operation. It has the time and the random seed for the entry's
-    // commands and, after a restore, the name of the cluster's new history (its lineage).
+    // The member begins each log entry with the operation that `preface` returns. This `inputs` operation gives the
+    // entry's commands their time and random seed. After a restore from a backup, it also carries a _lineage_, which
+    // names the cluster's new history.
     preface: () => {
       const { rules } = inner.machine.state
       const lineage = rules.lineages ? lineageOf(settings.cluster, term(), isRestored) : undefined
@@ -181,17 +188,18 @@ function hooksOf(
 }
 
 /**
- * Before the member opens its journal, reads what earlier runs have found out about the state: whether it may be wrong
+ * Before the member opens its journal, reads what it had found out before this start: whether its state may be wrong
  * (the quarantine), and which outcomes its commands had (the guard).
  *
- * Calls `done` with a `Halt` if the member must not start. Otherwise `isSetAside` says whether a repair has moved the
- * state away on purpose, so that the peers must replace it.
+ * Calls `done` with a `Halt` if the member must not start. Otherwise `isSetAside` says whether the state is missing on
+ * purpose: a repair has moved a wrong state away, and the member must fetch a new one from its peers.
  */
 function loadEarlierFindings(
   { quarantine, guard, machine }: Inner,
   done: (outcome: { readonly isSetAside: boolean } | Halt) => void,
 ): void {
   quarantine.load((result) => {
+    // The result is either a `Halt`, or the names of all files in the member's directory.
     const isHalt = 'code' in result
     if (isHalt) return done(result)
     const fileNames = result
@@ -203,7 +211,7 @@ function loadEarlierFindings(
     guard.load((failure) => {
       if (failure !== undefined) return done(failure)
 
-      // Such a storage has already loaded its state, so tell the guard how many commands that state includes.
+      // A storage with its own files has loaded its state already. Tell the guard how many commands that includes.
       if (machine.stored !== undefined) guard.snapshotAt(machine.state.commands)
       done({ isSetAside: quarantine.doubt === 'repairing' && !hasState })
     })

@@ -7,7 +7,7 @@ import { isMajorityKind, maySwitch, supportersOf } from './upgrade/versions.ts'
 /** What the consensus engine has established about a decided log entry. */
 interface Decided {
   readonly proposer: NodeId
-  /** The membership at the entry's log index. */
+  /** The membership at the entry's log index. Undefined if the engine no longer knows it. */
   readonly membership: Membership | undefined
 }
 
@@ -18,9 +18,10 @@ interface Decided {
 const sessionsPerMemberMax = 64
 
 /**
- * Limits the batches of clients in one entry. The table that remembers signing clients evicts the oldest, so a faulty
- * member could push a client out with batches of its own. With this limit, that takes hundreds of entries, and the
- * other members can propose the client's batch in between.
+ * Clients sign their calls in _batches_, and this limits the batches in one entry. The members remember only so many
+ * signing clients, and evict the oldest. A faulty member could invent many clients, and so push a real one out before
+ * its batch is applied. With this limit, that takes hundreds of entries, and the other members can propose the real
+ * client's batch in between.
  */
 export const batchesPerEntryMax = 256
 
@@ -32,11 +33,11 @@ export const batchesPerEntryMax = 256
  */
 export class ByzantineFilter implements EntryFilter {
   /** The entries that are decided but not yet applied, by log index. */
-  private readonly proposers = new Map<Index, Decided>()
+  private readonly decidedEntries = new Map<Index, Decided>()
 
   /** Records who proposed a decided entry. Called before the entry is applied. */
   decided(index: Index, proposer: NodeId, membership?: Membership): void {
-    this.proposers.set(index, { proposer, membership })
+    this.decidedEntries.set(index, { proposer, membership })
   }
 
   /** Returns the entry's operations, or undefined if every member must skip it. */
@@ -54,12 +55,12 @@ export class ByzantineFilter implements EntryFilter {
 
   /** Returns what `decided` has recorded for this index, and forgets everything up to it. */
   private takeDecided(index: Index): Decided | undefined {
-    const decided = this.proposers.get(index)
+    const decided = this.decidedEntries.get(index)
 
     // Earlier entries are still here if a snapshot has skipped them.
-    for (const earlier of this.proposers.keys()) {
+    for (const earlier of this.decidedEntries.keys()) {
       if (earlier > index) break
-      this.proposers.delete(earlier)
+      this.decidedEntries.delete(earlier)
     }
     return decided
   }
@@ -71,7 +72,8 @@ function readOrSkip(
   membership: Membership | undefined,
   { rules, version }: MachineState,
 ): Operation[] | undefined {
-  // The earliest builds do not know strict commands, which changes how an entry must be read.
+  // A command may be marked as _strict_, which turns on checks for mistakes in the user's code. The earliest builds of
+  // Synod do not know that mark. While one of them may be a member, all members must read the entry as it would.
   const allKnowStrict = membership === undefined || membersWithout('strict', membership).length === 0
   try {
     return readUntrustedEntry(entry, { rules, version, allKnowStrict })
@@ -91,7 +93,8 @@ function opensTooMany(operations: readonly Operation[], proposer: NodeId, state:
   for (const operation of operations) {
     if (operation.type !== 'open') continue
 
-    // `opening` counts a member's restarts. A new session closes those from before a restart, so they do not count.
+    // `opening` is how often the member had been started before it opened a session. The new session closes those from
+    // the member's earlier starts, so only the others count.
     const sessions = [...state.sessions.owners.values()]
     const kept = sessions.filter(({ member, opening }) => member === proposer && opening >= operation.opening)
     opened++
@@ -123,10 +126,12 @@ function mayPropose(
       // A member may report only its own checksum, and only for a state from before this entry.
       return operation.digest.member === proposer && operation.digest.index < index
     case 'upgrade':
-      // A switch to a new version of the machine must name the kind of machine that most voters have for it.
+      // This switches the cluster to a new version of the machine. Each voter advertises the `kind` of state that its
+      // code has for that version, and a member with another kind would stop. So the kind must be the majority's.
       if (membership === undefined || !isMajorityKind(membership, operation.version, operation.kind)) return false
       return maySwitch(membership, operation.version)
     case 'raise':
+      // This raises the cluster's level, which says what features of Synod the members may use.
       return membership !== undefined && mayRaise(membership, operation.level)
     case 'performed':
     case 'fire':
@@ -157,11 +162,12 @@ function mayPropose(
 }
 
 /**
- * Whether a new cluster has yet to switch to the first version of the machine that its members can run. A command at
- * this point would halt them all, so it must be skipped.
+ * Whether a new cluster has yet to switch to the first version of the machine. For example, the state starts at version
+ * 0, while the members' code has only version 1. A command at this point would halt them all, so it must be skipped.
  *
- * This member cannot tell that from its own code alone. If a correct voter supports the current version, then this
- * member is the one with the wrong code. It must then halt at the command, and not skip a command that others apply.
+ * It is not enough that this member's code lacks the state's version, because this member may be the only one with the
+ * wrong code. It must then halt at the command, and not skip a command that the others apply. So the command is skipped
+ * only if no correct voter is known to support the version.
  */
 function precedesFirstVersion(state: MachineState, membership: Membership | undefined): boolean {
   if (state.isSupported || membership === undefined) return false

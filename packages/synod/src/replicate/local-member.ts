@@ -82,7 +82,7 @@ export class LocalMember {
     // Any of these signals may make a condition of `waitFor` true.
     const { statusChanged, healthChanged, votesChanged, progressed, migrated, replaced } = signals
     for (const signal of [state.changed, statusChanged, healthChanged, votesChanged, progressed, migrated, replaced])
-      signal.on(this.waits.check)
+      signal.on(this.waits.checkSoon)
   }
 
   /** Returns an alarm, with which `work` can be scheduled. Once the member has stopped, the work no longer runs. */

@@ -20,8 +20,8 @@ import { Selections } from './calls/selections.ts'
 import type { Emitted, SubscribeOptions } from './streams/subscriptions.ts'
 
 /**
- * Before a backup is accepted, the members should have compared the state that it holds. This is how long it waits for
- * that. A large immutable state is compared only rarely, so the backup is then accepted anyway, with a warning.
+ * How long a finished backup waits for the members to compare the state that it holds. A large immutable state is
+ * compared only rarely, so after this time the backup is accepted anyway, with a warning.
  */
 const backupComparisonMs = 5000
 /** How long `close` waits for a successor and for requests in flight. */
@@ -128,7 +128,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     this.parts = parts
     this.selections = new Selections(replica.parts)
 
-    // A declared command may exist only in a later version of the machine, so a call may have to wait for the switch.
+    // The code may declare a command for a version of the machine that the cluster does not use yet. The last argument
+    // lets a call of such a command wait until the cluster has switched to that version.
     this.calls = new Calls(handlersOf(replica.parts.code.machine), this, replica.execution, async (allows) =>
       replica.versionSwitch.until(allows, replica.local.now() + replica.parts.timeout),
     )
@@ -191,8 +192,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
       if (error !== undefined) throw error
     }
 
-    // Commands may have been applied since the wait ended, so the state, its version and `position` (that of its newest
-    // event) are all read only now.
+    // More commands may have been applied since the wait ended. The state, its version and the `position` of its newest
+    // event must belong together, so all three are read here, with no `await` in between.
     const { position } = this.replica.machine.state
     return this.selections.run(() => select(this.state, { position }), this.version, signal)
   }
@@ -371,11 +372,13 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     // The number of commands that the state in the backup includes.
     let commands = 0
     const open = async (scratch: string): Promise<SnapshotSource> => {
-      const reading = reads.linearizable(() => (signal?.aborted === true ? undefined : beginBackup(machine, scratch)))
-      const read = await abortable(reading, signal)
+      const beginUnlessAborted = (): SnapshotSource | Error | undefined =>
+        signal?.aborted === true ? undefined : beginBackup(machine, scratch)
 
-      // `taken` is what the callback above has returned. It is undefined if the signal was aborted by then.
+      // Begin the snapshot within a linearizable read. If the read succeeds, `taken` is the callback's result.
+      const read = await abortable(reads.linearizable(beginUnlessAborted), signal)
       if (isError(read) || read.taken === undefined) throw signal?.aborted === true ? signal.reason : read
+
       const snapshot = read.taken
       if (isError(snapshot)) throw snapshot
 
@@ -439,6 +442,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    */
   async close(): Promise<void> {
     const { replica } = this
+    // This only announces the stop to the replica, which hands over the commands that were just proposed.
     replica.closing()
 
     // A member that has halted is already being shut down by the code that started it, which may first have to save its

@@ -9,7 +9,7 @@ interface Wait {
 }
 
 /**
- * Lets callers wait until a condition holds, with a deadline. Conditions are not polled: the owner calls `check`
+ * Lets callers wait until a condition holds, with a deadline. Conditions are not polled: the owner calls `checkSoon`
  * whenever one of them may have changed.
  */
 export class Waits {
@@ -31,7 +31,7 @@ export class Waits {
   async add(condition: () => boolean, until: number): Promise<boolean> {
     return new Promise((resolve) => {
       this.waiting.add({ condition, until, resolve })
-      this.check()
+      this.checkSoon()
     })
   }
 
@@ -39,14 +39,14 @@ export class Waits {
    * Schedules an evaluation of all conditions. It evaluates nothing itself, so it is safe to call while the member is
    * handling an event.
    */
-  readonly check = (): void => {
+  readonly checkSoon = (): void => {
     if (this.waiting.size > 0) this.alarm.soon()
   }
 
   /** Ends all current and future waits without waiting for their deadlines. */
   end(): void {
     this.hasEnded = true
-    this.check()
+    this.checkSoon()
   }
 
   /** Resolves the waits that are over, and sets the alarm for the earliest deadline among the others. */

@@ -33,7 +33,7 @@ interface Status extends Pick<
   readonly condition: string
   readonly isQuorumLost: boolean
   /** Whether the member had data before this start, and has finished replaying it. */
-  readonly hasReplayed: boolean
+  readonly hasRestoredData: boolean
 }
 
 function statusOf({ status, health, replay }: MachineMember): Status {
@@ -47,7 +47,7 @@ function statusOf({ status, health, replay }: MachineMember): Status {
     committedMembership,
     condition,
     isQuorumLost,
-    hasReplayed: replay.hasRestoredData,
+    hasRestoredData: replay.hasRestoredData,
   }
 }
 
@@ -59,5 +59,5 @@ function isSame(a: Status, b: Status): boolean {
   const hasSameLeader = a.leader === b.leader && a.leading === b.leading && a.term === b.term
   const hasSameMembers = a.membership === b.membership && a.committedMembership === b.committedMembership
   const hasSameHealth = a.condition === b.condition && a.isQuorumLost === b.isQuorumLost
-  return hasSameLeader && hasSameMembers && hasSameHealth && a.hasReplayed === b.hasReplayed
+  return hasSameLeader && hasSameMembers && hasSameHealth && a.hasRestoredData === b.hasRestoredData
 }

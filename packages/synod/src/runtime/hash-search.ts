@@ -49,6 +49,7 @@ export class HashSearch implements Mines {
   private readonly hasher = new DoubleSha256()
   private search: Search | undefined
   private isSliceScheduled = false
+  /** Whether `begin` has been called. */
   private hasBegun = false
   private closed = false
   /** When the last slice began. With a limited rate, the time since then decides how many hashes the next may try. */
@@ -61,7 +62,7 @@ export class HashSearch implements Mines {
   /** Allows the search to run. Until then, `mine` only remembers what to search for. */
   begin(): void {
     this.hasBegun = true
-    this.startSearching()
+    this.scheduleFirstSlice()
   }
 
   /** Replaces the current search with one for this header and target. */
@@ -72,7 +73,7 @@ export class HashSearch implements Mines {
 
     this.search = { timer, header: header.slice(), target, targetWords: wordsOf(target), nonce: 0, solved: false }
     this.hasher.header(header)
-    this.startSearching()
+    this.scheduleFirstSlice()
   }
 
   /** Returns the solution. Call it only after `found`, with the header and target of that search. */
@@ -89,7 +90,8 @@ export class HashSearch implements Mines {
     this.closed = true
   }
 
-  private startSearching(): void {
+  /** Starts the series of slices, unless it is running already or may not run. */
+  private scheduleFirstSlice(): void {
     if (this.isSliceScheduled || this.closed || !this.hasBegun) return
 
     this.isSliceScheduled = true

@@ -43,12 +43,15 @@ export class CheckedFile {
   readonly files: OpenFiles
   /** A second connection, whose read transactions keep checkpoints from overwriting the pages that are being hashed. */
   private readonly reader: DatabaseSync
-  /** Reads pages directly from the database file and the WAL. */
+  /**
+   * Reads pages directly from the database file and the WAL. It shows the database as of one commit, and stays at that
+   * commit until `advance` moves it. So after a new commit, it can still read the pages that were replaced.
+   */
   private readonly pages: Pages
   private readonly buffer = new Uint8Array(chunkBytes)
   /** The checksum as of the last commit. If the file has none, it is undefined until the first scan is complete. */
   private sum: number | undefined
-  /** The scan in progress: how many pages it has read, and their sum. */
+  /** The scan in progress. `scan.pages` is the number of pages that it has read, and `scan.sum` is their sum. */
   private scan: PageSum
   private failure: StorageFailure | undefined
 
@@ -66,16 +69,17 @@ export class CheckedFile {
       this.reader = openDatabase(path, { readOnly: true })
       opened.push(this.reader)
       const applicationId = this.pragma('application_id')
-      const writer = lastWriterOf(this.db)
+      const lastRelease = lastWriterOf(this.db)
 
       this.files = new OpenFiles(path, this.pragma('page_size'))
       opened.push(this.files)
       this.pages = new Pages(this.files)
       this.scan = new PageSum(this.files.pageBytes)
 
-      // A release without checksums leaves an outdated sum in the header, which must be ignored. If it is unknown
-      // which release wrote last, the sum counts only if the header marks it as current.
-      const hasStoredSum = writer === 'keeps-checksum' || (writer === 'unknown' && applicationId === sumIsCurrent)
+      // A release of Synod that keeps no checksums leaves an outdated sum in the header, which must be ignored. If it
+      // is unknown which release wrote last, the sum counts only if the header marks it as current.
+      const hasStoredSum =
+        lastRelease === 'keeps-checksum' || (lastRelease === 'unknown' && applicationId === sumIsCurrent)
       if (hasStoredSum) this.loadStoredSum(applicationId)
     } catch (error) {
       for (const each of opened) each.close()
@@ -96,6 +100,7 @@ export class CheckedFile {
     this.sum = this.pragma('user_version')
     if (!lacksSecondCommit) return
 
+    // Let `pages` show the database as it was before the last commit, which is what `storeSum` expects.
     this.pages.advance(this.pages.framesBeforeLastCommit())
     this.storeSum(this.sum)
   }
@@ -121,12 +126,17 @@ export class CheckedFile {
   }
 
   /**
-   * Updates the sum with the pages of the last commit, and stores it. `pages` must show the state before that commit.
+   * Computes the sum after the last commit from the sum `before` it, and stores the result with the second commit.
+   * `pages` must still show the database as it was before the last commit.
    */
   private storeSum(before: number): void {
     const { pages, scan } = this
     const buffer = this.buffer.subarray(0, this.files.pageBytes)
+
+    // For each page that the commit has written, the WAL frame that holds its new content.
     const frames = pages.laterFrames()
+
+    // The number of pages before the commit, according to the header in page 0, and the number now.
     const countBefore = new DataView(pages.read(0, buffer).buffer).getUint32(pageCountOffset)
     const count = Number(this.db.prepare('PRAGMA page_count').get()?.['page_count'])
 
@@ -137,7 +147,8 @@ export class CheckedFile {
     let sum = before
     for (const page of changed) {
       const frame = frames.get(page)
-      // A command that was rolled back may leave frames for pages beyond the end of the database.
+      // A page counts only if it is within the file: its new content within the new size, and its old content within
+      // the old size. There can be a frame for a page beyond the end, left by a command that was rolled back.
       const added = frame !== undefined && page < count ? scan.hash(page, pages.readFrame(frame, buffer)) : 0
       const replaced = page < countBefore ? scan.hash(page, pages.read(page, buffer)) : 0
       const change = added - replaced
@@ -168,7 +179,7 @@ export class CheckedFile {
 
       // A file without a checksum adopts the result of its first scan.
       this.sum ??= scan.sum
-      this.checkSum(scan.sum, this.sum)
+      this.failIfDifferent(scan.sum, this.sum)
       this.scan = new PageSum(files.pageBytes)
       return true
     })
@@ -185,11 +196,11 @@ export class CheckedFile {
   snapshot(): PageSource {
     const expected = this.knownSum()
     return this.whileReading(
-      () => new PageSource(this.files, this.pages.clone(), (sum) => this.checkSum(sum, expected)),
+      () => new PageSource(this.files, this.pages.clone(), (sum) => this.failIfDifferent(sum, expected)),
     )
   }
 
-  private checkSum(found: number, expected: number): void {
+  private failIfDifferent(found: number, expected: number): void {
     if (found === expected) return
 
     this.failure = damaged('its pages do not match their checksum')

@@ -16,7 +16,7 @@ const checkpointFrames = 1000
 /** The WAL should start over when it has this many frames. */
 const restartFrames = 8000
 
-/** After this many final checkpoints without the WAL starting over, another program's read must be preventing it. */
+/** If this many final checkpoints end and yet another is needed, a read by another program must be holding the WAL. */
 const finalAttemptsMax = 3
 
 /** The settings with which a checkpoint syncs its writes, on every connection that may run one. */
@@ -51,11 +51,14 @@ export class Checkpointer {
   private readonly state = new Int32Array(new SharedArrayBuffer(4))
   private worker: Worker | undefined
   private failure: Error | undefined
-  /** How many frames the previous checkpoint had to copy. */
+  /**
+   * The _backlog_ is the number of frames that are not copied yet. This is the backlog with which the previous
+   * checkpoint began, and shows whether the worker is catching up. Infinity if there is no checkpoint to compare with.
+   */
   private lastBacklog = Infinity
   /** Whether the latest checkpoint is a final one. */
   private isFinal = false
-  /** How many final checkpoints have run since the WAL last started over. */
+  /** How many final checkpoints have begun since the WAL last started over. */
   private finalAttempts = 0
   /** The WAL's salt, as last seen. That number in its header changes each time that it starts over. */
   private salt = 0
@@ -104,16 +107,22 @@ export class Checkpointer {
       this.finalAttempts = 0
     }
 
-    // Commands should wait only briefly, so a final checkpoint begins when few frames are left to copy. But if the
-    // backlog does not shrink, the worker cannot keep up, and commands have to wait for all of it.
     const backlog = frames - copied
     const isBacklogSmall = backlog < checkpointFrames
-    this.isFinal = frames >= restartFrames && (isBacklogSmall || backlog >= this.lastBacklog)
-    if (!this.isFinal && isBacklogSmall) return
+    const isFallingBehind = backlog >= this.lastBacklog
 
-    if (this.isFinal) this.finalAttempts++
-    this.lastBacklog = this.isFinal ? Infinity : backlog
-    this.request()
+    // Commands wait during a final checkpoint, so it is best begun when few frames are left to copy. But if the worker
+    // is falling behind, that moment never comes, and commands have to wait for the whole backlog.
+    this.isFinal = frames >= restartFrames && (isBacklogSmall || isFallingBehind)
+
+    if (this.isFinal) {
+      this.finalAttempts++
+      this.lastBacklog = Infinity
+      this.request()
+    } else if (!isBacklogSmall) {
+      this.lastBacklog = backlog
+      this.request()
+    }
   }
 
   /** Starts a checkpoint, unless one is in progress or there is nothing to copy. */

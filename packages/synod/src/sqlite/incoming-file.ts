@@ -6,7 +6,8 @@ import type { Edit } from './medium.ts'
  * The file is synced after each this many bytes. One large sync at the end would delay the syncs of the member's log.
  */
 const syncBytes = 16 * 2 ** 20
-const verifiedPerStep = 2 ** 20
+/** How much of the file one call of `verifyAndEdit` verifies. */
+const verifiedBytesPerStep = 2 ** 20
 
 /**
  * The file in which a member receives a snapshot of a database, before that replaces its own. The owner:
@@ -26,7 +27,7 @@ export class IncomingFile {
   private editing: Iterator<void> | undefined
   /** How many bytes of pages were written since the last sync began. */
   private unsyncedBytes = 0
-  /** Whether the edit has written to the file since then. */
+  /** Whether the edit has been completed since the last sync began. */
   private hasUnsyncedEdit = false
   private isSyncing = false
   private isClosed = false
@@ -46,23 +47,25 @@ export class IncomingFile {
   }
 
   /**
-   * Does one step of work on the complete file. The first steps verify its checksum, and the later ones apply the edit
-   * `change`, each in a transaction of its own. Returns true after the last step.
+   * Does one step of work on the complete file. The first steps verify its checksum, and the later ones apply `edit`,
+   * each in a transaction of its own. Returns true after the last step.
    */
-  verifyAndEdit(change: Edit): boolean {
+  verifyAndEdit(edit: Edit): boolean {
     this.checkOpen()
+    // SQLite need not sync the file, because `sync` and `finish` do.
     this.database ??= new CheckedFile(this.path, 'PRAGMA synchronous = OFF')
     const { database } = this
 
     if (this.editing === undefined) {
-      const isVerified = database.verify(verifiedPerStep)
+      const isVerified = database.verify(verifiedBytesPerStep)
       if (!isVerified) return false
-      this.editing = change(database.db)
+      this.editing = edit(database.db)
     }
 
     database.db.exec('BEGIN')
     const isDone = this.editing.next().done === true
     database.commit()
+    // Move this step's writes from SQLite's write-ahead log into the file itself.
     database.checkpoint()
     if (!isDone) return false
 

@@ -104,7 +104,7 @@ async function changeCluster(
     )
 
     // The change is made. This flag keeps a later failure to print the result from exiting with "not applied".
-    reader.waitsForWrite = true
+    reader.hasWrittenToCluster = true
     return statusBefore
   })
 }

@@ -58,7 +58,7 @@ export async function change(
     member.call(operation, { names }).catch(rethrowWithAdvice),
   )) as string[]
   // The change is made. This flag keeps a later failure to print the result from exiting with "not applied".
-  reader.waitsForWrite = true
+  reader.hasWrittenToCluster = true
 
   const notFound = names.filter((name) => !changedNames.includes(name))
   for (const name of notFound)

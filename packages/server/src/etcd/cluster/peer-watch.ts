@@ -58,8 +58,8 @@ export class PeerWatch {
     const interval = now - peer.lastSampledAt
     if (interval < expected / 2) return
 
-    // The detector takes the interval to be the time since `arrivals.last`. To have it record the capped interval,
-    // first move `arrivals.last` forward, to `cappedInterval` before now.
+    // An outage is recorded as `cappedInterval` at most. But `arrived` takes no interval: it records the time from
+    // `arrivals.last` until now. So `later` first moves `arrivals.last` forward, to `cappedInterval` before now.
     const cappedInterval = Math.min(interval, outageHeartbeats * expected)
     const shifted = later(peer.arrivals, now - cappedInterval - peer.arrivals.last)
     // A gap would make the detector ignore the interval.

@@ -109,7 +109,8 @@ export class ResponseParts {
   private addLargePair(field: number, kv: KeyValue): void {
     const pairStart = this.begin()
 
-    // The fields before the value, followed by the value's tag and length. The codec omits the two emptied fields.
+    // The fields before the value, followed by the value's tag and length. Protobuf omits an empty or zero field, so
+    // blanking the value and the lease leaves them out here. They follow in the next two parts.
     this.add((out) => {
       writeTagAndLength(out, valueField, kv.value.length)
       writeKeyValueFields(out, { ...kv, value: noBytes, lease: 0n })
@@ -134,8 +135,10 @@ export class ResponseParts {
 }
 
 /**
- * Writes only the tag and length of a field whose content is in other parts. `out` must be empty. Its `end` method
- * takes the position at which the content began, and in an empty writer, `-length` is that many bytes ago.
+ * Writes only the tag and length of a field whose content is in other parts. `out` must be empty.
+ *
+ * `out.end(field, start)` writes a tag and a length, which it computes as the bytes written so far minus `start`. An
+ * empty writer has written 0 bytes, so a `start` of `-length` gives the wanted length.
  */
 function writeTagAndLength(out: ProtoWriter, field: number, length: number): void {
   out.end(field, -length)

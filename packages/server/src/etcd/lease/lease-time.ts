@@ -10,8 +10,9 @@ const askAgainMs = 500
 const timeoutInElections = 7
 
 /**
- * Asks the leader for a lease's remaining time (`leaseAsk`), or to renew the lease (`leaseRenew`). The caller must have
- * performed a linearizable read first. Returns a function that cancels the query.
+ * Asks the leader for a lease's remaining time (`leaseAsk`), or to renew the lease (`leaseRenew`). Returns a function
+ * that cancels the query. The caller must have performed a linearizable read first, which proves that the leader was
+ * still current when the client made its request.
  *
  * `answered` is called once, with one of:
  * - the remaining seconds;
@@ -38,6 +39,7 @@ export function askForTime(
   const isLost = (): boolean => etcd.member.store.leases.get(id) === undefined
   const settle = (seconds: number | undefined): void => {
     stopAsking()
+    // If the lease has left this member's store meanwhile, it has ended, whatever the leader has answered.
     answered(isLost() ? lostLease : seconds)
   }
 

@@ -36,8 +36,11 @@ interface Running {
  * 3. Every member collects the reports, and compares them with its own hash.
  *
  * If a majority of the voters agree on another hash, this member is corrupt. It writes a marker file and halts. If it
- * is restarted, it serves no clients until it has passed a check. It raises no alarm, because an alarm would stop the
- * writes of the intact members too.
+ * is restarted, it is _barred_: it serves no clients until it has passed a check. It raises no alarm, because an alarm
+ * would stop the writes of the intact members too.
+ *
+ * A timer drives the member's own part. Each `tick` proposes its report, judges the reports so far, and requests the
+ * next check if that is due.
  *
  * Reports are not signed, so there are no checks in Byzantine mode.
  */
@@ -51,12 +54,16 @@ export class CorruptionCheck implements StoreObserver {
   private readonly directory: string
   private running: Running | undefined
 
-  /** The hashes of the latest check. */
+  // The state of the latest check.
+
+  /** This member's hash (`own`), once it is computed, and the hashes that the others have reported. */
   private comparison: HashComparison | undefined
   /** The members whose differing hash has already been logged in the latest check. */
   private readonly loggedMembers = new Set<NodeId>()
   /** This member's hash, while it still has to be proposed. */
   private unreported: HashResult | undefined
+
+  // What decides when this member requests a check.
 
   /** When this member last finished hashing, or else when it started. */
   private hashedAt = 0
@@ -64,10 +71,13 @@ export class CorruptionCheck implements StoreObserver {
   private wantsCheckNow = false
   /** Whether this member has proposed a `hashRequest` that has no outcome yet. */
   private isRequesting = false
-  /** Whether a `hashRequest` that this process proposed has been applied. */
+
+  // What decides when a barred member may serve clients again.
+
+  /** Set only while this member is barred. Calling it lets `start` resolve. */
+  private liftBar: (() => void) | undefined
+  /** Whether a `hashRequest` that this process proposed has been applied. Checks from then on are not replayed ones. */
   private hasOwnRequestApplied = false
-  /** Set while a failed check bars this member from serving clients. Calling it lets `start` resolve. */
-  private allowServing: (() => void) | undefined
 
   constructor(member: LocalMember, config: Pick<ServerConfig, 'corruptionChecks' | 'directory'>) {
     this.member = member
@@ -90,7 +100,7 @@ export class CorruptionCheck implements StoreObserver {
     log.warn(`this member failed its last corruption check, and serves no clients until it passes one: ${advice}`)
 
     const { promise, resolve } = withResolvers<void>()
-    this.allowServing = resolve
+    this.liftBar = resolve
     this.wantsCheckNow = true
     await promise
 
@@ -150,7 +160,8 @@ export class CorruptionCheck implements StoreObserver {
     if (isHashing) return false
 
     const elapsed = performance.now() - this.hashedAt
-    if (this.allowServing !== undefined) return elapsed >= retryMs
+    const isBarred = this.liftBar !== undefined
+    if (isBarred) return elapsed >= retryMs
 
     const { leading } = this.member.replica.status
     const intervalMs = this.settings.intervalMs * (leading ? 1 : followerDelay)
@@ -173,6 +184,7 @@ export class CorruptionCheck implements StoreObserver {
 
     // A random ID connects the reports with their request.
     const check = randomBytes(8).readBigInt64BE()
+    // `submit` calls one of three callbacks. `readable` is meant for reads, so here it counts as a failure.
     this.member.submit({ type: 'hashRequest', check }, { applied, readable: done, failed: done })
   }
 
@@ -215,16 +227,18 @@ export class CorruptionCheck implements StoreObserver {
     if (majority !== undefined) this.pass(comparison)
   }
 
+  /** Called when a majority has the same hash as this member. */
   private pass(comparison: HashComparison): void {
     this.passedAt = comparison.beganAt
 
     // After a restart, the member replays old checks from its log. Passing one of those says nothing about its current
     // data. A check is known to be new only once a request from this process has been applied.
     if (!this.hasOwnRequestApplied) return
-    this.allowServing?.()
-    this.allowServing = undefined
+    this.liftBar?.()
+    this.liftBar = undefined
   }
 
+  /** Called when a majority agrees on another hash than this member's. */
   private fail({ log, halt }: Running, own: HashResult, majority: HashResult): void {
     this.stop()
     const finding = `it has ${describe(own)}, but the majority has ${describe(majority)}`

@@ -91,6 +91,7 @@ class Console implements ConsolePages {
     onlyGet(exchange, () => this.serveFile(exchange, path))
   }
 
+  /** Records the current values for the page's history and its request rates. */
   private sample(): void {
     this.report.history.record()
     this.rates.record()
@@ -139,7 +140,8 @@ class Console implements ConsolePages {
     const credentials = credentialsOf(exchange)
     const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.refusalOf(credentials, 'user')
     if (refused !== undefined) {
-      // `readsLocally` tells the page that there is no quorum, in which case it must log in another way.
+      // Without a quorum, a login can be checked only against this member's own copy of the users, and the page must
+      // ask for that. `readsLocally` tells it to.
       const { readsLocally } = this.report
       // 401 makes the page ask for a login. That would not help while this member is still catching up on permissions.
       const status = etcd.member.knowsPermissions ? 401 : statusOf(refused.code)

@@ -15,9 +15,11 @@ const grantsPerTick = 256
 const progressBytes = 16 * 1024
 /** The timer runs this many checks in one stall timeout. With the default timeout, that is one check a second. */
 const checksPerStallTimeout = 60
+/** A transfer is stalled once it has made no progress in this many checks in a row. */
+const stalledChecksMin = 5
 /**
  * A pool is "blocked" while it is full and serves none of its waiters. After this many checks in that state, it aborts
- * the transfers that have been stalled for at least as many checks, without waiting for the full stall timeout.
+ * stalled transfers without waiting for the full stall timeout.
  */
 const blockedChecksMax = 5
 
@@ -27,7 +29,7 @@ export interface Transfer {
   readonly movedBytes: number
   /** Whether the next move is the client's. If it is the server's, a lack of progress is not a stall. */
   readonly waitsForClient: boolean
-  /** Called when the transfer has to wait for memory. */
+  /** Called when the transfer has to wait for memory, if it is the first of its connection in the queue. */
   delayed(): void
   /** Ends the transfer because other calls need its memory. */
   abort(): void
@@ -174,12 +176,12 @@ export class MemoryPool {
     }
   }
 
-  /** Runs at each tick of the timer. A stalled transfer is left alone as long as no other call needs its memory. */
+  /** One check of the timer. A stalled transfer is left alone as long as no other call needs its memory. */
   private checkStalls(): void {
     const isBlocked = this.isFull && this.readyShares.size > 0
     this.blockedChecks = isBlocked ? this.blockedChecks + 1 : 0
 
-    const stalled = this.countStalledChecks()
+    const stalled = this.updateStalls()
     const largestFirst = stalled.toSorted((a, b) => b.bytes - a.bytes)
     for (const holder of largestFirst) {
       if (!this.blocksOthers(holder)) continue
@@ -192,8 +194,8 @@ export class MemoryPool {
     this.timer = undefined
   }
 
-  /** Updates every holder's `stalledChecks`, and returns the holders that have been stalled long enough to matter. */
-  private countStalledChecks(): Holder[] {
+  /** Updates every holder's `stalledChecks`, and returns the holders that are stalled. */
+  private updateStalls(): Holder[] {
     const stalled: Holder[] = []
     for (const holder of this.holders) {
       const { movedBytes, waitsForClient } = holder.transfer
@@ -202,7 +204,7 @@ export class MemoryPool {
         holder.stalledChecks = 0
       } else {
         holder.stalledChecks++
-        if (holder.stalledChecks >= blockedChecksMax) stalled.push(holder)
+        if (holder.stalledChecks >= stalledChecksMin) stalled.push(holder)
       }
     }
     return stalled

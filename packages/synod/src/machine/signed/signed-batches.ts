@@ -68,12 +68,12 @@ export class SignedBatches {
 
   /** Whether the batch is new, not too old, and really signed by its signer. */
   private admits(batch: CommandBatch): boolean {
-    const { system, commands } = this.host
+    const { system, commands: commandsApplied } = this.host
     assert(this.verify !== undefined, 'a member that meets a signed batch can verify it')
 
     // Several members may propose the same batch. The table is asked first, so only the first copy costs a
     // verification.
-    return system.signers.admits(asClientCall(batch.head), commands) && this.verify(batch)
+    return system.signers.admits(asClientCall(batch.head), commandsApplied) && this.verify(batch)
   }
 
   /**
@@ -85,7 +85,8 @@ export class SignedBatches {
     const hasSpace = signers.length < options.limits.clientsLength
     const outcome: Outcome = hasSpace ? { type: 'answer', answer: texts } : { type: 'forgotten' }
 
-    // `once` stores whatever `apply` returns. The commands have already run, so `apply` only hands over their outcome.
+    // The table's `once` calls `apply` for a new call and stores the result, or passes an outcome that it already knows
+    // to `conclude`. The commands have run by now, so neither callback has any work to do.
     signers.once(asClientCall(head), commandsBefore, { apply: () => outcome, conclude: (known) => known })
   }
 
@@ -94,10 +95,12 @@ export class SignedBatches {
     const { system, commands: commandsApplied } = this.host
     const call = asClientCall(head)
 
-    // If the client had already seen more commands than this member has applied, the member lags and cannot tell yet.
+    // `head.since` is how many commands the client knew to be applied when it first sent the batch. A member that has
+    // applied fewer lags behind, and cannot tell yet.
     const isLagging = commandsApplied < head.since
     if (isLagging || system.signers.admits(call, commandsApplied)) return undefined
 
+    // The table no longer admits the batch, so it was applied or has expired. Its outcomes may have been forgotten.
     const stored = system.signers.outcomeOf(call)
     return stored?.type === 'answer' ? (stored.answer as string[]) : commands.map(() => missingOutcome)
   }

@@ -7,7 +7,10 @@
  */
 import { Malformed } from '../../core/index.ts'
 
-/** Only a page with a single row may be longer. With this limit, two pages fit into one database page of SQLite. */
+/**
+ * The longest page, chosen so that two pages fit into one database page of SQLite. A row that is longer than this gets
+ * a page of its own.
+ */
 const pageLengthMax = 1950
 
 /**
@@ -36,9 +39,9 @@ export class Pages implements Paged {
   /** The pages that have changed since the last save. Only a storage with its own files tracks them. */
   private readonly unsaved: Set<number> | undefined
 
-  /** `isSaved` says that a storage saves the changed pages in its own files, so that `takeUnsaved` must track them. */
-  constructor(isSaved: boolean) {
-    this.unsaved = isSaved ? new Set() : undefined
+  /** Set `tracksChanges` if a storage saves the changed pages in its own files, and so calls `takeUnsaved`. */
+  constructor(tracksChanges: boolean) {
+    this.unsaved = tracksChanges ? new Set() : undefined
   }
 
   get(page: number): string {

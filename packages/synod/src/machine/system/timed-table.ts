@@ -40,17 +40,19 @@ export class TimedTable {
   size = 0
   /** The table's checksum: the sum of the rows' hashes. It does not depend on how they are divided into pages. */
   sum = 0
+  /** Maps the hash of a name to the pages that may have its row. */
   private readonly index = new PageIndex()
+  /** The pages, ordered by the time of each page's earliest row. */
   private readonly heap = new PageHeap()
   private readonly seed: number
   private readonly countValue: CountValue | undefined
 
   /**
-   * `isSaved` is true if the storage saves changed pages in its own files, so that changes must be tracked. `seed` is
-   * for hashing names in the index. If callers cannot guess it, they cannot choose names that collide.
+   * Set `tracksChanges` if the storage saves the changed pages in its own files. `seed` is for hashing names in the
+   * index. If callers cannot guess it, they cannot choose names that collide.
    */
-  constructor(isSaved: boolean, seed: number, countValue?: CountValue) {
-    this.pages = new Pages(isSaved)
+  constructor(tracksChanges: boolean, seed: number, countValue?: CountValue) {
+    this.pages = new Pages(tracksChanges)
     this.seed = seed
     this.countValue = countValue
   }
@@ -100,8 +102,7 @@ export class TimedTable {
 
   /** Returns up to `limit` of the earliest rows whose time is at most `time`, in order. */
   earliest(time: number, limit: number): TimedRow[] {
-    // The heap returns the pages in the order of their earliest rows. The first `limit` pages contribute at least one
-    // row each, so no later page is needed.
+    // Only the first `limit` pages of the heap are needed. Each has a row that comes before all rows of later pages.
     const places: (Place & { readonly time: number })[] = []
     for (const page of this.heap.earliest(time, limit)) {
       const text = this.pages.get(page)
@@ -134,7 +135,7 @@ export class TimedTable {
     const page = this.pages.append(row)
 
     const text = this.pages.get(page)
-    this.updateTotals(page, text, text.length - row.length, 1)
+    this.registerRow(page, text, text.length - row.length, 1)
     if (time < this.heap.timeOf(page)) this.heap.set(page, time)
   }
 
@@ -151,8 +152,8 @@ export class TimedTable {
     const page = this.pages.load(id, text)
     if (!validRows.test(text)) throw new Malformed('it has an invalid row')
 
-    for (let at = 0; at < text.length; at = endOf(text, at)) this.updateTotals(page, text, at, 1)
-    this.heap.set(page, earliestIn(text))
+    for (let at = 0; at < text.length; at = endOf(text, at)) this.registerRow(page, text, at, 1)
+    this.heap.set(page, earliestTimeIn(text))
   }
 
   private firstPlace(): Place | undefined {
@@ -188,17 +189,17 @@ export class TimedTable {
     const text = this.pages.get(page)
     const rest = [text.slice(0, start), text.slice(endOf(text, start))].join('')
 
-    this.updateTotals(page, text, start, -1)
+    this.registerRow(page, text, start, -1)
     this.pages.set(page, rest)
 
     // If the row was the earliest in its page, the page's place in the heap changes.
-    if (timeAt(text, start) === this.heap.timeOf(page)) this.heap.set(page, earliestIn(rest))
+    if (timeAt(text, start) === this.heap.timeOf(page)) this.heap.set(page, earliestTimeIn(rest))
   }
 
   /**
    * Updates the index, `size` and `sum` for the row at `start` in a page's `text`, which is added (1) or removed (-1).
    */
-  private updateTotals(page: number, text: string, start: number, sign: 1 | -1): void {
+  private registerRow(page: number, text: string, start: number, sign: 1 | -1): void {
     const nameStart = text.indexOf('\t', start) + 1
     const nameEnd = text.indexOf('\t', nameStart)
     const hash = hashOf(this.seed, text, nameStart, nameEnd)
@@ -230,7 +231,7 @@ function timeAt(text: string, start: number): number {
   return time
 }
 
-function earliestIn(text: string): number {
+function earliestTimeIn(text: string): number {
   let earliest = Infinity
   for (let at = 0; at < text.length; at = endOf(text, at)) earliest = Math.min(earliest, timeAt(text, at))
   return earliest

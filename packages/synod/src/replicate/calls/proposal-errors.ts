@@ -19,7 +19,10 @@ export function refused(code: keyof typeof refusals): Rejected {
   return new Rejected(refusals[code], { code })
 }
 
-/** The command has a key or comes from a client, and the cluster still allows members that support neither. */
+/**
+ * The command has an idempotency key, or comes from a client. Older releases support neither, and the cluster's
+ * _level_, which says what features its members may use, still allows such releases.
+ */
 export function needsHigherLevel(): Rejected {
   return new Rejected(
     'idempotency keys and clients need a finalized upgrade: run this Synod release on all members, and finalize it',

@@ -25,14 +25,14 @@ interface RouterEvents {
 
 /** An address, and the recent attempts to use it. */
 class Target {
-  /** A connection that the router has not accepted yet. */
+  /** The connection to this address, from when it is dialed until it is chosen or ends. */
   dialing: Link | undefined
   /** Why the last connection has ended. */
   end: LinkEnd | undefined
   /** How often it has been dialed since it last served a call, or since the leader changed. */
   attempts = 0
   /** When its last connection ended. */
-  triedAt = -Infinity
+  endedAt = -Infinity
   /**
    * How often it has stayed silent. Each time doubles the next timeout, so that a slow member eventually has enough.
    */
@@ -56,8 +56,9 @@ function rankOf(link: Link | undefined): number {
 
 /** How long the router waits for an address that has not responded, before it goes on with another one. */
 const dialStaggerMs = 200
-/** How long a member may stay silent at first. */
+/** How long a member may stay silent at first. Each timeout doubles that, up to `silenceDoublingsMax` times. */
 const silenceMs = 2000
+const silenceDoublingsMax = 3
 /** The pause before an address is tried again doubles with each attempt, up to a maximum. */
 const pauseMinMs = 25
 const pauseMaxMs = 1000
@@ -70,14 +71,22 @@ const pauseForLeaderMaxMs = 30_000
  * Chooses the member to which a client's `Dispatcher` sends its calls, and keeps a connection to it. Every member
  * serves all calls, so the leader is only preferred: a connection is replaced once a better one is established.
  *
- * All the work happens in `advance`. It picks the best of the connections that members have accepted (_welcomed_),
- * learns the other members' addresses from the chosen one, and dials further addresses until it has reached the leader.
+ * A connection, or _link_, goes through these stages, and may end in any of them:
+ *
+ * 1. Dialing: the handshake is in progress.
+ * 2. Welcomed: the member has completed the handshake, and reported its status. The link waits in `welcomed`.
+ * 3. Chosen: the link ranks higher than the current one, and becomes `link`. Otherwise it is closed.
+ * 4. Draining: it was replaced or fell silent, and stays open in `draining` for its calls in flight.
+ *
+ * `advance` chooses among the welcomed links, learns the other members' addresses from the chosen one, and dials
+ * further addresses until it has reached the leader.
  */
 export class Router {
   /** The connection for new calls. */
   link: Link | undefined
   private readonly options: RouterOptions
   private readonly events: RouterEvents
+  /** The members' addresses, from the options and from what members have reported. */
   private readonly targets = new Map<string, Target>()
   /** Replaced and silent connections, which stay open for their calls in flight. */
   private readonly draining = new Set<Link>()
@@ -85,6 +94,7 @@ export class Router {
   private readonly welcomed = new Set<Link>()
   /** Scales this client's pauses, so that many clients do not all reconnect at the same moment. */
   private readonly jitter = 0.5 + Math.random() / 2
+  /** The ID of the client's cluster, from the options or else from the first members to respond. */
   private cluster: string | undefined
   /**
    * Set if the addresses lead to several clusters. It is never cleared. Otherwise a later call could pick the wrong
@@ -93,7 +103,7 @@ export class Router {
   private mixedClusters: Rejected | undefined
   /** The cluster's generation when this client first reached a ready member. See `refuseIfRecovered`. */
   private generation: number | undefined
-  /** The status from which the addresses were last learned. */
+  /** The status from which the addresses were last learned. Undefined if the client has never reached a member. */
   private learnedStatus: Link['status'] | undefined
   /** Since when the client has been looking for a connection, or for a better one. */
   private neededSince: number | undefined
@@ -209,11 +219,12 @@ export class Router {
   private reasonToGiveUp(waitedMs: number): Rejected | undefined {
     if (this.mixedClusters !== undefined) return this.mixedClusters
 
-    // An address without an `end` has not failed yet, so there is still hope.
+    // The `kind` of an address's `end` says how it failed. While one address has not failed, there is still hope.
     const kinds = [...this.targets.values()].map(({ end }) => end?.kind)
     if (this.welcomed.size > 0 || kinds.includes(undefined)) return undefined
     if (kinds.every((kind) => kind === 'denied')) return this.unreachable('denied')
 
+    // Only a client that has never reached a member stops after `firstContactMs`. Any other keeps trying.
     const hasReachedMember = this.learnedStatus !== undefined
     if (hasReachedMember || waitedMs < this.options.firstContactMs) return undefined
     return this.unreachable(kinds.includes('denied') ? 'denied' : 'unreachable')
@@ -230,15 +241,19 @@ export class Router {
    */
   private dialDueAddresses(now: number): void {
     const follower = rankOf(this.link) === ranks.follower ? this.link?.status : undefined
+    const leaderAddress = follower?.addresses[follower.leader ?? '']
     const pauseMax = follower === undefined ? pauseMaxMs : pauseForLeaderMaxMs
-    const due = [...this.targets].filter(([address, { dialing, triedAt, attempts }]) => {
-      if (follower !== undefined && address !== follower.addresses[follower.leader ?? '']) return false
-      return dialing === undefined && now >= triedAt + this.jitter * Math.min(pauseMax, pauseMinMs * 2 ** attempts)
+
+    const due = [...this.targets].filter(([address, { dialing, endedAt, attempts }]) => {
+      if (follower !== undefined && address !== leaderAddress) return false
+
+      const pause = this.jitter * Math.min(pauseMax, pauseMinMs * 2 ** attempts)
+      return dialing === undefined && now >= endedAt + pause
     })
 
-    for (const [address, target] of due.toSorted(([, a], [, b]) => a.triedAt - b.triedAt)) {
-      // Dial one address at a time. Only a client that does not know its cluster yet dials all at once, to compare
-      // them.
+    for (const [address, target] of due.toSorted(([, a], [, b]) => a.endedAt - b.endedAt)) {
+      // Give a handshake in progress a head start before dialing the next address. The exception is a client that does
+      // not know its cluster yet. It dials all addresses at once, to check that they lead to the same cluster.
       if (this.cluster !== undefined && this.isDialing && now < this.dialedAt + dialStaggerMs) return
       this.dialedAt = now
       this.dial(address, target)
@@ -251,7 +266,7 @@ export class Router {
       address,
       tls: this.options.tls?.(),
       client: this.options.client,
-      silenceMs: silenceMs * 2 ** Math.min(target.timeouts, 3),
+      silenceMs: silenceMs * 2 ** Math.min(target.timeouts, silenceDoublingsMax),
       welcomed: (link) => {
         if (this.refuseIfRecovered(link)) return
         if (this.welcomed.size === 0) this.firstWelcomeAt = performance.now()
@@ -272,12 +287,13 @@ export class Router {
     })
   }
 
+  /** Called when a link has ended or fallen silent. Stops using it, and notes the failure in its target. */
   private stopUsing(link: Link, target: Target, end: LinkEnd): void {
     if (target.dialing === link) target.dialing = undefined
     if (this.link === link) this.link = undefined
     this.welcomed.delete(link)
 
-    Object.assign(target, { end, triedAt: performance.now() })
+    Object.assign(target, { end, endedAt: performance.now() })
     if (link.hasServed) Object.assign(target, { attempts: 0, timeouts: 0 })
     else if (end.kind === 'silent') target.timeouts++
     this.events.changed()

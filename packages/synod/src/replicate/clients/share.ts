@@ -3,7 +3,7 @@ import type { Budget, Waiter } from './budget.ts'
 
 /** What one call takes from the budget. */
 export interface Claim {
-  /** The length of the call's message. */
+  /** The length of the call's message, as it arrived. */
   readonly length: number
   /** The bytes of heap that its input takes once it is decoded. */
   readonly inputSize: number
@@ -11,7 +11,7 @@ export interface Claim {
   readonly cancelled: boolean
   /** Whether its `inputSize` counts as decoded input in the budget. `Share` sets this. */
   isDecoded: boolean
-  /** The size that is reserved for its response. `Share` sets this. */
+  /** The size that is reserved for the call's response. `Share` sets this. */
   reserved: number
 }
 
@@ -24,8 +24,8 @@ interface Buffers {
 /** A call that waits for the budget. */
 interface WaitingCall {
   readonly claim: Claim
-  /** The size of the expected response. */
-  readonly size: number
+  /** The size to reserve for its response when it is woken. */
+  readonly responseSize: number
   readonly resolve: () => void
   readonly reject: (failure: Rejected) => void
 }
@@ -33,7 +33,8 @@ interface WaitingCall {
 /** An input or a result up to this size need not wait, because the limit on calls already bounds their sum. */
 const smallSize = 2048
 /**
- * How long one connection's queries may run between two ticks. The rest wait, so that the member can serve its peers.
+ * How long one connection's queries may run between two calls of `Share.tick`. Further queries wait, so that the member
+ * can serve its peers.
  */
 const querySliceMs = 100
 
@@ -41,9 +42,13 @@ const querySliceMs = 100
  * One connection's part of the `Budget`, the memory that a member spends on all its clients. This class adds the
  * connection's use to the budget's counts, and makes its calls wait while there is no space.
  *
- * A call may wait twice: before its input is decoded (`begin`), and before its response is produced (`reserveResult`
- * for a command, `waitForReadTurn` for a query or a stream). The first two return a promise only if the call must wait.
- * Such a promise rejects if the call has been cancelled by the time its turn comes.
+ * A call may have to wait at two points:
+ *
+ * 1. Before its input is decoded, in `begin`.
+ * 2. Before its response is produced. A command waits in `reserveResult`, and a query or a stream in `waitForReadTurn`.
+ *
+ * When memory has been freed, the budget calls `admitNext`, which ends one such wait. If the call has been cancelled
+ * meanwhile, its wait ends with a rejection. Every call that has begun gives its memory back with `finish`.
  */
 export class Share implements Waiter {
   private readonly budget: Budget
@@ -71,14 +76,12 @@ export class Share implements Waiter {
     return inputs.length > 0 || commands.length > 0 || reads.length > 0
   }
 
-  /**
-   * Whether the client reads its responses promptly. If its calls still wait for output, other clients are the cause.
-   */
+  /** Whether this connection's client has read nearly all of its responses, and so is not to blame for congestion. */
   get keepsUpWithResponses(): boolean {
     return this.unsent <= smallSize
   }
 
-  /** Whether no response should be produced now. */
+  /** Whether too much output is unsent, on this connection or on all together, to produce another response. */
   get isCongested(): boolean {
     const { limits, unsent } = this.budget
     return this.unsent >= limits.connectionOutput || unsent >= limits.output
@@ -118,8 +121,8 @@ export class Share implements Waiter {
   }
 
   /**
-   * Waits until a query or a stream may try again. It gives up its old reservation meanwhile, and gets one of `size`
-   * when it is woken. That keeps too many from being woken at once.
+   * Makes a query or a stream wait until it may try again to produce a response. The call holds no reservation while it
+   * waits. When it is woken, `size` is reserved for it at once, so that the same free space does not wake many calls.
    */
   async waitForReadTurn(claim: Claim, size: number): Promise<void> {
     this.reserve(claim, 0)
@@ -146,6 +149,7 @@ export class Share implements Waiter {
     this.queryMs += milliseconds
   }
 
+  /** Called periodically by the connection. Gives its queries a new slice of time. */
   tick(): void {
     this.queryMs = 0
   }
@@ -168,10 +172,10 @@ export class Share implements Waiter {
 
   /** Wakes one waiting call, and returns false if none fits. Responses go before new inputs. */
   admitNext(): boolean {
-    const waiting = this.nextResponse()
-    if (waiting !== undefined) {
-      this.reserve(waiting.claim, waiting.size)
-      wake(waiting)
+    const response = this.nextResponse()
+    if (response !== undefined) {
+      this.reserve(response.claim, response.responseSize)
+      wake(response)
       return true
     }
 
@@ -183,10 +187,11 @@ export class Share implements Waiter {
     return true
   }
 
+  /** Takes the next call whose response has space out of its queue. Commands go before reads. */
   private nextResponse(): WaitingCall | undefined {
     const { commands, reads } = this.queues
     const [command] = commands
-    if (command !== undefined && this.fitsResult(command.size)) return commands.shift()
+    if (command !== undefined && this.fitsResult(command.responseSize)) return commands.shift()
     return this.hasOutputSpace && this.mayRunQuery ? reads.shift() : undefined
   }
 
@@ -209,12 +214,13 @@ export class Share implements Waiter {
   }
 
   /**
-   * Queues a call. Callers must await the returned promise directly. A further promise in between would delay some
-   * calls by a microtask, and they would no longer resume in the order in which they were woken.
+   * Queues a call. Commands must resume in the order in which they were woken, so `begin` and `reserveResult` return
+   * this very promise, and their callers must await it directly. A further promise in between, as in an `async` method,
+   * would delay some commands by a microtask.
    */
-  private wait(queue: WaitingCall[], claim: Claim, size: number): Promise<void> {
+  private wait(queue: WaitingCall[], claim: Claim, responseSize: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      queue.push({ claim, size, resolve, reject })
+      queue.push({ claim, responseSize, resolve, reject })
       this.budget.enqueue(this)
     })
   }

@@ -11,7 +11,10 @@ import type { Uncommitted } from './uncommitted.ts'
 
 /** What the `Executor` gives to a job when it starts it. */
 export interface Turn {
-  /** The committed state. Only its storage is ahead: it already has the writes of the earlier, uncommitted runs. */
+  /**
+   * The machine's state. Its storage, which holds the user's data, already has the writes of the earlier, uncommitted
+   * runs. The rest of it, such as the timers, shows only what is committed.
+   */
   readonly state: MachineState
   /** The calls and timers that those uncommitted runs have dealt with. */
   readonly uncommitted: Uncommitted

@@ -1,9 +1,10 @@
 import type { CallIdentity, RunOperation, TimedRow } from '../../machine/index.ts'
 
 /**
- * The leader runs a command without waiting for the results of earlier ones, its _runs_, to be committed. The storage
- * shows the writes of those runs, but the rest of the state does not show yet which calls and timers they have dealt
- * with. This class remembers that, so that the leader does not run the same call or timer twice.
+ * With `execution: 'leader'`, the leader runs each command itself, and proposes the result as a _run_. It starts the
+ * next command without waiting for that run to be committed. The storage already shows the writes of such runs, but the
+ * rest of the state does not show yet which calls and timers they have dealt with. This class remembers that, so that
+ * the leader does not run the same call or timer twice.
  *
  * It only saves work. Every member checks a run's call or timer when it applies the run, and ignores a duplicate.
  */

@@ -38,15 +38,20 @@ const sleepMaxMs = 1000
  * A deployment may remove the command that a timer is to run. The leader then _suspends_ the timers with that command,
  * which moves them from the state's `pending` timers to its `waiting` ones. It _resumes_ them when all members have the
  * command again. Suspending and resuming always come before firing.
+ *
+ * One alarm drives all of this. It runs `advance` when the earliest timer is due, and whenever something has changed.
  */
 export class Timers {
   private readonly parts: TimersParts
   private readonly alarm: Alarm
   /** Whether an operation to fire, suspend or resume timers is in progress. */
   private isBusy = false
-  /** The time of the earliest timer when the alarm was last set. Infinity if there was none for this member to fire. */
+
+  // What `advance` found when it last ran. After each applied entry, `hasChanges` compares the state with these.
+
+  /** The time of the earliest pending timer. Infinity if there was none for this member to fire. */
   private awaitedTime = Infinity
-  /** The machine's version and the number of waiting timers when the alarm was last set. */
+  /** The machine's version, and the number of suspended timers. */
   private readonly seen = { version: 0, waiting: 0 }
 
   constructor(parts: TimersParts) {
@@ -71,7 +76,7 @@ export class Timers {
     signals.timerRejected.on(({ name, command, error }) => this.reportRejection(name, command, error))
   }
 
-  /** Whether the timers have changed in a way that the alarm does not cover. */
+  /** Whether `advance` must run again: a timer is now due earlier, or timers may have to be suspended or resumed. */
   private get hasChanges(): boolean {
     const { system, version } = this.parts.machine
     const { pending, waiting } = system.timers
@@ -99,8 +104,9 @@ export class Timers {
     }
     if (this.awaitedTime === Infinity) return
 
-    // While the clock is being verified, there is no estimate, and the alarm gets the longest sleep. The end of the
-    // verification calls `advance` anyway.
+    // Before a member uses its clock, it verifies the time with the other members. Meanwhile there is no estimate, or
+    // the estimate shows a timer as due that `countDue` did not count. The alarm then gets the longest sleep, because
+    // the end of the verification calls `advance` anyway.
     const now = clock.estimate()
     const timeLeft = now === undefined ? Infinity : this.awaitedTime - now
     this.alarm.after(timeLeft > 0 ? Math.min(timeLeft, sleepMaxMs) : sleepMaxMs)
@@ -115,11 +121,14 @@ export class Timers {
     // `declared` is undefined if the machine has a single `apply` function, which takes any command.
     const declared = handlersOf(code.machine)?.at(machine.version)?.commands
     const { pendingCommands, waitingCommands } = machine.system.timers
+
+    // Suspend the pending timers whose command is gone.
     if (declared !== undefined) {
       for (const command of pendingCommands.keys())
         if (!declared.has(command)) return { type: 'suspendTimers', command }
     }
 
+    // Resume the waiting timers whose command is back.
     const command = [...waitingCommands.keys()].find((name) => declared?.has(name) ?? true)
     return command !== undefined && this.allHaveSameCommands() ? { type: 'resumeTimers', command } : undefined
   }
@@ -131,10 +140,11 @@ export class Timers {
   private allHaveSameCommands(): boolean {
     const { member, machine, code } = this.parts
     const { committedMembership } = member.status
-    const others = membersWithOtherCommands(committedMembership, code, machine.version)
+    const differing = membersWithOtherCommands(committedMembership, code, machine.version)
 
-    // A non-voting member that is unreachable does not count, so that it cannot delay the timers forever.
-    return others.every((other) => !committedMembership.voters.includes(other) && member.isUnreachable(other))
+    // A member whose commands differ is ignored only if it is a non-voter and unreachable. Otherwise such a member
+    // could delay the timers forever.
+    return differing.every((id) => !committedMembership.voters.includes(id) && member.isUnreachable(id))
   }
 
   /** Returns the number of timers that can be fired now, up to `limit`. */
@@ -143,10 +153,13 @@ export class Timers {
     const timers = machine.system.timers.pending
     if (timers.size === 0 || !this.mayFire) return 0
 
-    // `clock.read()` may start a verification of the clock with the other members, which an idle cluster should not
-    // need. So first use the estimate, which costs nothing. `machine.clock` is the time that the state has reached.
+    // Reading the clock may start a verification with the other members, which an idle cluster should not need. So
+    // first use the estimate, which costs nothing. `machine.clock` is the time that the state has reached.
     const estimatedNow = Math.max(machine.clock, clock.estimate() ?? 0)
-    if (timers.firstTime > estimatedNow || !clock.read()) return 0
+    if (timers.firstTime > estimatedNow) return 0
+
+    // `read` puts the verified time into `clock.reading`, or returns false if the clock must be verified first.
+    if (!clock.read()) return 0
 
     return timers.countThrough(Math.max(machine.clock, clock.reading), limit)
   }

@@ -28,7 +28,7 @@ export class OwnCredentials {
   private readonly log: Logger
   private readonly member: string | undefined
   /** Where the credentials are reloaded from. Undefined if the options had the contents instead of paths. */
-  private readonly source: { readonly paths: TlsFiles; readonly changes: CertificateFiles } | undefined
+  private readonly source: { readonly paths: TlsFiles; readonly files: CertificateFiles } | undefined
   private readonly listeners = new Set<() => void>()
   private material: Material
   private poller: CertificatePoller | undefined
@@ -43,7 +43,7 @@ export class OwnCredentials {
 
     if (namesFiles(tls)) {
       const paths = checkedPaths(tls)
-      this.source = { paths, changes: new CertificateFiles(Object.values(paths), log) }
+      this.source = { paths, files: new CertificateFiles(Object.values(paths), log) }
       this.material = materialOf(contentsOf(paths, (path) => readFileSync(path, 'utf8')))
     } else {
       this.material = materialOf(tls)
@@ -85,14 +85,15 @@ export class OwnCredentials {
   async check(isForced = false): Promise<void> {
     if (this.source === undefined) return
 
-    const { paths, changes } = this.source
-    const changedStates = await changes.check(isForced)
-    if (changedStates === undefined) return
+    const { paths, files } = this.source
+    const change = await files.check(isForced)
+    if (change === undefined) return
+
+    const read = await readAll(paths)
+    const parse = (): Material => this.parseRenewal(paths, contentsOf(paths, read))
 
     // `load` runs `parse`. If that throws, it logs the reason with the old certificate's expiry, and returns undefined.
-    const contentOfFile = await readAll(paths)
-    const parse = (): Material => this.parseRenewal(paths, contentsOf(paths, contentOfFile))
-    const renewed = changes.load(changedStates, this.certificate.validTo, parse)
+    const renewed = files.load(change, this.certificate.validTo, parse)
     if (renewed === undefined) return
 
     this.material = renewed
@@ -120,7 +121,7 @@ export class OwnCredentials {
     if (this.member !== undefined && !memberNamesIn(certificate).includes(this.member))
       throw new Error(`${paths.certFile} was not issued to member ${this.member}`)
 
-    // The certificate file may include intermediate certificates. One of them all must come from a trusted CA.
+    // The certificate file may hold a chain with intermediate certificates. A trusted CA must have issued some link.
     const authorities = certificatesIn(contents.ca)
     const chain = certificatesIn(contents.cert)
     const isTrusted = chain.some((link) => authorities.some((authority) => isOf(link, authority)))
