@@ -26,13 +26,13 @@ export async function pause(stop: AbortSignal, ms: number = pauseMs): Promise<vo
 }
 
 /** Retries while no member responds. Returns undefined if `stop` is aborted first. */
-export async function retryThroughOutage<Answer>(
+export async function retryThroughOutage<Result>(
   stop: AbortSignal,
-  ask: () => Promise<Answer>,
-): Promise<Answer | undefined> {
+  attempt: () => Promise<Result>,
+): Promise<Result | undefined> {
   while (!stop.aborted) {
     try {
-      return await tryOnceUnlessStopped(stop, ask)
+      return await tryOnceUnlessStopped(stop, attempt)
     } catch (error) {
       if (!isOutage(error)) throw error
     }
@@ -41,13 +41,13 @@ export async function retryThroughOutage<Answer>(
   return undefined
 }
 
-/** Calls `ask` once, and returns its result. If it fails after `stop` was aborted, returns undefined instead. */
-export async function tryOnceUnlessStopped<Answer>(
+/** Calls `attempt` once, and returns its result. If it fails after `stop` was aborted, returns undefined instead. */
+export async function tryOnceUnlessStopped<Result>(
   stop: AbortSignal,
-  ask: () => Promise<Answer>,
-): Promise<Answer | undefined> {
+  attempt: () => Promise<Result>,
+): Promise<Result | undefined> {
   try {
-    return await ask()
+    return await attempt()
   } catch (error) {
     if (!stop.aborted) throw error
     return undefined

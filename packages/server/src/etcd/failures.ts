@@ -8,8 +8,8 @@ import { repairRefusal } from '../proto/status-errors.ts'
 // The errors of etcd's API, and the functions that end a call with one.
 //
 // After a failed write, a client must know whether it may safely retry, and etcd's status codes do not say that. So
-// Synod adds a trailer with the outcome. `refuse` reports that the request was certainly not applied, and `leaveOpen`
-// that it may have been. The other functions choose between these two.
+// Synod adds a trailer with the outcome. `refuse` reports that the request was certainly not applied, and
+// `failInDoubt` that it may have been. The other functions choose between these two.
 
 /** A gRPC status. The messages are part of the API, because clients compare them. */
 export interface Status {
@@ -77,10 +77,9 @@ const statusByRejection: Readonly<Partial<Record<RejectedDetail['code'], Status>
   'no-leader': noLeader,
   repairing: beingRepaired,
   stopping: serverStopped,
-  // etcd has no error for the next three, so they are reported as timeouts.
+  // etcd has no error for the next three, so they are reported as timeouts. `rpc` comes only from the client library.
   pending: timedOut,
   'too-early': timedOut,
-  // A member never produces this code. Only the client library does.
   rpc: timedOut,
   'unknown-member': memberNotFound,
   exists: { code: failedPrecondition, message: 'etcdserver: member ID already exist' },
@@ -105,10 +104,10 @@ function statusOf(rejection: Rejected): Status {
 }
 
 /**
- * For these rejections, Synod's own explanation is appended to etcd's message. etcd's text alone would not say, for
- * example, which members are missing.
+ * For these rejections, Synod's own explanation is appended to etcd's message, besides being sent in a trailer. etcd's
+ * text alone would not say, for example, which members are missing.
  */
-const codesWithReason: ReadonlySet<RejectedDetail['code']> = new Set(['loses-quorum', 'no-voters', 'fixed-members'])
+const explainedInMessage: ReadonlySet<RejectedDetail['code']> = new Set(['loses-quorum', 'no-voters', 'fixed-members'])
 
 /** The trailer that says whether a write may have been applied, which etcd's codes do not show. */
 const outcomeTrailer = 'synod-outcome'
@@ -145,27 +144,27 @@ export function refuseTooMany(call: FailableCall, { message }: TooMany, status: 
  * The trailers for a status that the gRPC server sets itself, for example when a deadline passes. Only a write that has
  * reached its handler can have been applied.
  */
-export function outcomeOf(kind: 'read' | 'write', reachedHandler: boolean): Readonly<Record<string, string>> {
+export function outcomeTrailersOf(kind: 'read' | 'write', reachedHandler: boolean): Readonly<Record<string, string>> {
   return { [outcomeTrailer]: kind === 'write' && reachedHandler ? 'unknown' : 'rejected' }
 }
 
 /** Ends a call whose request may have been applied, or may still be. */
-export function leaveOpen(call: FailableCall, { code, message }: Status): void {
+export function failInDoubt(call: FailableCall, { code, message }: Status): void {
   call.fail(code, message, { [outcomeTrailer]: 'unknown' })
 }
 
 /**
  * Fails a call whose response is too large to send, if that is what `error` says, and rethrows any other error.
  *
- * A read gets `resourceExhausted`, as it would from etcd. A write must not get that code: it has already been applied
- * at this point, and clients take the code to mean that it was not.
+ * A read gets `resourceExhausted`, as it would from etcd. A write must not get that code, because clients take it to
+ * mean that the write was not applied. At this point, the write has been applied.
  */
 export function failTooLong(call: FailableCall, error: unknown, kind: 'read' | 'write'): void {
   if (!(error instanceof TooLong)) throw error
 
   const { message } = error
   if (kind === 'read') return refuse(call, { code: resourceExhausted, message })
-  leaveOpen(call, { code: internal, message })
+  failInDoubt(call, { code: internal, message })
 }
 
 /** Runs `answer`, and fails the call if the response is too long. */
@@ -178,7 +177,7 @@ export function answerNow(call: FailableCall, answer: () => void, kind: 'read' |
 }
 
 /** The message that `failCall` would give a failed read, for responses that have no gRPC status. */
-export function readFailure(failure: Failure): string {
+export function failedReadMessage(failure: Failure): string {
   const hasOwnStatus = failure instanceof Rejected && failure.detail.code !== 'no-leader'
   const status = hasOwnStatus ? statusOf(failure) : timedOut
   return status.message
@@ -191,7 +190,7 @@ export function failCall(call: FailableCall, failure: Failure, kind: 'read' | 'w
   const status = failure.detail.code === 'stopping' ? serverStopped : timedOut
   // A read changes nothing, so it is safe to retry even if its outcome is unknown.
   if (kind === 'read') refuse(call, status)
-  else leaveOpen(call, status)
+  else failInDoubt(call, status)
 }
 
 function refuseRejected(call: FailableCall, rejection: Rejected, kind: 'read' | 'write'): void {
@@ -202,6 +201,6 @@ function refuseRejected(call: FailableCall, rejection: Rejected, kind: 'read' | 
   const isLeaderlessRead = cause === 'no-leader' && kind === 'read'
   const { code, message } = isLeaderlessRead ? timedOut : statusOf(rejection)
 
-  const text = codesWithReason.has(cause) ? `${message}: ${rejection.message}` : message
+  const text = explainedInMessage.has(cause) ? `${message}: ${rejection.message}` : message
   refuse(call, { code, message: text }, rejection.message)
 }

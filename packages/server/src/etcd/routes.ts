@@ -6,7 +6,7 @@ import { waitingStream } from './cluster/leader-loss.ts'
 import {
   noLeader,
   notForLearners,
-  outcomeOf,
+  outcomeTrailersOf,
   overloadRefusal,
   refuse,
   refuseTooMany,
@@ -48,7 +48,7 @@ function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
       else etcd.access.admit(call, message, admission, handle)
     },
     // If the gRPC server fails the call itself, these trailers tell the client whether a write may have been applied.
-    trailers: (reachedHandler) => outcomeOf(kind, reachedHandler),
+    trailers: (reachedHandler) => outcomeTrailersOf(kind, reachedHandler),
     // With `overloadRefusal`, the gRPC server may refuse this RPC's calls while it is overloaded.
     ...(rpc.isSheddable === true && { overloadRefusal }),
   }

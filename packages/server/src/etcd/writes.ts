@@ -12,7 +12,7 @@ import type {
 } from 'synod/internal/store'
 import { write } from '../proto/codec.ts'
 import { writeDeleteRangeResult, writePutResult, writeTxnResult } from 'synod/internal/wire'
-import { failCall, failTooLong, leaveOpen, refuse } from './failures.ts'
+import { failCall, failInDoubt, failTooLong, refuse } from './failures.ts'
 import type { Status } from './failures.ts'
 import type { Needs } from './parts.ts'
 import type { Responses } from './responses.ts'
@@ -69,8 +69,8 @@ export class WriteCall implements StoreContext {
 
   protected respond(result: OperationResult): void {
     // In this one case, the write was applied although its result is an error: the real result is unavailable. So the
-    // client must not be told that it was rejected, and `leaveOpen` reports the outcome as unknown.
-    if (result === errors.appliedWithoutAnswer) return leaveOpen(this.call, result)
+    // client must not be told that it was rejected, and `failInDoubt` reports the outcome as unknown.
+    if (result === errors.appliedWithoutAnswer) return failInDoubt(this.call, result)
     if (result.type === 'error') return refuse(this.call, result)
 
     try {

@@ -1,7 +1,7 @@
 import type { Logger } from 'synod/internal/core'
 import { Code, decodeTimeout } from 'synod/internal/grpc'
 import type { MethodCounts, Unary } from 'synod/internal/grpc'
-import { outcomeOf } from '../etcd/failures.ts'
+import { outcomeTrailersOf } from '../etcd/failures.ts'
 import { answerJson } from './exchange.ts'
 import type { Exchange } from './exchange.ts'
 import type { Method } from '../proto/interface.ts'
@@ -116,7 +116,7 @@ export class GatewayCall extends GatewayCallBase implements Unary {
         this.log.error('a handler failed', { path: this.path, peer: this.peer, error })
         // The handler may already have proposed a write, so the outcome is reported as unknown.
         const reachedHandler = true
-        this.fail(Code.internal, 'internal error', outcomeOf('write', reachedHandler))
+        this.fail(Code.internal, 'internal error', outcomeTrailersOf('write', reachedHandler))
       }
     })
   }

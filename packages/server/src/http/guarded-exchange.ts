@@ -1,7 +1,7 @@
 import { isInstance } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
 import { Code } from 'synod/internal/grpc'
-import { outcomeOf } from '../etcd/failures.ts'
+import { outcomeTrailersOf } from '../etcd/failures.ts'
 import { answerJson } from './exchange.ts'
 
 /**
@@ -38,6 +38,11 @@ export abstract class GuardedExchange {
     // The handler may already have proposed a write, so add a header that reports the outcome as unknown. If a response
     // has already begun, `respond` ignores this one.
     const reachedHandler = true
-    answerJson(this, 500, { code: Code.internal, message: 'internal error' }, outcomeOf('write', reachedHandler))
+    answerJson(
+      this,
+      500,
+      { code: Code.internal, message: 'internal error' },
+      outcomeTrailersOf('write', reachedHandler),
+    )
   }
 }

@@ -1,6 +1,6 @@
 import { assert } from 'synod/internal/core'
 import type { Needs } from '../etcd/parts.ts'
-import { readFailure, timedOut } from '../etcd/failures.ts'
+import { failedReadMessage, timedOut } from '../etcd/failures.ts'
 import { tryToCatchUp } from '../etcd/reads.ts'
 import { catchUpRefusal, repairRefusal } from '../proto/status-errors.ts'
 import { answer, answerNotFound, answerText, onlyGet } from './exchange.ts'
@@ -22,6 +22,7 @@ type CheckName = (typeof checkNames)[Endpoint][number]
 
 /** The counters for one check on one endpoint. */
 export interface CheckCount {
+  /** The endpoint that runs the check. */
   readonly kind: Endpoint
   readonly name: CheckName
   success: number
@@ -49,11 +50,12 @@ export class Health {
     this.etcd = etcd
     this.checks = {
       non_learner: async () => (etcd.member.isLearner ? 'not supported for learner' : undefined),
-      data_corruption: async () => this.corruption(),
-      // A member may be unable to read because it is waiting for its peers. A restart would not help then, so `/livez`
-      // does not really read.
-      serializable_read: async (endpoint) => (endpoint === 'livez' ? this.removal() : this.serializableRead()),
-      linearizable_read: async () => this.linearizableRead(),
+      data_corruption: async () => this.checkCorruption(),
+      // A member may be unable to read because it is waiting for its peers. A restart would not help then. So for
+      // `/livez`, this check reads nothing despite its name, and fails only for a member that has been removed.
+      serializable_read: async (endpoint) =>
+        endpoint === 'livez' ? this.checkNotRemoved() : this.checkSerializableRead(),
+      linearizable_read: async () => this.checkLinearizableRead(),
     }
   }
 
@@ -83,7 +85,7 @@ export class Health {
   private async serveHealth(exchange: Exchange): Promise<void> {
     const { query } = exchange
     const serializable = query.get('serializable') === 'true'
-    const reason = (await this.findProblem(serializable, query.getAll('exclude'))) ?? ''
+    const reason = (await this.checkHealth(serializable, query.getAll('exclude'))) ?? ''
 
     const healthy = reason === ''
     if (healthy) this.successes++
@@ -96,16 +98,16 @@ export class Health {
   }
 
   /** The check behind `/health`. With `serializable`, it needs no leader. `excluded` names the alarms to ignore. */
-  private async findProblem(serializable: boolean, excluded: readonly string[]): Promise<Finding> {
+  private async checkHealth(serializable: boolean, excluded: readonly string[]): Promise<Finding> {
     const alarm = this.etcd.member.alarms().find((name) => !excluded.includes(name))
     if (alarm !== undefined) return `ALARM ${alarm}`
 
-    // `leader.problem` is set if this member has a more specific reason why it cannot serve.
+    // A leader is of no use to a member that cannot apply its entries. `leader.problem` then says why it cannot.
     const { problem } = this.etcd.leader
     if (!serializable && problem !== undefined) return problem
     if (!serializable && !this.etcd.leader.isPresent) return 'RAFT NO LEADER'
 
-    const failed = serializable ? this.removal() : await this.linearizableRead()
+    const failed = serializable ? this.checkNotRemoved() : await this.checkLinearizableRead()
     return failed === undefined ? undefined : `RANGE ERROR:${failed}`
   }
 
@@ -136,7 +138,7 @@ export class Health {
   }
 
   /** Fails during a CORRUPT alarm, and while this member's data is being repaired. */
-  private corruption(): Finding {
+  private checkCorruption(): Finding {
     if (this.etcd.member.alarms().includes('CORRUPT')) return 'alarm activated: CORRUPT'
 
     const { status, repairWaitsFor } = this.etcd.member.replica
@@ -145,8 +147,7 @@ export class Health {
     return repairRefusal + wait
   }
 
-  /** Fails if this member has been removed from the cluster. Any other member that can respond counts as live. */
-  private removal(): Finding {
+  private checkNotRemoved(): Finding {
     return this.etcd.member.replica.isRemoved ? 'this member was removed from the cluster' : undefined
   }
 
@@ -154,9 +155,9 @@ export class Health {
    * A serializable read uses only local data, so it almost always works. The exception is a member that may have missed
    * a change to the permissions. Such a member refuses all reads until it has caught up with the cluster.
    */
-  private async serializableRead(): Promise<Finding> {
+  private async checkSerializableRead(): Promise<Finding> {
     const { member } = this.etcd
-    const removal = this.removal()
+    const removal = this.checkNotRemoved()
     if (removal !== undefined) return removal
     if (member.knowsPermissions) return undefined
 
@@ -170,14 +171,14 @@ export class Health {
    * Reads as a client would. On an idle cluster, that read succeeds even if this member is unable to apply new entries.
    * `isServing` detects that case, so it is checked first.
    */
-  private async linearizableRead(): Promise<Finding> {
+  private async checkLinearizableRead(): Promise<Finding> {
     const { member, leader } = this.etcd
     if (!leader.isServing) return leader.problem ?? timedOut.message
 
     return new Promise((resolve) =>
       member.read(
         () => resolve(undefined),
-        (failure) => resolve(readFailure(failure)),
+        (failure) => resolve(failedReadMessage(failure)),
       ),
     )
   }

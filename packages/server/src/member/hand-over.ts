@@ -9,6 +9,8 @@ import { finishesWithin } from '../base/output/finishes-within.ts'
  * it. If this member disconnected before they had looked, they would log the lost connection as the election's cause.
  */
 const stayMs = 200
+/** How often to check whether a successor is known. */
+const pollMs = 200
 
 interface StoppingMember {
   readonly assembled: { readonly member: Pick<Member<unknown, unknown, unknown>, 'status' | 'leadership'> }
@@ -33,11 +35,13 @@ export async function handOver(
   const deadline = performance.now() + graceMs
   const needsSuccessor = member.status.leading && member.status.membership.voters.length > 1
 
-  // The time that a transfer may need: one election timeout, plus an allowance for round trips to the other members.
+  // A transfer may need one election timeout, plus an allowance for round trips to the other members. A leader waits
+  // exactly that long for a successor before it resigns, so `resignAfter` is this sum.
   const transferMs = member.leadership.resignAfter
   const roundTripsMs = transferMs - electionTimeout
 
-  // While clients are still being served, waiting costs nothing. Once they are gone, wait only for `transferMs` more.
+  // While client calls are running, the member cannot stop anyway, so waiting for the transfer costs nothing. Once they
+  // have ended, give up after `transferMs` more.
   const giveUp = drained.then(async () => sleep(transferMs, undefined, { ref: false }))
 
   // The cluster commits nothing during the election. To keep that pause short, first give the clients' connections a
@@ -47,10 +51,11 @@ export async function handOver(
   await running.handOver(Math.max(0, deadline - performance.now()), giveUp)
   if (!needsSuccessor) return
 
-  // If this member has stepped down, it should hear from the new leader within the round trips. Poll until then.
+  // If this member has stepped down, it should hear from the new leader within `roundTripsMs`. Wait for that, and then
+  // stay connected a little longer.
   if (!member.status.leading) {
     const pollUntil = Math.min(deadline, performance.now() + roundTripsMs)
-    while (member.status.leader === undefined && performance.now() < pollUntil) await sleep(stayMs)
+    while (member.status.leader === undefined && performance.now() < pollUntil) await sleep(pollMs)
     await sleep(stayMs)
   }
 

@@ -15,13 +15,14 @@ import {
 } from './etcd-rows.ts'
 import { StoredChange } from './stored-change.ts'
 
-/** One call of `prepare` scans at most this many changes or leases. */
+/** One call of `prepare` scans at most this many changes, or as many leases. */
 const changesPerStep = 16_384
-/** One call of `prepare` lays out at most this many pages. */
+/** One call of `prepare` lays out at most this many pages of the database file. */
 const pagesPerStep = 64
 
 /**
- * Streams a point-in-time state as an etcd database while writes continue, for backups and snapshot downloads. Call
+ * Streams the store's state at one revision as an etcd database, while writes continue. This serves backups and
+ * snapshot downloads. The database is a bbolt file, which consists of "buckets" of rows that are sorted by key. Call
  * `prepare` until it returns true, then `next` until it returns undefined, and `close` in any case.
  *
  * The keys are not copied. The store keeps every put and deletion (a "change") in its revision log and never modifies
@@ -38,14 +39,15 @@ export class StoreDatabase implements SnapshotSource {
   /** The TTL in seconds, by lease ID. */
   private readonly ttls = new Map<bigint, number>()
   /**
-   * The lease IDs in the order of their rows. Rows are sorted by their bytes, which is the order of unsigned numbers.
+   * The lease IDs in the order of their rows. An ID is a signed number, but bbolt sorts rows by the bytes of their
+   * keys. Sorting the IDs as unsigned numbers gives that order.
    */
   private leaseIds = new BigUint64Array(0)
   private readonly writer: BboltWriter
   /**
-   * The places of the changes that belong in the database: those that a read or a watch can still return. The writer
-   * needs the rows twice, and remembering the places saves a second search through what may be millions of obsolete
-   * ones.
+   * The places of the changes that belong in the database, because a read or a watch can still return them. The log may
+   * also hold millions of changes that a compaction has made obsolete. The writer goes through the rows twice, and with
+   * this set, the log is searched only once.
    */
   private readonly readable = new PlaceRuns()
   /** The preparation, which `prepare` advances. */
@@ -89,8 +91,8 @@ export class StoreDatabase implements SnapshotSource {
 
     const { log } = this
     for (let changes = 1; log.next(); changes++) {
-      // A compaction makes the deletions of its own revision obsolete for reads, but a watch that starts there needs
-      // them.
+      // `log.page` is the part of the log that holds the current change. A deletion in the compacted revision itself is
+      // obsolete for reads. It is kept anyway, because a watch that starts at that revision must report it.
       const isWatchable = this.hasCompactedRevision && log.page.modRevision(log.place) === this.compacted
       if (isWatchable || !log.page.obsolete(log.place, this.compacted)) this.readable.add(log.place)
       if (changes % changesPerStep === 0) yield undefined

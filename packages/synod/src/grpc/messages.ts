@@ -20,25 +20,26 @@ export function viewOf(bytes: Buffer, from: number, to: number): Uint8Array {
 }
 
 /**
- * Checks a message's prefix, which consists of a flag byte (`compressed`) and the message's length. `encoding` is the
- * compression that the peer has announced in its headers. Returns undefined if the message is acceptable.
+ * Checks a message's prefix, which consists of a byte for the compressed flag and the message's length. `encoding` is
+ * the compression that the peer has announced in its headers. Returns undefined if the message is acceptable.
  */
 function faultOfPrefix(
-  compressed: number | undefined,
+  compressedFlag: number | undefined,
   length: number,
   encoding: string,
   messageBytesMax: number,
 ): MessageFault | undefined {
   // Compression is not supported, so a compressed message always fails. Which error it gets depends on whether the peer
   // has announced a compression. 'identity' means that it has not.
-  if (compressed === 1) {
+  if (compressedFlag === 1) {
     if (encoding === 'identity')
       return { code: Code.internal, message: 'grpc: compressed flag set with identity or empty encoding' }
     const message = `grpc: Decompressor is not installed for grpc-encoding ${JSON.stringify(encoding)}`
     return { code: Code.unimplemented, message, trailers: { 'grpc-accept-encoding': 'identity' } }
   }
 
-  if (compressed !== 0) return { code: Code.internal, message: `the compressed flag must be 0 or 1, not ${compressed}` }
+  if (compressedFlag !== 0)
+    return { code: Code.internal, message: `the compressed flag must be 0 or 1, not ${compressedFlag}` }
   if (length <= messageBytesMax) return undefined
   const message = `grpc: received message larger than max (${length} vs. ${messageBytesMax})`
   return { code: Code.resourceExhausted, message }
@@ -50,16 +51,16 @@ function faultOfPrefix(
  *
  * @param announced The request's size according to the message's prefix, including that prefix.
  * @param arrived How many bytes of the request have arrived.
- * @param compressed The first byte of the prefix.
+ * @param compressedFlag The first byte of the prefix.
  */
 export function faultOfUnary(
   { encoding }: { readonly encoding: string },
   messageBytesMax: number,
   announced: number,
   arrived: number,
-  compressed: number | undefined,
+  compressedFlag: number | undefined,
 ): MessageFault | undefined {
-  const fault = faultOfPrefix(compressed, announced - messagePrefixLength, encoding, messageBytesMax)
+  const fault = faultOfPrefix(compressedFlag, announced - messagePrefixLength, encoding, messageBytesMax)
   if (fault !== undefined) return fault
   if (arrived <= announced) return undefined
   return { code: Code.internal, message: 'a unary request must contain exactly one message' }

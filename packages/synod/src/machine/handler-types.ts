@@ -44,9 +44,10 @@ export interface ReadContext {
 }
 
 /**
- * The context of a command that does not declare its own type of events. It is a `CommandContext` whose `emit` is
- * written as a method. TypeScript checks the parameters of methods loosely, so a command may also declare a narrower
- * type.
+ * The context of a command that does not declare the type of its events.
+ *
+ * It differs from `CommandContext` only in that `emit` is written as a method. TypeScript checks the parameters of
+ * methods loosely, so it also accepts a command that declares a context with specific events.
  */
 export interface DefaultContext extends Omit<CommandContext, 'emit'> {
   emit(this: void, event: unknown): void
@@ -154,11 +155,15 @@ type InputOf<Handler> = Handler extends (state: never, ...rest: infer Rest) => u
     : Rest[0]
   : never
 
-/** The type that a handler returns. */
+/**
+ * The type that a handler returns. That may be a `reply`, which bundles the caller's answer with effects. `AnswerOf`
+ * and `EffectOf` extract those two parts.
+ */
 type ResultOf<Handler> = Handler extends (...parameters: never) => infer Result ? Result : never
 
 /**
- * The type of a handler's third parameter. An undeclared parameter is inferred as unknown, which becomes never here.
+ * The type of a handler's third parameter, its context. If the handler has no such parameter, TypeScript infers
+ * `unknown`, which is turned into `never` here.
  */
 type ContextOf<Handler> = Handler extends (state: never, input: never, context: infer Context) => unknown
   ? unknown extends Context
@@ -171,20 +176,21 @@ type ArgumentOf<Context, Name extends string> =
   Context extends Record<Name, (value: infer Value) => void> ? Known<Value> : never
 
 /**
- * Turns unknown into never. In a union such as the events of all commands, one unknown would make the whole union
- * unknown, while a never just drops out.
+ * Turns `unknown` into `never`. In a union such as the events of all commands, one `unknown` would make the whole union
+ * `unknown`, while a `never` just drops out.
  */
 type Known<Value> = unknown extends Value ? never : Value
 
-/** Turns never back into unknown, for a union to which nothing has contributed. */
+/** Turns `never` back into `unknown`, for a union to which nothing has contributed. */
 type OrUnknown<Value> = [Value] extends [never] ? unknown : Value
 
 /**
  * The `CallTypes` of each handler.
  *
- * A caller passes what the handler's schema accepts, or what the handler itself accepts if it has no schema. The result
- * may also come from the handler with the same name in `Old`, the previous version, which responds until the cluster
- * has switched.
+ * The input is what the handler's schema accepts, or what the handler itself accepts if it has no schema.
+ *
+ * The result has two possible types. Until the cluster has switched to this version, the previous version answers the
+ * call. So if `Old`, which describes that version, has a handler with the same name, its result is included.
  */
 type CallsOf<Handlers, Inputs, Old> = {
   readonly [Name in keyof Handlers]: {
@@ -223,7 +229,7 @@ export type CommandIn<Commands> = {
     | (undefined extends InputOf<Commands[Name]> ? readonly [name: Name] : never)
 }[keyof Commands]
 
-/** The union of all the commands' responses. */
+/** The union of the answers that the commands give to their callers. */
 export type AnswerIn<Commands> = AnswerOf<ResultOf<Commands[keyof Commands]>>
 
 /** The union of the effects that the commands request, through their context or with `reply`. */

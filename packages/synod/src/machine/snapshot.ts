@@ -75,13 +75,13 @@ export class MachineSink implements SnapshotSink {
     this.openStorageSink = openStorageSink
   }
 
-  write(part: Uint8Array): void {
+  write(chunk: Uint8Array): void {
     if (this.storageSink !== undefined) {
-      this.storageSink.write(part)
+      this.storageSink.write(chunk)
       return
     }
 
-    this.frames.add(part)
+    this.frames.add(chunk)
     while (this.storageSink === undefined) {
       const text = this.frames.next()
       if (text === undefined) return
@@ -131,7 +131,7 @@ export class MachineSink implements SnapshotSink {
  * Wraps a sink so that it throws `Malformed` only from `finish`, which is where a member expects to learn that a
  * snapshot is damaged. An earlier `Malformed` is kept until then, and `sink` gets no further calls.
  *
- * Each call of `sink` goes through `run`, with which the caller can handle other errors.
+ * `run` wraps each call of `sink`, so that the caller can handle other errors. By default, it only makes the call.
  */
 export function deferringErrors(sink: SnapshotSink, run = (step: () => unknown): unknown => step()): SnapshotSink {
   let failure: Malformed | undefined

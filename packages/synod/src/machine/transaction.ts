@@ -37,7 +37,7 @@ export class Transaction implements Place {
   readonly isStrict: boolean
   /** The requested effects. The list is created on first use, because most commands request none. */
   effects: unknown[] | undefined = undefined
-  /** The requested timers and events. Also created on first use. */
+  /** The timers and events that the command has asked for. Also created on first use. */
   requests: Requests | undefined = undefined
   /** Under PBFT, the public key of the client that has signed the command. */
   signer: string | undefined = undefined
@@ -75,7 +75,7 @@ export class Transaction implements Place {
   }
 
   private addEffect(effect: unknown): void {
-    // Throw now if the effect cannot be stored, because snapshots keep effects for the next leader.
+    // Snapshots keep effects for the next leader. So both of these calls throw if the effect cannot be stored.
     if (this.isStrict) checkValue(effect, 'effect')
     else plainText(effect, 'effect')
 
@@ -113,22 +113,22 @@ function unavailable(): never {
  * Returns the random source of the command with this number and time. Replaying a log must produce the same random
  * numbers in every release, so this computation must never change.
  */
-export function randomOf(command: number, clock: number): () => number {
+export function randomOf(commandNumber: number, now: number): () => number {
   let state: RandomState | undefined
 
   return () => {
     // Most commands never ask, so the generator is seeded on first use.
     if (state === undefined) {
-      const fromCommand = seeded(command)
+      const fromCommand = seeded(commandNumber)
       // A seed has 32 bits.
-      const fromClock = seeded(clock % 2 ** 32)
-      // A generator's state is four words. Mix those of both. The `| 1` prevents all zeros, from which it would never
-      // move.
+      const fromTime = seeded(now % 2 ** 32)
+      // A generator's state is four words. Mix the words of both states. A generator whose words are all zero would
+      // never change, which the `| 1` prevents.
       state = {
         x: fromCommand.x,
-        y: fromCommand.y ^ fromClock.z,
-        z: fromCommand.z ^ fromClock.y,
-        w: (fromCommand.w ^ fromClock.x) | 1,
+        y: fromCommand.y ^ fromTime.z,
+        z: fromCommand.z ^ fromTime.y,
+        w: (fromCommand.w ^ fromTime.x) | 1,
       }
     }
     return random(state)

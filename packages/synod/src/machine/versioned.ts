@@ -7,8 +7,9 @@ import { definitionOf, PlainMachine, sourceText, storageMachineOf } from './plai
 import type { CommandContext, StorageMachine } from './storage.ts'
 
 /**
- * The argument of `versioned`: a `Machine` with a version, whose `apply` also gets the time and random numbers. The
- * type parameters that begin with `Old` are those of the previous version.
+ * The argument of `versioned`: a `Machine` with a version, whose `apply` also gets the time and random numbers. `Piece`
+ * is the type of the values that `snapshot` yields. The type parameters that begin with `Old` are those of the previous
+ * version.
  */
 export interface VersionedDefinition<State, Command, Result, Piece, OldState, OldResult, OldEffect> extends Omit<
   Machine<State, Command, Result, Piece>,
@@ -86,7 +87,7 @@ export function versioned(
 ): StorageMachine<unknown, unknown, unknown, unknown> {
   const handlers = declaredHandlersOf(given)
 
-  // Declared commands are run by an `apply` that looks up each command by its name.
+  // Declared commands are converted to the other form, with a generated `apply` that looks up each command by its name.
   const definition = (
     handlers ? { ...given, version: handlers.version, apply: handlers.apply } : given
   ) as AnyDefinition
@@ -94,8 +95,8 @@ export function versioned(
   checkDefinition(definition)
   const earlier = earlierVersions(previous, version)
 
-  // A member compares the source text to notice changed code. That `apply` is always the same, so use the commands'
-  // text.
+  // A member notices changed code by comparing the source text of `apply` and `migrate`. The generated `apply` has the
+  // same text for every machine, so the text of the commands, `handlers.source`, takes its place.
   const source = sourceText(handlers ? { ...definition, apply: handlers.source } : definition)
   const newest = { ...definitionOf(definition, version), source }
   return new PlainMachine([...earlier.definitions, newest], handlers)
@@ -103,12 +104,13 @@ export function versioned(
 
 /** Validates the declared commands and queries. Returns undefined if the definition has an `apply` function instead. */
 function declaredHandlersOf(given: GivenDeclarations & Partial<AnyDefinition>): Handlers | undefined {
-  // An instance of a class with an `apply` may have any other fields, even one that happens to be named `commands`.
+  // `declaredIn` refuses a definition that has both `apply` and a field such as `commands`. That check suits only an
+  // object literal. An instance of a class may have a field with such a name for its own purposes.
   const isLiteral: boolean = isDirectInstance(given, Object)
   if (!isLiteral && given.apply !== undefined) return undefined
 
-  const otherFields = ['initial', 'snapshot', 'restore', 'version', 'previous', 'migrate']
-  const handlers = declaredIn(given, given.version ?? 1, otherFields)
+  const otherAllowedFields = ['initial', 'snapshot', 'restore', 'version', 'previous', 'migrate']
+  const handlers = declaredIn(given, given.version ?? 1, otherAllowedFields)
   if (handlers?.runsOnLeader === true)
     throw new TypeError(
       "`execution: 'leader'` needs `collections` or `sqlite`, because an immutable state has no writes to replicate",

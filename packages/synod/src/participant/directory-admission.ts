@@ -19,7 +19,7 @@ import { KnownDisks } from '../member/membership/known-disks.ts'
 /** The dependencies of `DirectoryAdmission`. */
 export interface DirectoryAdmissionParts {
   readonly ports: Ports
-  /** The expected owner of the directory. `diskId` is used only if the directory is new. */
+  /** Whom the directory must belong to. Its `diskId` is used only if the directory is new. */
   readonly identity: Identity
   /** The contacts of the founding members. A contact is the text in which a node publishes its name and address. */
   readonly contacts: Readonly<Record<NodeId, string>>
@@ -39,10 +39,11 @@ export const signerFeature = 'signer'
 /**
  * Keeps a participant whose disk was wiped from rejoining under its old name, because it has forgotten its promises.
  *
+ * The _participants_ of a protocol are its founding _members_, and any _joiners_ that connect to them later.
+ *
  * Every new data directory gets a random disk ID, which the participant presents in each handshake. Participants record
- * each other's disk IDs in their file `peers`, and refuse a known name with a different ID. `KnownDisks` keeps that
- * file. A participant with a new disk is admitted, which means that it may start, when enough others have accepted the
- * disk:
+ * each other's disk IDs in their file `peers`, which `KnownDisks` manages, and refuse a known name with a different ID.
+ * A participant with a new disk may start only once enough others have accepted that disk. It is then _admitted_:
  *
  * - A founding member needs all other members. See "Disk identity" in docs/contribute/membership.md, rules 1 and 2.
  * - A signer (a joiner that signs blocks or votes) needs a majority of the members. Any two majorities share a member,
@@ -53,6 +54,7 @@ export class DirectoryAdmission implements Admission {
   private readonly parts: DirectoryAdmissionParts
   private readonly directory: Directory
   private readonly knownDisks: KnownDisks
+  /** The contents of the file `identity`, once it has been read or created. It has the actual disk ID. */
   private identity: Identity | undefined
   private isAdmitted = false
   /** The joiners whose disks this member remembers. */
@@ -74,7 +76,7 @@ export class DirectoryAdmission implements Admission {
       clock: ports.clock,
       membership: simpleMembership(Object.keys(contacts), contacts),
       isMember: (id) => this.isMember(id),
-      // A peer that is not a member is a joiner. `greeted`, below, decides about those itself.
+      // A "stranger" is a peer that is not a member, so here it is a joiner. `greetedByJoiner` decides about those.
       admitsStranger: () => true,
       // Called once all members have accepted this participant's disk, and the `peers` file says so.
       confirmed: () => this.admit(),
@@ -96,22 +98,24 @@ export class DirectoryAdmission implements Admission {
    * Reads the files `identity` and `peers`, or creates them in a new directory. `yield*` waits for a disk operation,
    * like `await`.
    *
-   * A directory gets its identity first, then its journal, and is admitted (`confirmed`) last. If a later step has
-   * happened but an earlier one is missing, the directory is damaged.
+   * A directory is set up in three steps: it gets the file `identity`, then the protocol's journal, and finally
+   * `confirmed` is set in `peers`, which records the admission. If a later step has happened but the result of an
+   * earlier one is missing, the directory is damaged.
    */
   private *readDirectory(hasJournal: boolean): Task<Halt | undefined> {
     const { directory } = this
-    const { identity, ports } = this.parts
+    const { identity: wanted, ports } = this.parts
 
     const found = yield* waitOrThrow<Identity | undefined>((done) => directory.readIdentity(done))
-    const mismatch = found === undefined ? undefined : mismatchOf(found, identity)
-    if (mismatch !== undefined) return mismatch
     if (found === undefined) {
       if (hasJournal) return corrupt('the directory has a journal but no "identity" file')
-      yield* writeIdentityFiles(directory, identity)
-      ports.log.info('formatted an empty directory', identity)
+      yield* writeIdentityFiles(directory, wanted)
+      ports.log.info('formatted an empty directory', wanted)
+    } else {
+      const mismatch = mismatchOf(found, wanted)
+      if (mismatch !== undefined) return mismatch
     }
-    this.identity = found ?? identity
+    this.identity = found ?? wanted
 
     const peers = yield* waitOrThrow<Peers | undefined>((done) => directory.readPeers(done))
     if (peers === undefined) return corrupt('the directory has no "peers" file')
@@ -132,6 +136,7 @@ export class DirectoryAdmission implements Admission {
 
   // Admitting others
 
+  /** Handles a peer's handshake. Calls `answer` with a refusal, or with undefined to accept the peer. */
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
     if (this.isMember(hello.from)) this.knownDisks.greeted(hello, answer)
     else this.greetedByJoiner(hello, answer)
@@ -148,8 +153,9 @@ export class DirectoryAdmission implements Admission {
     // Until this member is admitted, its own disk may be a replacement that has forgotten the disks of earlier joiners.
     if (!this.isAdmitted) return answer({ code: 'busy', message: `${identity.self} has not met all members yet` })
 
-    // `knownDisks.greeted` compares the handshake with the recorded disks, and calls back once those are durable. A
-    // signer's disk is recorded only if this first check passes. `acceptOnceDurable` then waits for the new record.
+    // A joiner is checked twice with `knownDisks.greeted`, which refuses a known name with another disk, and otherwise
+    // calls back once the `peers` file is durable. This first check keeps a refused signer from being recorded. The
+    // second, in `acceptOnceDurable`, waits until the record of a new signer is on disk.
     this.knownDisks.greeted(hello, (mismatch) => {
       const refusal = mismatch ?? joiners.refusalOf(hello) ?? this.registerIfSigner(hello, joiners.max)
       if (refusal === undefined) this.acceptOnceDurable(hello, joiners, answer)

@@ -88,7 +88,7 @@ export class NameLookup {
     return entry
   }
 
-  /** Returns an empty set. The waiters that are in it when the lookup ends are called. */
+  /** Starts a lookup, and returns a new set for its waiters. When the lookup ends, it calls those in the set. */
   private startLookup(name: string, known: KnownName): Set<Waiter> {
     const waiting = new Set<Waiter>()
     this.ask(name, (error, addresses) => {

@@ -5,14 +5,18 @@ import type { LocalMember } from './local-member.ts'
 import type { MemberHost } from './member-host.ts'
 import type { Signals } from './signals.ts'
 
-/** Clocks that differ by less than this agree. */
+/** Two clocks agree if they differ by less than this. */
 const toleranceMs = 1000
-/** How long the result of a check stays valid if it is certain. */
-const agreedForMs = 600_000
-/** How long it stays valid if it is only a guess. */
-const disputedForMs = 10_000
+/** How long the result of a check stays valid, depending on whether it is certain or only a guess. */
+const validForMs = { certain: 600_000, guess: 10_000 }
 /** A clock that is this far behind the cluster's time is wrong, unless all clocks are. */
 const lagMaxMs = 10_000
+
+/**
+ * Clocks are compared as offsets. A wall clock's _offset_ is its time minus this member's monotonic clock,
+ * `host.now()`. Unlike a time, an offset stays the same as time passes, unless the wall clock jumps.
+ */
+type Offset = number
 
 interface ClockParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'electionTimeout' | 'peersRespondTo' | 'alarm' | 'submit'>
@@ -28,24 +32,22 @@ interface Check {
   readonly id: number
   /** When it began, on this member's monotonic clock. */
   readonly askedAt: number
-  /** The offset of this member's own wall clock. */
-  readonly own: number
-  /** The offset of each member that has responded. One that agrees with this member counts as exactly `own`. */
-  readonly clocks: Map<NodeId, number>
+  readonly ownOffset: Offset
+  /** The offset of each member that has responded. A clock that agrees with this member's is stored as `ownOffset`. */
+  readonly offsets: Map<NodeId, Offset>
   /** When to stop waiting for more responses. Infinity while the request is still on its way into the log. */
-  until: number
+  waitUntil: number
 }
 
 /** What a check has found. */
 interface CheckResult {
-  /** The offset of this member's wall clock at the time. If that changes, the clock has jumped. */
-  readonly own: number
+  /** The offset of this member's wall clock during the check. If the offset changes, the clock has jumped. */
+  readonly ownOffset: Offset
   /** What to add to this member's wall clock to get the time for commands. */
   readonly correction: number
-  /** When the result expires. */
-  readonly until: number
+  readonly expiresAt: number
   /** False if the result is only a guess. */
-  readonly isAgreed: boolean
+  readonly isCertain: boolean
 }
 
 /**
@@ -56,9 +58,6 @@ interface CheckResult {
  * To learn that time, it runs a _check_: before its first command, when the last result has expired, and after its own
  * clock jumps. It puts a `clock` note (a message to the other members) into the log, and each voter responds with a
  * note that has its time. If the majority has a different time, this member corrects its own by the difference.
- *
- * Clocks are compared as offsets. A clock's _offset_ is its time minus this member's monotonic clock, `host.now()`.
- * Unlike a time, it stays the same as time passes.
  */
 export class ClusterClock {
   /** The time at the last successful call of `read`. */
@@ -66,7 +65,7 @@ export class ClusterClock {
   private readonly parts: ClockParts
   private readonly alarm: Alarm
   /** The initial value has expired, so the first `read` needs a check. */
-  private lastResult: CheckResult = { own: 0, correction: 0, until: -Infinity, isAgreed: false }
+  private lastResult: CheckResult = { ownOffset: 0, correction: 0, expiresAt: -Infinity, isCertain: false }
   /** The check in progress. */
   private check: Check | undefined
   /** The ID of each peer's newest request that has no response yet. */
@@ -78,7 +77,7 @@ export class ClusterClock {
     this.alarm = parts.member.alarm(() => this.advance())
 
     parts.signals.noteDecided.on(({ origin, note }) => {
-      if (note.type === 'clock') this.decided(origin, note)
+      if (note.type === 'clock') this.onClockNote(origin, note)
     })
   }
 
@@ -87,17 +86,17 @@ export class ClusterClock {
     const { host, member } = this.parts
     const wall = host.wallClock()
     const now = host.now()
-    const own = wall - now
+    const ownOffset = wall - now
 
-    const hasJumped = Math.abs(own - this.lastResult.own) > toleranceMs
-    if (now >= this.lastResult.until || hasJumped) {
+    const hasJumped = Math.abs(ownOffset - this.lastResult.ownOffset) > toleranceMs
+    if (now >= this.lastResult.expiresAt || hasJumped) {
       const isAlone = member.status.committedMembership.voters.every((voter) => voter === member.self)
       if (!isAlone && member.peersRespondTo('clock')) {
-        if (this.check === undefined) void this.ask(own)
+        if (this.check === undefined) void this.beginCheck(ownOffset)
         return false
       }
       // There are no peers, or they run a release that does not respond. Trust this member's clock for a short while.
-      this.adopt(own, own, disputedForMs)
+      this.adopt(ownOffset, ownOffset, 'guess')
     }
 
     this.reading = Math.max(0, wall + this.lastResult.correction)
@@ -105,38 +104,38 @@ export class ClusterClock {
   }
 
   /**
-   * Returns the time, or undefined while a check is in progress. Unlike `read`, it keeps using an agreed result after
+   * Returns the time, or undefined while a check is in progress. Unlike `read`, it keeps using a certain result after
    * it has expired. An idle cluster would otherwise write to the log just to check its clocks.
    */
   estimate(): number | undefined {
     const { host } = this.parts
     const wall = host.wallClock()
-    const { own, correction, isAgreed } = this.lastResult
-    if (isAgreed && Math.abs(wall - host.now() - own) <= toleranceMs) return wall + correction
+    const { ownOffset, correction, isCertain } = this.lastResult
+    if (isCertain && Math.abs(wall - host.now() - ownOffset) <= toleranceMs) return wall + correction
 
     return this.read() ? this.reading : undefined
   }
 
-  /** Begins a check. */
-  private async ask(own: number): Promise<void> {
+  private async beginCheck(ownOffset: Offset): Promise<void> {
     const { host, member } = this.parts
     const id = Math.floor(host.random() * 2 ** 48)
-    const check = { id, askedAt: host.now(), own, clocks: new Map([[member.self, own]]), until: Infinity }
+    const offsets = new Map([[member.self, ownOffset]])
+    const check = { id, askedAt: host.now(), ownOffset, offsets, waitUntil: Infinity }
     this.check = check
     await member.submit({ type: 'clock', id, time: undefined })
 
     // A response needs about as long to get into the log as the request did. Wait twice that, up to a limit, and one
     // election timeout more, because a peer may have to catch up before it responds.
     const { electionTimeout } = member
-    check.until = host.now() + electionTimeout + Math.min(2 * (host.now() - check.askedAt), 5 * electionTimeout)
+    check.waitUntil = host.now() + electionTimeout + Math.min(2 * (host.now() - check.askedAt), 5 * electionTimeout)
     this.alarm.soon()
   }
 
   /**
    * Handles a `clock` note from the log. One without a time is a request, and one with a time is a response. The member
-   * is in the middle of an event here, so any further work is left to the alarm.
+   * is still processing the log here, so any further work is left to the alarm, which calls `advance`.
    */
-  private decided(author: NodeId, { id, time }: ClockNote): void {
+  private onClockNote(author: NodeId, { id, time }: ClockNote): void {
     const { check } = this
     const { host, member } = this.parts
     if (author === member.self) return
@@ -146,8 +145,9 @@ export class ClusterClock {
       // The peer has read its clock at some moment between the request and now, so its offset is between these two.
       const least = time - host.now()
       const most = time - check.askedAt
-      const agrees = least - toleranceMs <= check.own && check.own <= most + toleranceMs
-      check.clocks.set(author, agrees ? check.own : least)
+      const agrees = least - toleranceMs <= check.ownOffset && check.ownOffset <= most + toleranceMs
+      // For a clock that disagrees, take the lower bound, because the peer has certainly reached that time.
+      check.offsets.set(author, agrees ? check.ownOffset : least)
     }
     this.alarm.soon()
   }
@@ -171,49 +171,56 @@ export class ClusterClock {
   }
 
   /** Ends the check, unless more responses may still change its result. */
-  private conclude({ own, clocks, until }: Check): void {
-    const { host, member, machine, signals } = this.parts
+  private conclude({ ownOffset, offsets, waitUntil }: Check): void {
+    const { host, member, signals } = this.parts
     const { voters } = member.status.committedMembership
     const majority = Math.floor(voters.length / 2) + 1
 
-    // The offsets of the voters that have responded, latest clock first.
-    const known = voters.flatMap((voter) => clocks.get(voter) ?? []).toSorted((a, b) => b - a)
-    const isOwnConfirmed = known.filter((clock) => clock === own).length >= majority
+    // The offsets of the voters that have responded, beginning with the clock that is furthest ahead.
+    const known = voters.flatMap((voter) => offsets.get(voter) ?? []).toSorted((a, b) => b - a)
+    const isOwnConfirmed = known.filter((offset) => offset === ownOffset).length >= majority
     const hasAllResponses = known.length === voters.length
-    if (!isOwnConfirmed && !hasAllResponses && host.now() < until) return this.alarm.at(until)
+    if (!isOwnConfirmed && !hasAllResponses && host.now() < waitUntil) return this.alarm.at(waitUntil)
 
     this.check = undefined
 
     // Too few responses give no result. The signal wakes those who need the time, and their `read` begins a new check.
     if (known.length < majority) return signals.clockChecked.emit()
 
-    // The earliest of these clocks shows the latest time that a majority has reached.
-    const latestMajority = known.slice(0, majority)
-    const reachedByMajority = Math.min(...latestMajority)
+    // Suppose that three voters' clocks show 12:09, 12:05 and 12:00. The first two are the majority that is furthest
+    // ahead. The earlier of them, 12:05, is the latest time that a majority has reached.
+    const leadingMajority = known.slice(0, majority)
+    const reachedByMajority = Math.min(...leadingMajority)
 
-    if (isOwnConfirmed) this.adopt(own, own, agreedForMs)
-    else if (hasAllResponses) this.adopt(own, reachedByMajority, agreedForMs)
-    else {
-      // The clocks differ and some are missing, so nobody can tell which is right. Take the earliest one that is not
-      // far behind the cluster's time. Too early is the safer mistake: it only pauses the cluster's time for a while.
-      const plausible = latestMajority.findLast((clock) => clock + host.now() > machine.clock - lagMaxMs)
-      this.adopt(own, plausible ?? reachedByMajority, disputedForMs)
-    }
+    if (isOwnConfirmed) this.adopt(ownOffset, ownOffset, 'certain')
+    else if (hasAllResponses) this.adopt(ownOffset, reachedByMajority, 'certain')
+    else this.adopt(ownOffset, this.earliestPlausible(leadingMajority) ?? reachedByMajority, 'guess')
     signals.clockChecked.emit()
   }
 
-  /** Stores a result: from now on, the time comes from the offset `chosen` instead of this member's offset `own`. */
-  private adopt(own: number, chosen: number, validForMs: number): void {
+  /**
+   * Guesses the right clock when the clocks differ and some responses are missing. Of the offsets, which are in
+   * descending order, it picks the earliest clock that is not far behind the cluster's time. Too early is the safer
+   * mistake: it only pauses the cluster's time for a while.
+   */
+  private earliestPlausible(offsets: readonly Offset[]): Offset | undefined {
+    const { host, machine } = this.parts
+    return offsets.findLast((offset) => offset + host.now() > machine.clock - lagMaxMs)
+  }
+
+  /** Stores a result: from now on, the time for commands comes from `chosenOffset` instead of `ownOffset`. */
+  private adopt(ownOffset: Offset, chosenOffset: Offset, confidence: 'certain' | 'guess'): void {
     const { host, machine, log } = this.parts
-    const correction = Math.round(chosen - own)
-    this.lastResult = { own, correction, until: host.now() + validForMs, isAgreed: validForMs === agreedForMs }
+    const correction = Math.round(chosenOffset - ownOffset)
+    const expiresAt = host.now() + validForMs[confidence]
+    this.lastResult = { ownOffset, correction, expiresAt, isCertain: confidence === 'certain' }
 
     if (correction !== 0)
       log.warn('this member’s clock differs from its peers’ clocks: its commands use their time', {
         aheadMs: -correction,
       })
 
-    const aheadMs = Math.round(machine.clock - chosen - host.now())
+    const aheadMs = Math.round(machine.clock - chosenOffset - host.now())
     if (aheadMs > lagMaxMs)
       log.warn(
         'the cluster’s time is ahead of the members’ clocks, and is paused until they reach it: if the clocks are ' +

@@ -2,10 +2,10 @@
  * SQLite's session extension records the changes to a table as a binary _changeset_. This module decodes the changeset
  * of a single table. The format is described at the top of sqlite3session.c:
  *
- * - The header has the byte `T`, the number of columns as a varint, one byte per column, and the table's name, which
- *   ends with a NUL.
- * - Each changed row has a byte for the operation, and one that is not needed here. Then follow the row's old values
- *   (except for an insert), and its new values (except for a delete).
+ * - The header has the byte `T`, the number of columns as a varint, one byte per column that says whether it is in the
+ *   primary key, and the table's name, which ends with a NUL.
+ * - Each changed row has a byte for the operation, and a byte for the "indirect" flag, which is ignored here. Then
+ *   follow the row's old values (except for an insert), and its new values (except for a delete).
  * - Each value has a byte for its type. A number then has 8 bytes, and a text or blob has a varint length and its
  *   bytes.
  *
@@ -68,7 +68,7 @@ class ChangesetReader {
 
   readChange(columnCount: number): RowChange {
     const operation = this.readByte()
-    // Skip the byte that is not needed.
+    // Skip the "indirect" flag.
     this.position++
 
     const before = operation === operations.insert ? [] : this.readFields(columnCount)

@@ -65,48 +65,75 @@ export function refusalAmongDialects(
   parameters: readonly unknown[],
   floatColumns: ReadonlySet<string>,
 ): string | undefined {
-  // The first parameter may be an object with the named ones.
+  const bound = splitParameters(parameters)
+  const isComment = /^(--|\/\*)/
+  const tokens = (sql.match(tokenPattern) ?? []).filter((token) => !isComment.test(token))
+
+  if (hasNul(tokens, bound)) return refusal('text with a NUL character', 'store it as a blob')
+
+  return convertsFloat(tokens, floatDetector(bound, floatColumns))
+    ? refusal('converting a floating-point number to text or JSON', 'format it with printf() or in JavaScript')
+    : undefined
+}
+
+/** The values of a statement's named parameters, such as `:price`, and of its positional ones, such as `?` or `?2`. */
+interface BoundValues {
+  readonly named: ReadonlyMap<string, unknown>
+  readonly positional: readonly unknown[]
+}
+
+/** The caller passes the named parameters, if there are any, as an object before the positional ones. */
+function splitParameters(parameters: readonly unknown[]): BoundValues {
   const [first] = parameters
   const hasNames = typeof first === 'object' && first !== null && !isInstance(first, Uint8Array)
   const named = new Map<string, unknown>(hasNames ? Object.entries(first) : [])
-  const positional = parameters.slice(hasNames ? 1 : 0)
+  return { named, positional: parameters.slice(hasNames ? 1 : 0) }
+}
 
-  const isComment = /^(--|\/\*)/
-  const tokens = (sql.match(tokenPattern) ?? []).filter((text) => !isComment.test(text))
+/** Whether a parameter contains a NUL, or the statement creates one with a call such as `char(65, 0)`. */
+function hasNul(tokens: readonly string[], { named, positional }: BoundValues): boolean {
+  const values = [...named.values(), ...positional]
+  if (values.some((value) => typeof value === 'string' && value.includes('\0'))) return true
 
-  // A NUL can come from a parameter, or from a call such as `char(65, 0)`.
-  const hasNul = [...named.values(), ...positional].some((value) => typeof value === 'string' && value.includes('\0'))
   const callsCharWithZero = / char \( (\d+ , )*0 [,)]/i
-  if (hasNul || callsCharWithZero.test(tokens.join(' ')))
-    return refusal('text with a NUL character', 'store it as a blob')
+  return callsCharWithZero.test(tokens.join(' '))
+}
 
-  // Tells whether a token stands for a float. It must be called once for each token, in order, because it counts the
-  // parameters: a bare `?` takes the position after the highest one so far.
+/**
+ * Returns a function that tells whether a token stands for a float, as a parameter, a literal or a column.
+ *
+ * The function must be called once for each token, in order, because it numbers the parameters as SQLite does: a bare
+ * `?` takes the position after the highest one so far.
+ */
+function floatDetector(
+  { named, positional }: BoundValues,
+  floatColumns: ReadonlySet<string>,
+): (token: string) => boolean {
   let highestPosition = 0
-  const isFloat = (text: string): boolean => {
-    const isNamedParameter = /^[:@$]/.test(text)
-    if (isNamedParameter) return isFloatValue(named.get(text) ?? named.get(text.slice(1)))
 
-    if (text.startsWith('?')) {
-      const position = text === '?' ? highestPosition + 1 : Number(text.slice(1))
+  return (token) => {
+    const isNamedParameter = /^[:@$]/.test(token)
+    if (isNamedParameter) return isFloatValue(named.get(token) ?? named.get(token.slice(1)))
+
+    if (token.startsWith('?')) {
+      const position = token === '?' ? highestPosition + 1 : Number(token.slice(1))
       highestPosition = Math.max(highestPosition, position)
       return isFloatValue(positional[position - 1])
     }
 
-    const isFloatLiteral = /^(\d+[.e]|\.\d)/i.test(text)
-    return isFloatLiteral || floatColumns.has(unquoted(text).toLowerCase())
+    const isFloatLiteral = /^(\d+[.e]|\.\d)/i.test(token)
+    return isFloatLiteral || floatColumns.has(unquoted(token).toLowerCase())
   }
-
-  return convertsFloat(tokens, isFloat)
-    ? refusal('converting a floating-point number to text or JSON', 'format it with printf() or in JavaScript')
-    : undefined
 }
 
 function unquoted(name: string): string {
   return name.replace(/^["`[](.*).$/, '$1')
 }
 
-/** Node.js binds every number as a float. But all dialects write a small integer alike, so that does not count. */
+/**
+ * Whether the dialects may write this parameter differently. Node.js binds every number as a float, even an integer.
+ * But an integer of up to 15 digits becomes the same text in all dialects, so it does not count as a float here.
+ */
 function isFloatValue(value: unknown): boolean {
   return typeof value === 'number' && (!Number.isInteger(value) || Math.abs(value) >= 1e15)
 }
@@ -114,24 +141,27 @@ function isFloatValue(value: unknown): boolean {
 /**
  * Whether a float seems to be concatenated, cast to text, or passed to a function that makes text. This does not parse
  * the SQL. It only follows the parentheses, and notes for each group whether a float occurs in it.
+ *
+ * In `'$' || abs(1.5)`, for example, the group `abs(…)` contains a float. At its closing parenthesis, the group
+ * counts as a float in the outer expression. That expression also has a `||`, so the result is true.
  */
 function convertsFloat(tokens: readonly string[], isFloat: (token: string) => boolean): boolean {
-  const outer: Group[] = []
+  const enclosingGroups: Group[] = []
   let group: Group = { name: '', hasFloat: false, expression: {} }
   let previousWord = ''
 
-  for (const text of tokens) {
-    const word = text.toLowerCase()
-    let yieldsFloat = isFloat(text)
+  for (const token of tokens) {
+    const word = token.toLowerCase()
+    let yieldsFloat = isFloat(token)
 
     if (word === '(') {
-      outer.push(group)
+      enclosingGroups.push(group)
       group = { name: previousWord, hasFloat: false, expression: {} }
     } else if (word === ')') {
       if (turnsFloatIntoText(group, previousWord)) return true
 
       yieldsFloat = resultIsFloat(group, previousWord)
-      group = outer.pop() ?? group
+      group = enclosingGroups.pop() ?? group
     } else if (word === '||') {
       group.expression.hasConcatenation = true
     } else if (endsExpression.test(word)) {

@@ -84,6 +84,7 @@ export class OpenFiles {
       if (this.isClosed || !this.hasLostWal) return undefined
 
       const { copied, salt } = this.walState()
+      // A new salt means that the WAL has started over, which happens only after all of its frames were copied.
       const isCheckpointed = salt !== written.salt || copied >= written.frames
       if (isCheckpointed) return undefined
 
@@ -108,8 +109,8 @@ function isStillAt(file: number, path: string): boolean {
 }
 
 /**
- * Closes the descriptor of a file that may be deleted. That frees the file's blocks, which can be slow, so it happens
- * in the background. No data depends on the result, so an error is ignored.
+ * Closes the descriptor of a file that may be deleted. Closing a deleted file frees its blocks, which can be slow, so
+ * it happens in the background. No data depends on the result, so an error is ignored.
  */
 export function release(file: number): void {
   // On Windows, a deleted file may keep its name until it is closed, and the next WAL needs that name at once.

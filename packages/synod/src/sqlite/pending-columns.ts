@@ -86,15 +86,15 @@ export function pendingColumns(before: readonly Column[], after: readonly Column
     pending.delete(key)
   }
 
-  const ofView = after.find(({ isOfView, key }) => isOfView && pending.has(key))
-  if (ofView !== undefined)
+  const addedToView = after.find(({ isOfView, key }) => isOfView && pending.has(key))
+  if (addedToView !== undefined)
     throw new TypeError(
-      `rollout: a new migration adds the column ${ofView.key} to a view, so it has no value before the migration: ` +
+      `rollout: a new migration adds the column ${addedToView.key} to a view, so it has no value before the migration: ` +
         'pass the deployed machine as `previous`',
     )
 
-  // All members give a command the same sequence of random numbers. Reading a random default would use some of them up,
-  // so the rest of the command would get other numbers than with the old code.
+  // A command gets a fixed sequence of random numbers, which is the same on all members. Evaluating a random default
+  // would use up some of those numbers. The rest of the command would then get other numbers than with the old code.
   for (const [key, defaultSql] of pending) {
     const isRandom = tokensOf(defaultSql).some((token) => token === 'RANDOM' || token === 'RANDOMBLOB')
     if (isRandom)

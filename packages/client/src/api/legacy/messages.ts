@@ -1,3 +1,7 @@
+// Encoders, decoders and types of etcd's protobuf messages that `@synod/client/messages` has released, and that are now
+// deprecated. Each name has its own `@deprecated` comment inside the braces. The deprecation then applies only to this
+// import path, and not to Synod's own use of the name.
+
 export { /** @deprecated Use `@synod/client`, or code generated from etcd's `.proto` files. */ range } from 'synod/internal/wire'
 export { /** @deprecated Use `@synod/client`, or code generated from etcd's `.proto` files. */ readCompaction } from 'synod/internal/wire'
 export { /** @deprecated Use `@synod/client`, or code generated from etcd's `.proto` files. */ readDeleteRange } from 'synod/internal/wire'

@@ -114,27 +114,25 @@ export function userAdd(etcd: Parts, call: Unary, message: Uint8Array): void {
   const add = (hash: Uint8Array): void =>
     proposeChange(etcd, call, { type: 'userAdd', name, password: hash, noPassword })
 
-  if (noPassword) return add(noBytes)
-
-  // As in etcd, a new user's password may be empty, so `password` is hashed even then. `resolveHash` would instead
-  // store an empty hash, with which no login succeeds.
-  if (hashedPassword === '') return hashPassword(etcd, call, password, add)
-  resolveHash(etcd, call, password, hashedPassword, add)
+  // As in etcd, a new user may have the empty password. So without a hash from the client, `password` is hashed even if
+  // it is empty.
+  if (noPassword) add(noBytes)
+  else if (hashedPassword === '') hashPassword(etcd, call, password, add)
+  else hashPasswordOrUseHash(etcd, call, password, hashedPassword, add)
 }
 
 export function userChangePassword(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { name, password, hashedPassword } = decode('AuthUserChangePasswordRequest', message)
-  resolveHash(etcd, call, password, hashedPassword, (hash) => {
+  hashPasswordOrUseHash(etcd, call, password, hashedPassword, (hash) => {
     proposeChange(etcd, call, { type: 'userPassword', name, password: hash })
   })
 }
 
 /**
  * Calls `then` with the hash to store. A client sends either a plain `password`, which is hashed here, or a hash that
- * it has computed itself. Hashing is slow, so it is done before the change is proposed. If it were done when the change
- * is applied, it would block every member.
+ * it has computed itself. If it sends both, the password counts.
  */
-function resolveHash(
+function hashPasswordOrUseHash(
   etcd: Parts,
   call: Unary,
   password: string,
@@ -149,6 +147,10 @@ function resolveHash(
   else refuse(call, notAHash)
 }
 
+/**
+ * Hashes a password on another thread, and calls `then` with the hash. Hashing is slow, so it is done before the change
+ * is proposed. If it were done when the change is applied, it would block every member.
+ */
 function hashPassword(etcd: Parts, call: Unary, password: string, then: (hash: Uint8Array) => void): void {
   if (Buffer.byteLength(password) > passwordBytesMax) return refuse(call, passwordTooLong)
 
@@ -222,7 +224,8 @@ export function roleRevokePermission(etcd: Parts, call: Unary, message: Uint8Arr
 }
 
 /**
- * etcd reports this permission for the role `root`, whatever it was granted. A `rangeEnd` of one zero byte has no end.
+ * etcd reports this permission for the role `root`, whatever that role was granted. A `rangeEnd` of one zero byte means
+ * that the range has no upper bound.
  */
 const allKeysPermission: Permission = { type: permissionTypes.readWrite, key: noBytes, rangeEnd: Uint8Array.of(0) }
 
@@ -260,8 +263,8 @@ export function roleList(etcd: Parts, call: Unary, message: Uint8Array): void {
 function proposeChange(etcd: Parts, call: Unary, change: UsersChange): void {
   const write = new WriteCall(etcd.responses, call)
 
-  // An error waits for that record too, because a client may rely on an error. For example, if it repeats a revocation,
-  // "permission is not granted" tells it that the first attempt has taken effect.
+  // An error waits for the disk too, because a client may rely on an error. For example, if the client repeats a
+  // revocation, "permission is not granted" tells it that the first attempt has taken effect.
   const applied = (result: OperationResult): void =>
     etcd.member.replica.recordCommitIndex((failure) => {
       if (failure === undefined) write.applied(result)

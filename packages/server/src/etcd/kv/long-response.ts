@@ -3,7 +3,7 @@ import { errors, Pace } from 'synod/internal/store'
 import type { KeyValue, LateReader, RangeRequest, RangeResult, ResponseOp, Steps } from 'synod/internal/store'
 import type { StoreError, TxnRequest, TxnResult, UnreadPairs } from 'synod/internal/store'
 import { writeDeleteRangeResult, writeRangeResult, writeRevisionHeader } from 'synod/internal/wire'
-import { leaveOpen, refuse } from '../failures.ts'
+import { failInDoubt, refuse } from '../failures.ts'
 import type { Needs } from '../parts.ts'
 import { answerInSteps } from './held-steps.ts'
 import { ResponseParts, sharedValueBytes } from './response-parts.ts'
@@ -148,11 +148,11 @@ export class LongResponse implements LateReader {
   }
 
   /**
-   * A read is reported as rejected. A write has been applied, so `leaveOpen` reports its outcome as unknown instead.
+   * A read is reported as rejected. A write has been applied, so `failInDoubt` reports its outcome as unknown instead.
    */
   private fail(error: StoreError): void {
     if (this.requestType === 'read') refuse(this.call, error)
-    else leaveOpen(this.call, errors.appliedWithoutAnswer)
+    else failInDoubt(this.call, errors.appliedWithoutAnswer)
   }
 
   /** `addFields` for a transaction. It produces the same bytes as `writeTxnResult`, the codec for short responses. */

@@ -4,7 +4,7 @@ import { lostLease, refuseLeaseChange } from 'synod/internal/store'
 import type { StoreContext, StoreError } from 'synod/internal/store'
 import { writeKeepAlive, RequestReader, readLeaseId } from 'synod/internal/wire'
 import { features, leaderHas } from '../cluster/features.ts'
-import { failCall, leaveOpen, refuse, timedOut } from '../failures.ts'
+import { failCall, failInDoubt, refuse, timedOut } from '../failures.ts'
 import type { Needs } from '../parts.ts'
 import { askForTime } from './lease-time.ts'
 
@@ -167,9 +167,9 @@ export class KeepAlive implements StreamHandler, StoreContext {
 
     for (const [index, id] of round.entries()) {
       const seconds = ttls[index]
-      // The leader may still receive the request and renew the lease. `leaveOpen` fails the call, and tells the client
-      // that the outcome is unknown.
-      if (seconds === undefined) return leaveOpen(call, timedOut)
+      // The leader may still receive the request and renew the lease. `failInDoubt` fails the call, and tells the
+      // client that the outcome is unknown.
+      if (seconds === undefined) return failInDoubt(call, timedOut)
 
       writeKeepAlive(etcd.responses.begin(), id, seconds === lostLease ? 0 : seconds)
       this.isCongested = !call.send(etcd.responses.finish())

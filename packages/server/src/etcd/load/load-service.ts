@@ -24,11 +24,11 @@ export function loadReport(etcd: Parts, call: Unary, message: Uint8Array): void 
   const request = decode('LoadRequest', message)
   if (request.seconds > keptSeconds) return refuse(call, tooLong)
 
-  const steps = respond(etcd, call, request)
-  // The queue calls this step once per tick, as long as it returns true.
+  const responding = respond(etcd, call, request)
+  // `responses.steps` is a queue of background work. It calls this function once per tick, as long as it returns true.
   etcd.responses.steps.add(() => {
     try {
-      return !call.cancelled && steps.next().done !== true
+      return !call.cancelled && responding.next().done !== true
     } catch (error) {
       refuse(call, { code: Code.internal, message: `internal error in the load report: ${messageOf(error)}` })
       return false

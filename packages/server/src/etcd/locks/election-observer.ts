@@ -5,7 +5,7 @@ import type { Watch, Watches, WatchEvent, WatchReader } from 'synod/internal/sto
 import { noBytes } from 'synod/internal/wire'
 import { decode } from '../../proto/codec.ts'
 import type { Needs } from '../parts.ts'
-import { failCall, leaveOpen, refuse, serverStopped } from '../failures.ts'
+import { failCall, failInDoubt, refuse, serverStopped } from '../failures.ts'
 import { firstUnder, keysOf } from './queue-keys.ts'
 
 type Parts = Needs<'member' | 'responses' | 'access' | 'watches'>
@@ -72,10 +72,10 @@ export class ElectionObserver implements StreamHandler, WatchReader {
     this.checkPermission()
   }
 
-  /** The member is shutting down. `leaveOpen` ends the call without claiming that it was rejected. */
+  /** The member is shutting down. `failInDoubt` ends the call without claiming that it was rejected. */
   stop(): void {
     this.unregister()
-    leaveOpen(this.call, serverStopped)
+    failInDoubt(this.call, serverStopped)
   }
 
   // Called by the store, for the current watch

@@ -46,7 +46,8 @@ export function deletionOf(key: Uint8Array): DeleteRangeRequest {
 
 /** A transaction that deletes the key that was created at `createdAt`, unless that key is the first in its queue. */
 export function withdrawalOf(name: Uint8Array, key: Uint8Array, createdAt: number): TxnRequest {
-  // A comparison on a range holds if it holds for every key. There is no "at least", hence "greater than one less".
+  // The key is the first if every key in the queue was created at `createdAt` or later. A comparison on a range must
+  // hold for every key in it. etcd has no "at least", so this asks for "greater than `createdAt - 1`".
   const noneIsOlder: Compare = {
     result: compareResults.greater,
     target: compareTargets.createRevision,
@@ -54,5 +55,6 @@ export function withdrawalOf(name: Uint8Array, key: Uint8Array, createdAt: numbe
     operand: { field: 'createRevision', number: createdAt - 1 },
   }
 
-  return { type: 'txn', compare: [noneIsOlder], success: [], failure: [ifCreatedAt(key, createdAt, deletionOf(key))] }
+  const deleteUnlessRecreated = ifCreatedAt(key, createdAt, deletionOf(key))
+  return { type: 'txn', compare: [noneIsOlder], success: [], failure: [deleteUnlessRecreated] }
 }

@@ -1,7 +1,7 @@
 import { putOf, rangeOf, refuseReading, refuseRequest, sortOrders, sortTargets } from 'synod/internal/store'
 import type { Caller, KeyValue } from 'synod/internal/store'
 import type { WaitingCall } from '../cluster/leader-loss.ts'
-import { leaveOpen, noLeader, serverStopped } from '../failures.ts'
+import { failInDoubt, noLeader, serverStopped } from '../failures.ts'
 import type { Status } from '../failures.ts'
 import type { DelegatedCall, LockParts } from './delegated-call.ts'
 import { KeyDeletion } from './key-deletion.ts'
@@ -190,18 +190,18 @@ export class QueuePlace implements WaitingCall {
   }
 
   // The member ends a waiting call with `stop` or `abort`. Both leave the key in the queue, so that the client keeps
-  // its position if it retries on another member. For that reason, `leaveOpen` reports the call's outcome as unknown.
+  // its position if it retries on another member. For that reason, `failInDoubt` reports the call's outcome as unknown.
 
   /** Called when the member shuts down. */
   stop(): void {
     this.end()
-    leaveOpen(this.call.unary, serverStopped)
+    failInDoubt(this.call.unary, serverStopped)
   }
 
   /** Called when the member has been without a leader for too long. */
   abort(): void {
     this.end()
-    leaveOpen(this.call.unary, noLeader)
+    failInDoubt(this.call.unary, noLeader)
   }
 
   /** Whether the client has asked that its call be aborted when there is no leader. */

@@ -53,7 +53,10 @@ export class SpaceKeeper {
   private log: Logger | undefined
   /** Whether a proposal to raise or clear an alarm has no outcome yet. */
   private proposing = false
-  /** The quota usage when this member last raised the alarm. The alarm clears only if it has fallen since. */
+  /**
+   * The quota usage when this member last raised the alarm, or Infinity if it never has. This member clears no alarm
+   * until the usage is lower.
+   */
   private bytesAtAlarm = Infinity
   /** The bytes copied by `ignore_value` puts since the last tick. */
   private copiedBytes = 0
@@ -78,13 +81,13 @@ export class SpaceKeeper {
   }
 
   /**
-   * Decides whether a write may be proposed. Returns the error if it may not, because an alarm is active or because
-   * there is no space. In the second case, this method also raises the alarm. A write may pass because this member has
-   * not heard of an alarm yet. The store then rejects the write when it applies it.
+   * Returns the error with which a write must be refused, or undefined if the write may be proposed. It is refused if
+   * an alarm is active, or if there is no space. In the second case, this method also raises the alarm. A write may
+   * pass because this member has not heard of an alarm yet. The store then rejects the write when it applies it.
    *
-   * `isPermitted` says whether the user may make this write. If not, the store will reject it, so it must neither raise
-   * the alarm nor use up the allowance for copies. It is a function so that permissions are checked only in those
-   * cases.
+   * `isPermitted` says whether the user may make this write. The store will reject a forbidden write, so such a write
+   * must neither raise the alarm nor count against `copiedBytesPerTick`. `isPermitted` is a function, so that the
+   * permissions are checked only when one of those two is about to happen.
    */
   refuse(request: Write, isPermitted: () => boolean = () => true): Status | undefined {
     const { store } = this.member
@@ -173,13 +176,14 @@ export class SpaceKeeper {
     const shortage = this.memoryShortage()
     this.log?.warn(`NOSPACE: all members reject writes: ${shortage ?? this.quotaText()}`)
 
-    // The alarm carries a quota, below which it may be cleared. The leader may have to clear it, and does not know this
-    // member's limits.
+    // The leader may have to clear this alarm, and does not know this member's limits. So the alarm carries a quota.
+    // The leader clears the alarm once the store is well below that quota.
     let { quotaBytes } = this.limits
     if (shortage === undefined) {
       this.bytesAtAlarm = this.usage.bytes
     } else {
-      // Memory has run out at the store's current size. Avoid 0, which marks an alarm that was raised manually.
+      // Memory has run out at the store's current size, so that size acts as the quota. The quota must not be 0, which
+      // marks an alarm that was raised manually.
       quotaBytes = Math.max(1, Math.min(quotaBytes, store.sizeBytes))
       this.bytesAtAlarm = store.sizeBytes
     }
@@ -187,6 +191,7 @@ export class SpaceKeeper {
     this.propose({ alarm: alarmTypes.noSpace, member: this.self, quotaBytes }, true)
   }
 
+  /** Runs every `tickMs`. Frees memory, raises the alarm if memory is short, and clears an alarm that is over. */
   tick(): void {
     const { store } = this.member
     this.copiedBytes = 0
@@ -205,12 +210,14 @@ export class SpaceKeeper {
   }
 
   /**
-   * Does one step of measuring the compacted revisions, or else of freeing them, and schedules the next step. Nothing
-   * can be freed while a reader, such as a backup, has pinned the revision log. The steps then stop, until a later
-   * `tick`.
+   * Frees the revisions that a compaction has made obsolete. Each call does one step, and schedules the next.
+   *
+   * Nothing can be freed while a reader, such as a backup, has pinned the revision log. The steps then only measure the
+   * obsolete revisions, which do not count against the quota. After that they stop, until a later `tick`.
    */
   private reclaim(): void {
     const { store } = this.member
+    // `measure` and `reclaim` each return true if they have more to do.
     const hasMore = this.usage.measure() || (store.reclaim(pagesPerStep) && !store.log.pinned)
     this.nextReclaim = hasMore ? setImmediate(() => this.reclaim()) : undefined
   }

@@ -71,12 +71,12 @@ export function time(date: Date): Uint8Array {
   return date.getUTCFullYear() < 2050 ? value(0x17, Buffer.from(text.slice(2))) : value(0x18, Buffer.from(text))
 }
 
-/** Wraps encoded values in the tag `[number]`, by which a structure tells its optional fields apart. */
-export function tagged(number: number, ...items: readonly Uint8Array[]): Uint8Array {
-  return value(0xa0 | number, ...items)
+/** Wraps encoded values in a numbered tag, such as `[3]`, by which a structure tells its optional fields apart. */
+export function tagged(tagNumber: number, ...items: readonly Uint8Array[]): Uint8Array {
+  return value(0xa0 | tagNumber, ...items)
 }
 
-/** Like `tagged`, but `[number]` replaces the value's own tag, so `content` is bare bytes and not an encoded value. */
-export function implicit(number: number, content: Uint8Array): Uint8Array {
-  return value(0x80 | number, content)
+/** Like `tagged`, but the numbered tag replaces the value's own. So `content` is bare bytes, not an encoded value. */
+export function implicit(tagNumber: number, content: Uint8Array): Uint8Array {
+  return value(0x80 | tagNumber, content)
 }

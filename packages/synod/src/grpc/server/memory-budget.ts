@@ -3,21 +3,21 @@ import { Holder, MemoryPool, Share, type Transfer } from './memory-pool.ts'
 const mebibyte = 1024 * 1024
 /** A response of up to this size never waits. */
 const smallResponseBytes = 4096
-/** Larger responses have a queue of their own, so that reading one key does not wait behind them. */
+/** Responses above this size have a memory pool of their own, so that reading one key does not wait behind them. */
 const mediumResponseBytes = 2 * mebibyte
 
 /**
- * Each byte limit applies separately to three classes: responses above 2 MiB, smaller responses, and the messages of
- * streams. Large requests are a fourth class, with lower limits.
+ * Limits on the memory for messages in transit. Four classes of messages are counted separately, each against its own
+ * limits: responses above 2 MiB, smaller responses, the messages of streams, and large requests.
  */
 export interface MemoryBudgetOptions {
-  /** The limit for one connection. Default: 64 MiB. For requests, it is half of this. */
+  /** The limit of each class on one connection. Default: 64 MiB. Requests get only half of this. */
   readonly connectionBytesMax?: number
-  /** The limit for all connections together. Default: 512 MiB. For requests, it is an eighth of this. */
+  /** The limit of each class on all connections together. Default: 512 MiB. Requests get only an eighth of this. */
   readonly totalBytesMax?: number
   /**
-   * A transfer that makes no progress for this long is aborted if other calls on its connection wait for its memory,
-   * and after a twelfth of this time if it blocks other connections. Default: 60 seconds.
+   * How long a request or response may make no progress while other calls on its connection wait for its memory. It is
+   * then aborted. If it blocks other connections, it gets only a twelfth of this time. Default: 60 seconds.
    */
   readonly stallTimeoutMs?: number
 }
@@ -32,9 +32,11 @@ type TransferClass = 'request' | 'medium' | 'large' | 'stream'
  * Bounds the memory for messages in transit by back-pressure: a call waits until its message fits. Several servers of
  * one process may share a budget.
  *
- * The budget has one `MemoryPool` for each class of transfer. Each connection opens a `MemoryAccount`, and gets from
- * that account a `MemoryClaim` for each request or response. Inside a pool, a connection's memory is tracked by a
- * `Share`, and a claim's memory by a `Holder`.
+ * The budget's parts, from the largest to the smallest:
+ *
+ * - A `MemoryPool` has the memory for one class of transfers.
+ * - A `MemoryAccount` belongs to one connection. It has a `Share` in each pool, which counts the connection's bytes.
+ * - A `MemoryClaim` belongs to one transfer. It has a `Holder` in one share, which counts the transfer's bytes.
  */
 export class MemoryBudget {
   private readonly pools: Readonly<Record<TransferClass, MemoryPool>>
@@ -55,9 +57,9 @@ export class MemoryBudget {
   account(): MemoryAccount {
     // A share is created when the connection first uses its pool.
     const shares: Partial<Record<TransferClass, Share>> = {}
-    const shareOf = (name: TransferClass): Share => {
-      shares[name] ??= new Share(this.pools[name])
-      return shares[name]
+    const shareOf = (transferClass: TransferClass): Share => {
+      shares[transferClass] ??= new Share(this.pools[transferClass])
+      return shares[transferClass]
     }
     return { claim: (transfer) => new MemoryClaim(shareOf, transfer) }
   }
@@ -81,13 +83,13 @@ export function needsReservation(bytes: number): boolean {
  * - A stream asks `admitsMessage` before it builds a message, and reports its unsent bytes with `holdMessages`.
  */
 export class MemoryClaim {
-  private readonly shareOf: (name: TransferClass) => Share
+  private readonly shareOf: (transferClass: TransferClass) => Share
   private readonly transfer: Transfer
   /** This claim's entry in a pool, created when it first needs memory. */
   private holder: Holder | undefined = undefined
   private isReleased = false
 
-  constructor(shareOf: (name: TransferClass) => Share, transfer: Transfer) {
+  constructor(shareOf: (transferClass: TransferClass) => Share, transfer: Transfer) {
     this.shareOf = shareOf
     this.transfer = transfer
   }
@@ -105,8 +107,9 @@ export class MemoryClaim {
   /**
    * Replaces the reservation with the actual size of the response, and returns true if the response may be sent.
    *
-   * The response already exists, so it is normally accepted even beyond the limits. It is aborted, and the result is
-   * false, only if it is more than twice as large as reserved while the pool already holds twice its limit.
+   * The response has already been built, so it is normally accepted even if that exceeds the limits. The exception is a
+   * response that is more than twice as large as its reservation, at a time when the pool already holds twice its
+   * limit. Such a response is aborted.
    */
   holdResponse(bytes: number): boolean {
     // There is nothing to charge if the call has ended, or if the response is small and has reserved nothing.
@@ -153,13 +156,14 @@ export class MemoryClaim {
   }
 
   /** Returns true if the memory is reserved now. Otherwise `granted` is called later, unless the claim is released. */
-  private reserve(name: TransferClass, bytes: number, granted: () => void): boolean {
+  private reserve(transferClass: TransferClass, bytes: number, granted: () => void): boolean {
     if (this.isReleased) return false
 
-    const holder = this.holderIn(name)
+    const holder = this.holderIn(transferClass)
     const { pool } = holder.share
-    // A claim that already has memory is resized without waiting.
-    if (holder.bytes > 0 || pool.admits(holder.share)) {
+    // Only a claim's first reservation may have to wait. A later one changes the size of the first at once.
+    const hasReservation = holder.bytes > 0
+    if (hasReservation || pool.admits(holder.share)) {
       pool.resize(holder, bytes)
       return true
     }
@@ -171,9 +175,12 @@ export class MemoryClaim {
     return false
   }
 
-  /** Returns the claim's holder. The first call creates it in the given class, and later calls ignore the class. */
-  private holderIn(name: TransferClass): Holder {
-    this.holder ??= new Holder(this.shareOf(name), this.transfer)
+  /**
+   * Returns the claim's holder, which the first call creates in the pool of the given class. The claim then stays in
+   * that pool, even if a response turns out to be of another class than its estimate.
+   */
+  private holderIn(transferClass: TransferClass): Holder {
+    this.holder ??= new Holder(this.shareOf(transferClass), this.transfer)
     return this.holder
   }
 }

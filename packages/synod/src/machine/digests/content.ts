@@ -18,7 +18,7 @@ const chunkLength = 16 * 1024
  */
 export function* contentOf(state: unknown): Generator<string, boolean> {
   // A stack with one iterator for each object that is being visited, the innermost last. It starts with a list that
-  // contains only the state, so that the state is handled like any other value.
+  // contains only the state, so that the state is handled like any other value. That list adds a final `)` to the text.
   const unfinished: Iterator<unknown>[] = [[state].values()]
   const hidesFields = new Map<object, boolean>()
   let text = ''

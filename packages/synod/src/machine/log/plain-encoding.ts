@@ -2,8 +2,10 @@
  * The _plain_ encoding of log operations: one byte for the operation's kind, and then its fields. operations.ts says
  * what each operation means.
  *
- * The _cluster level_ rises once all members run a newer release. From level 2 on, all operations are written as in the
- * table below. Lower levels write some of them as in earlier-encoding.ts instead.
+ * The _cluster level_ is a number that rises once all members run a newer release. From level 2 on, every operation is
+ * written as in the table below. At lower levels, some operations are written as in earlier-encoding.ts instead.
+ *
+ * `u8`, `u32` and `u53` are unsigned integers of that many bits, and a `flag` is a boolean.
  *
  * @module
  */
@@ -21,8 +23,8 @@ export interface Encoding<Op> {
   /** The operation's first byte. A number is never reused: 2, 4, 5 and 7 belong to the earlier encoding. */
   readonly kind: number
   /**
-   * The rule of a cluster level (see levels.ts) that must be in force before the operation is written, because earlier
-   * releases cannot read it. Undefined if every release can.
+   * Earlier releases cannot read the newer operations. So an operation may be written only at a cluster level that has
+   * turned on this rule (see levels.ts). Undefined if every release can read the operation.
    */
   readonly needs: Rule | undefined
   write(out: Writer, operation: Op): void
@@ -49,6 +51,7 @@ const encodings: { readonly [Type in PlainOperation['type']]: Encoding<Extract<O
   upgrade: {
     kind: 6,
     needs: undefined,
+    // The operation's own field `kind` is not the first byte. It says how the machine stores its state, as in 'sqlite'.
     write: (out, { version, time, kind }) => {
       out.u53(version)
       out.u53(time)
@@ -221,8 +224,8 @@ export function encodingOfKind(kind: number): Encoding<Operation> | undefined {
 }
 
 /**
- * A command has one byte of flags. The bits 1, 2 and 4 say whether its optional parts follow: a time, an idempotency
- * key and a client. This next bit holds the field `isAmongDialects`.
+ * A command has one byte of flags. The bits with the values 1, 2 and 4 come from `partsOf`, and say which optional
+ * parts follow: a time, an idempotency key and a client. The bit with this value holds the field `isAmongDialects`.
  */
 const amongDialectsBit = 8
 
@@ -253,7 +256,10 @@ export function readCommand(input: Reader): CommandOperation {
   return { type: 'command', session, sequence, lowest, text, time, key, client, isStrict: true, isAmongDialects }
 }
 
-/** A digest is a member's checksum of its state. This encoding appends its `details` to the fields that all share. */
+/**
+ * A digest is a member's checksum of its state. `writeDigest` writes the fields that the earlier encoding has too, and
+ * this function appends the `details`: further checksums (`content` and `extra`), and two flags.
+ */
 function writeDetailedDigest(out: Writer, digest: Digest): void {
   const { content, extra, isCopy, isDisputed } = present(digest.details, 'a digest has details at this level')
 
@@ -272,6 +278,7 @@ function readDetailedDigest(input: Reader): Digest {
   const digest = readDigest(input)
   const content = readSum(input)
 
+  // `count` reads the number of items, and checks that the input has at least one byte for each.
   const count = input.count(1)
   if (count > extraSumsMax) throw new Malformed(`a digest has ${count} extra checksums`)
   const extra = Array.from({ length: count }, () => readSum(input))

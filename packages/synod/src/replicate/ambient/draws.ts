@@ -25,7 +25,7 @@ export class Draws {
     this.inputs = inputs
   }
 
-  /** Whether the command has read the clock or drawn a random value. */
+  /** Whether the command has read the clock or drawn a random value. Every random value needs at least one block. */
   get isUsed(): boolean {
     return this.clockReadings > 0 || this.blockCounts !== undefined
   }
@@ -50,7 +50,8 @@ export class Draws {
   }
 
   /**
-   * Fills `bytes` from the named sequence, and returns them. They are hashes, so the seed cannot be derived from them.
+   * Fills `bytes` from the named sequence, and returns `bytes`. The random bytes come straight from SHA-256, so someone
+   * who sees them cannot derive the seed.
    */
   fill(sequence: string, bytes: Uint8Array): Uint8Array {
     for (let at = 0; at < bytes.length; at += sha256Bytes) {

@@ -6,8 +6,9 @@ const mebibyte = 1024 * 1024
 export const largeCommandBytes: number = 19 * mebibyte
 
 /**
- * Returns the size limit for one operation in the log. An operation holds a command and some other fields, which get a
- * mebibyte. A Byzantine cluster (PBFT) cannot carry large commands, and keeps the default limit.
+ * Returns the size limit for one operation in the log. An operation holds a command and some other fields, so its limit
+ * is one mebibyte above the command's. A Byzantine cluster (PBFT) cannot carry large commands, and keeps the default
+ * limit.
  */
 export function operationBytesFor(isByzantine: boolean): number {
   return isByzantine ? defaultOperationBytes : largeCommandBytes + mebibyte

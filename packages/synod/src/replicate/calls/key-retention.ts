@@ -79,9 +79,9 @@ export class KeyRetention {
     this.isProposing = true
 
     // Catch up with a linearizable read first. A member that lags may not know that another one has raised its setting.
-    const read = await member.read(() => undefined)
+    const catchUp = await member.read(() => undefined)
     const retention = this.retentionToPropose()
-    if (!isError(read) && retention !== undefined) {
+    if (!isError(catchUp) && retention !== undefined) {
       // Time has passed during the read. `clock.read` stores the current time in `clock.reading`.
       const hasTime = clock.read()
       if (hasTime) await member.submit({ type: 'retainKeys', retention, time: clock.reading })

@@ -69,7 +69,7 @@ export class Reads {
 
     do {
       // Read even if the member serves no calls yet, because a read is the quickest way for it to learn that it has
-      // caught up. `read.state` is what the callback has returned.
+      // caught up.
       const read = await member.read(() => (state.allows.calls ? { taken: take() } : undefined))
 
       if (isError(read)) {
@@ -77,7 +77,9 @@ export class Reads {
         if (read.detail.code !== 'timeout') return asRejected(read)
         continue
       }
-      if (read.state !== undefined) return read.state
+      // `member.read` passes on the callback's result under the name `state`.
+      const { state: result } = read
+      if (result !== undefined) return result
 
       // The member has caught up, but does not serve calls yet.
       await member.waitFor(() => state.allows.calls, until)

@@ -12,8 +12,8 @@ import { sequenceWindow, type CommandRequest, type Request } from './messages.ts
 export type Intent = Extract<Request, { type: 'position' | 'query' }> | Pick<CommandRequest, 'type' | 'name' | 'key'>
 
 /**
- * Numbers a client's commands, so that the members can recognize a repeated one. They remember the outcome of each
- * command from `lowest` on, and at most `sequenceWindow` of them.
+ * Gives each of a client's commands a sequence number, so that the members can recognize a repeated one. The members
+ * remember the outcome of each command from `lowest` on, but at most `sequenceWindow` outcomes per client.
  */
 export class Sequences {
   /** The number of the oldest unfinished command. */
@@ -22,10 +22,12 @@ export class Sequences {
   /** The finished commands after `lowest`. */
   private readonly finished = new Set<number>()
 
+  /** Whether a new command must wait, because the members could not remember one more outcome. */
   get isFull(): boolean {
     return this.next - this.lowest >= sequenceWindow
   }
 
+  /** Returns the number for a new command. */
   begin(): number {
     return this.next++
   }
@@ -60,8 +62,9 @@ export interface Call {
   /** A command gets its number when it is first sent, and keeps it for all attempts. Until then, it is 0. */
   sequence: number
   /**
-   * How many commands the cluster had applied before this one was first sent. A member that has no record of this
-   * client uses it to tell whether it may have applied the command and forgotten that since.
+   * A point in the cluster's history, as a count of applied commands, before which no attempt was applied. Members
+   * eventually forget a client. With this count, a member that has no record of the client can tell whether it may have
+   * applied the command before it forgot the client.
    */
   since: number
   /** The connection of the attempt in flight, if there is one. */
@@ -85,12 +88,16 @@ export interface Call {
 }
 
 /**
- * The rejections that the members record as the command's outcome. Such a rejection is true of all attempts. Any other
- * one, such as `overloaded`, says only that the last attempt was not applied.
+ * The rejections that the members record as the command's outcome. Every attempt gets the recorded outcome, so such a
+ * rejection proves that no attempt was applied. Any other rejection, such as `overloaded`, proves that only for the
+ * attempt that received it.
  */
 const recordedCodes = new Set(['thrown', 'key-reused', 'too-many-keys'])
 
-/** For a failure that must become `Unknown`: the new error's code, by the failure's code. */
+/**
+ * When `finalFailure` replaces a failure with `Unknown`, this maps the failure's code to the code of the `Unknown`. A
+ * code that is not listed becomes `disconnected`.
+ */
 const unknownCodes: Readonly<Record<string, Unknown['detail']['code']>> = {
   aborted: 'aborted',
   abandoned: 'abandoned',
@@ -112,6 +119,7 @@ export function finalFailure(call: Call, failure: Failure): Failure {
   if (call.intent.type !== 'command')
     return failure instanceof Rejected ? failure : new Rejected(message, { code: 'unreachable' })
 
+  // Either an earlier attempt is in doubt, or the call ends while an attempt is still in flight (`link` is set).
   const mayBeApplied = call.isInDoubt || call.link !== undefined
   if (!mayBeApplied) return failure
 

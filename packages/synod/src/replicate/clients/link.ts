@@ -7,7 +7,7 @@ import { readFailure } from './failures.ts'
 import { protocolVersion, readMemberMessage, readValue } from './messages.ts'
 import type { ClientMessage, MemberMessage, MemberStatus, Request } from './messages.ts'
 
-/** Receives the responses to one request. */
+/** Receives the responses to one request. A receiver has `item`, `result` or `text`, depending on what it expects. */
 export interface Responses {
   /** Gets each item of a stream. Other requests do not have this method. */
   item?(text: string): void
@@ -64,9 +64,14 @@ const addressAdvice = "check that this is a member's `clients.listen` address"
 
 /**
  * A client's connection to one member. It performs the handshake (a hello, and the member's welcome), matches responses
- * to requests by ID, and pings the member to notice when it falls silent. It never retries.
+ * to requests by ID, and pings the member to notice when it falls silent. It never retries. A _call_ is a request that
+ * still waits for its last response.
  *
- * It keeps the process alive only while it connects or has calls in flight.
+ * Silence is measured by a timer that ticks four times a second. A tick is silent if the member owes a response but has
+ * sent nothing. Once the silent ticks in a row add up to `silenceMs`, the member has _fallen silent_. Counting ticks,
+ * instead of reading a clock, ensures that a pause of this process is not blamed on the member.
+ *
+ * The link keeps the process alive only while it connects or has calls in flight.
  */
 export class Link {
   readonly address: string
@@ -91,12 +96,13 @@ export class Link {
   /** Set once the connection has ended. */
   private end: LinkEnd | undefined
   private lastId = 0
+  /** The tolerated silence. It starts as the option of that name, and `onWelcome` and `fallSilent` raise it. */
   private silenceMs: number
-  /** Time is counted in ticks, so that a pause of this process is not blamed on the member. */
   private silentTicks = 0
   private ticksSincePing = 0
-  /** Whether the hello or a ping is unanswered. An idle member's silence counts only then. */
+  /** Whether the hello or a ping is unanswered. The member then owes a response even if no call is in flight. */
   private awaitsResponse = true
+  /** Whether the member has already had its one extension of `overdueMs`. */
   private hasFallenSilent = false
 
   constructor(options: LinkOptions) {
@@ -106,6 +112,7 @@ export class Link {
     this.silenceMs = options.silenceMs
 
     this.socket = dial(address, tls, (problem) => {
+      // The connection has been established. The member gets the full `silenceMs` again for its welcome.
       this.silentTicks = 0
       if (problem === undefined) this.channel.send({ type: 'hello', version: protocolVersion, client })
       else this.close(problem, 'denied')
@@ -178,7 +185,8 @@ export class Link {
     if (!isExpected) throw new Malformed(`it sent an unexpected ${message.type}`)
 
     switch (message.type) {
-      // A value is decoded before its call is removed. If it is malformed, the call then fails with the connection.
+      // A result or an error is decoded before its call is removed. If decoding throws, the link is closed while the
+      // call is still registered, so that the call fails too.
       case 'result': {
         const needsDecoding = this.calls.get(message.id)?.result !== undefined
         const result = needsDecoding ? readValue(value) : undefined
@@ -224,6 +232,7 @@ export class Link {
   /** Measures the member's silence, and sends pings. */
   private tick(): void {
     const { channel } = this
+    // The channel sets `hasReceived` whenever data arrives. Before the welcome, such data does not end the silence.
     if (channel.hasReceived && this.isWelcomed) {
       channel.hasReceived = false
       this.awaitsResponse = false
@@ -246,8 +255,8 @@ export class Link {
   }
 
   /**
-   * Called when the member has been silent for too long. The first time, a connection with calls in flight gets
-   * `overdueMs` more, if its owner wants that. In any other case it is closed.
+   * Called when the member has been silent for too long. The connection is closed, with one exception: if calls are in
+   * flight and the link's owner has passed `fellSilent`, the member gets a single extension of `overdueMs`.
    */
   private fallSilent(): void {
     const { options } = this
@@ -268,8 +277,8 @@ export class Link {
       return this.closeAsLost(error.message === '' ? String(error.code) : error.message)
     }
 
-    // A failure of TLS during the handshake is permanent. OpenSSL gives these two codes if the response is not TLS at
-    // all.
+    // A failure of TLS during the handshake is permanent, so the link ends as 'denied'. OpenSSL reports one of these
+    // two codes if the member's response is not TLS at all.
     const isPlaintext = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(tlsProblem)
     this.close(isPlaintext ? 'it does not use TLS, but this client has the `tls` option' : tlsProblem, 'denied')
   }

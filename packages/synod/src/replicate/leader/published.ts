@@ -32,9 +32,9 @@ export function longestRetention(membership: Membership): number | undefined {
 }
 
 /**
- * Returns the feature that tells which commands the code declares for one version of the machine. It has only a
- * checksum of their names. A version that has a single `apply` function, instead of named commands, counts as having no
- * names.
+ * Returns the feature that tells which commands the code declares for one version of the machine, as
+ * `commands:VERSION:CHECKSUM`. The checksum covers the list of the commands' names. That list is empty for a version
+ * that has a single `apply` function instead of named commands.
  */
 export function commandsFeature(code: MachineCode, version: number): string {
   const names = handlersOf(code.machine)?.at(version)?.commands.keys() ?? []

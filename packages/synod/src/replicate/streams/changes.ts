@@ -8,6 +8,7 @@ interface ChangesParts {
   readonly member: Pick<LocalMember, 'isNewCluster'>
   readonly machine: Pick<MachineState, 'storage' | 'awaitsMigration'>
   readonly replay: Pick<MachineMember['replay'], 'hasRestoredData'>
+  /** Where the member is in its life, such as 'catchingUp'. This is not the state of the user's machine. */
   readonly state: ReplicaState
   readonly signals: Signals
 }
@@ -55,11 +56,11 @@ export class Changes {
     return this.isReadable && this.parts.replay.hasRestoredData
   }
 
-  private readonly currentState = (): unknown => this.parts.machine.storage.state
+  private readonly machineState = (): unknown => this.parts.machine.storage.state
 
   /** Called after each change of the machine's state. The feed remembers which readers have missed a skipped state. */
   private publishOrSkip(): void {
-    if (this.isCurrent) this.feed.add(this.currentState())
+    if (this.isCurrent) this.feed.add(this.machineState())
     else this.feed.skip()
   }
 
@@ -69,7 +70,7 @@ export class Changes {
     if (!this.isCurrent && !hasJustReplayed) return
 
     this.hasShownReplay = true
-    this.feed.refresh(this.currentState)
+    this.feed.refresh(this.machineState)
   }
 
   /** Ends the streams. If `why` is set, they end with an error. */
@@ -79,7 +80,7 @@ export class Changes {
 
   /** Opens a stream, which `signal` ends. It begins with the current state, if that may be shown already. */
   from(signal: AbortSignal | undefined): AsyncGenerator<unknown, void, void> {
-    const firstStates = (): unknown[] => (this.isCurrent || this.hasReplayed ? [this.currentState()] : [])
+    const firstStates = (): unknown[] => (this.isCurrent || this.hasReplayed ? [this.machineState()] : [])
     return this.feed.from(firstStates, signal)
   }
 }

@@ -10,15 +10,15 @@ export interface DirectoryLock {
 }
 
 /*
- * Node.js has no call that locks a file, so the lock is taken in whichever way the process can:
+ * Node.js has no call that locks a file. There are three substitutes, and a process may have only some of them:
  *
- * - With SQLite (Node.js 22.13 and later), it is SQLite's lock on the file `.lock`.
- * - Without SQLite, on macOS, the BSDs and Windows, it is an exclusive open of `.lock`. That conflicts with SQLite's
- *   lock.
- * - Without SQLite, on Linux, it is an flock on the file `.lock-owner`.
+ * - SQLite's lock on the file `.lock`, with Node.js 22.13 and later.
+ * - An exclusive open of `.lock`, on macOS, the BSDs and Windows. It is used if SQLite is missing.
+ * - An flock on the file `.lock-owner`, on Linux, if the `flock` program is installed.
  *
- * On Linux, an flock does not conflict with SQLite's lock, and two competing processes may have different means. So a
- * process with both means takes both locks, and a process with only the flock makes `.lock` unusable for SQLite.
+ * Two processes must exclude each other even if they use different substitutes. An exclusive open conflicts with
+ * SQLite's lock, so those two need nothing more. But an flock does not conflict with SQLite's lock. On Linux, a process
+ * therefore takes both locks if it can. If it can take only the flock, it also makes `.lock` unusable for SQLite.
  *
  * A file with a process ID would not do as a lock: it cannot tell a dead owner from a reused ID, and two processes
  * could both take over a stale file. The kernel's locks end with their process, and work between containers that share
@@ -26,9 +26,9 @@ export interface DirectoryLock {
  */
 
 /**
- * The text with which a process that has only the flock makes `.lock` unusable for SQLite, which cannot open it as a
- * database. This keeps out processes that take only SQLite's lock: those on a system without the `flock` program, and
- * builds of Synod 0.1.0 before d088bcb2.
+ * A process that can take only the flock writes this text into `.lock`. SQLite then fails to open the file as a
+ * database. This keeps out the processes that take only SQLite's lock: those on a system without the `flock` program,
+ * and early builds of Synod 0.1.0 (before commit d088bcb2).
  */
 const flockNotice = 'This directory is locked with flock on .lock-owner.\n'
 
@@ -62,7 +62,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     const hasFlock = process.platform === 'linux' && tryHold(lockWithFlock(ownerDescriptor))
     if (hasFlock) removeStaleNotice(path)
 
-    // Then claim `.lock`, with SQLite or else in a way that excludes the processes that use SQLite.
+    // Then lock `.lock` with SQLite. Without SQLite, use a fallback that keeps out the processes that do have it.
     let isLocked = tryHold(lockWithSqlite(path))
     if (!isLocked) {
       const fallback = hasFlock ? keepSqliteOut(path, directory) : lockByOpening(path)
@@ -115,8 +115,8 @@ function removeStaleNotice(path: string): void {
  * either that process sees the notice, or this process sees its lock.
  */
 function keepSqliteOut(path: string, directory: string): LockAttempt {
-  const isLocked = (): boolean => isListedAsLocked(path, lockOwner(directory))
-  if (isLocked()) return 'busy'
+  const isLockedByOther = (): boolean => isListedAsLocked(path, lockOwner(directory))
+  if (isLockedByOther()) return 'busy'
 
   fs.writeFileSync(path, flockNotice)
   // The notice is removed through a descriptor, because the directory may have been moved or removed by then.
@@ -126,7 +126,7 @@ function keepSqliteOut(path: string, directory: string): LockAttempt {
     fs.closeSync(descriptor)
   }
 
-  if (isLocked()) {
+  if (isLockedByOther()) {
     release()
     return 'busy'
   }

@@ -130,7 +130,8 @@ export class OpenFile {
       this.syncing = false
       if (error) this.syncFailure ??= diskError(error, 'sync', this.path)
 
-      // Start the next sync before the callbacks run, because they take time. It must not block them.
+      // The callbacks take time, so start the next sync first. That sync must run in the thread pool, or it would
+      // delay the callbacks.
       const mayNextBlock = false
       if (this.waitingForNextSync.length > 0) this.startSync(mayNextBlock)
       for (const done of callbacks) done(this.syncFailure)

@@ -45,10 +45,10 @@ async function extract(backup: string, path: string): Promise<void> {
     if (kind !== 'sqlite') throw new Error('it is not the backup of a sqlite() machine')
     return { write: appendToFile, finish() {} }
   }, ignorePage)
-  const sink = reportingErrors(parser, (error) => `cannot export ${backup}: ${messageOf(error)}`)
+  const reportingParser = reportingErrors(parser, (error) => `cannot export ${backup}: ${messageOf(error)}`)
 
-  await readBackup(backup, (bytes) => sink.write(bytes))
-  sink.finish()
+  await readBackup(backup, (bytes) => reportingParser.write(bytes))
+  reportingParser.finish()
 }
 
 /**

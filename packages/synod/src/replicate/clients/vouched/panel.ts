@@ -188,8 +188,8 @@ export class Panel {
   }
 
   /**
-   * Returns an error if the client should stop waiting for answers, and otherwise undefined. The f faulty members alone
-   * cannot bring about either of the two conditions.
+   * Returns an error if the client should give up, and otherwise undefined. It gives up if so many members deny it that
+   * f + 1 answers are impossible, or if it has never reached any member. The f faulty members alone can cause neither.
    */
   finalFailure(now: number): Rejected | undefined {
     const denying = [...this.endpoints.values()].filter(({ problem }) => problem?.kind === 'denied')

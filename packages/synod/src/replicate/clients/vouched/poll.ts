@@ -9,7 +9,10 @@ export type Finding =
   | { readonly type: 'agreed'; readonly outcome: string }
   /** More answers may still come. */
   | { readonly type: 'open' }
-  /** A correct member does not know the outcome, and only those that may be faulty have yet to answer. */
+  /**
+   * At least one correct member has reported that it does not know the outcome. At most f members have not answered,
+   * and waiting for those is pointless, because they may all be faulty.
+   */
   | { readonly type: 'missing' }
   /** Correct members have different outcomes. */
   | { readonly type: 'split' }
@@ -50,8 +53,9 @@ export class Poll {
       const earlier = this.asked.get(link)
       const proposes = shouldPropose(link)
       const isPaused = now < (this.askAgainAt.get(link) ?? 0)
-      const isAlreadyAsked = earlier !== undefined && (earlier.proposes || !proposes)
-      if (isPaused || isAlreadyAsked) continue
+      const mustStartProposing = proposes && earlier?.proposes === false
+      const needsAsking = earlier === undefined || mustStartProposing
+      if (isPaused || !needsAsking) continue
 
       if (earlier !== undefined) link.cancel(earlier.id)
       this.askOne(link, proposes)
@@ -59,16 +63,16 @@ export class Poll {
   }
 
   private askOne(link: Link, proposes: boolean): void {
-    const end = (pauseUntil: number): void => {
+    const finishQuestion = (askAgainAt: number): void => {
       this.asked.delete(link)
-      this.askAgainAt.set(link, pauseUntil)
+      this.askAgainAt.set(link, askAgainAt)
     }
 
     const id = this.panel.ask(link, this.question, proposes, {
       isWaiting: () => !this.isOver,
-      failed: () => end(performance.now() + retryMs),
+      failed: () => finishQuestion(performance.now() + retryMs),
       answered: ({ key, fields }) => {
-        end(Infinity)
+        finishQuestion(Infinity)
         this.answers.set(key, fields)
         this.onAnswer()
       },
@@ -84,13 +88,15 @@ export class Poll {
   /** Whether at most f members have not answered. Those could all be faulty, so no further answer can be relied on. */
   get hasHeardEnough(): boolean {
     const { voters } = this.panel
-    const count = [...this.answers.keys()].filter((key) => voters.has(key)).length
-    return count > voters.size - witnessesOf(voters)
+    const answeredCount = [...this.answers.keys()].filter((key) => voters.has(key)).length
+    const faultyMax = witnessesOf(voters) - 1
+    return voters.size - answeredCount <= faultyMax
   }
 
   /** Returns what the answers so far prove about the call at this position in the batch. */
   findingOf(position: number): Finding {
     const { voters } = this.panel
+    // This is f + 1.
     const neededAnswers = witnessesOf(voters)
     if (this.answers.size < neededAnswers) return { type: 'open' }
 
@@ -105,12 +111,15 @@ export class Poll {
     if (outcome !== undefined) return { type: 'agreed', outcome }
     if (!this.hasHeardEnough) return { type: 'open' }
 
-    // The faulty members account for at most f different outcomes. If there are more than f + 1, at least two of them
-    // come from correct members.
+    // No outcome has f + 1 answers, and no further answer can be relied on. The faulty members account for at most f
+    // different outcomes. So if there are more than f + 1, at least two of them come from correct members.
     if (counts.size > neededAnswers) return { type: 'split' }
+
+    // Among f + 1 members that do not know the outcome, at least one is correct.
     return { type: missingCount >= neededAnswers ? 'missing' : 'open' }
   }
 
+  /** Withdraws the questions that are still in flight. */
   end(): void {
     this.isOver = true
     for (const [link, { id }] of this.asked) link.cancel(id)

@@ -37,10 +37,11 @@ export class Witness {
   private readonly replica: Replica
   private readonly privateKey: KeyObject
   /** This member's public key, by which clients know it. */
-  private readonly key: string
+  private readonly publicKey: string
   private readonly proposer: BatchProposer
   private readonly queries: OrderedQueries
   private readonly alarm: Alarm
+  /** Caches the outcomes of the latest batches, by digest. */
   private readonly recent = new RecentOutcomes()
   /** The waiting requests, by the digest of their batch. */
   private readonly waiters = new Map<string, Set<Waiter>>()
@@ -50,7 +51,7 @@ export class Witness {
 
     this.replica = replica
     this.privateKey = privateKey
-    this.key = keyTextOf(createPublicKey(privateKey))
+    this.publicKey = keyTextOf(createPublicKey(privateKey))
     this.proposer = new BatchProposer(replica)
     this.queries = new OrderedQueries(replica, initialKeys)
     this.alarm = replica.local.alarm(() => this.resolveAllKnown())
@@ -68,7 +69,10 @@ export class Witness {
     state.changed.on(this.alarm.soon)
   }
 
-  /** Returns a signed answer. An error that it throws is not signed, so the client can take it only as a hint. */
+  /**
+   * Returns the signed answer to the question in `text`. The answer's `fields` are the outcomes or the events. A thrown
+   * error reaches the client without a signature, so the client can take it only as a hint.
+   */
   async vouch({ about, proposes }: VouchRequest, text: string, signal: AbortSignal): Promise<string> {
     const question = questionOf(about, text)
     const fields =
@@ -77,7 +81,7 @@ export class Witness {
         : await this.waitForOutcomes(question, proposes, signal)
 
     const { cluster } = this.replica.parts.settings
-    return writeAnswer(question, { key: this.key, cluster, fields }, this.privateKey)
+    return writeAnswer(question, { key: this.publicKey, cluster, fields }, this.privateKey)
   }
 
   // Batches
@@ -96,7 +100,7 @@ export class Witness {
       waiters.add(waiter)
       this.waiters.set(digest, waiters)
 
-      signal.addEventListener('abort', () => this.fail(waiter, cancelled()))
+      signal.addEventListener('abort', () => this.failIfWaiting(waiter, cancelled()))
       this.resolveIfKnown(waiter)
       if (!proposes) return
 
@@ -110,8 +114,10 @@ export class Witness {
   }
 
   /**
-   * Checks a batch. Returns it parsed if it has commands, and undefined if it has queries. Throws `Rejected` if it is
-   * invalid. Such a batch must not be proposed, because the other members would skip the whole log entry that holds it.
+   * Checks a batch, and throws `Rejected` if it is invalid. An invalid batch must not be proposed, because the other
+   * members would skip the whole log entry that holds it.
+   *
+   * Returns the parsed batch if it has commands, and undefined if it has queries.
    */
   private parseBatch({ about, text }: Question): CommandBatch | undefined {
     const { machine, state, transitions } = this.replica
@@ -136,17 +142,15 @@ export class Witness {
     }
   }
 
-  /**
-   * Called once this member's proposal of the batch has ended. Normally that resolves the waiter, and the calls of
-   * `fail` below then do nothing. If the batch was applied and still has no outcomes, its signature was invalid.
-   */
+  /** Called once this member's proposal of the batch has been applied, or has failed. */
   private onProposalEnded(waiter: Waiter, failure: Failure | undefined): void {
+    // Normally the outcomes are known by now. The rest of this method matters only if the waiter is still waiting.
     this.resolveIfKnown(waiter)
-    if (failure !== undefined) return this.fail(waiter, failure)
+    if (failure !== undefined) return this.failIfWaiting(waiter, failure)
 
-    // A member that has stopped serving meanwhile withholds the outcomes, so their absence says nothing about the
-    // batch.
-    if (this.replica.state.allows.calls) this.fail(waiter, forged())
+    // A batch that was applied has no outcomes if its signature was invalid. But a member that does not serve calls
+    // withholds all outcomes, so it cannot draw that conclusion, and lets the waiter wait on.
+    if (this.replica.state.allows.calls) this.failIfWaiting(waiter, forged())
   }
 
   private recordOutcomes(digest: string, outcomes: readonly string[]): void {
@@ -158,18 +162,18 @@ export class Witness {
     for (const waiters of this.waiters.values()) for (const waiter of waiters) this.resolveIfKnown(waiter)
   }
 
-  /** Resolves a waiter if its outcomes are known. A member whose state is not confirmed signs nothing. */
+  /** Resolves a waiter if its outcomes are known. While this member does not serve calls, it signs no outcomes. */
   private resolveIfKnown(waiter: Waiter): void {
     const { machine, state } = this.replica
     const { digest, commands } = waiter
     if (!state.allows.calls) return
 
-    // The replicated state keeps the outcomes of commands too, also after they have left the cache.
+    // If a batch of commands is not in `recent`, the replicated state may still have its outcomes.
     const outcomes = this.recent.get(digest) ?? (commands && machine.state.signedBatches.outcomesOf(commands))
     if (outcomes !== undefined && this.remove(waiter)) waiter.resolve(outcomes)
   }
 
-  private fail(waiter: Waiter, failure: Failure): void {
+  private failIfWaiting(waiter: Waiter, failure: Failure): void {
     if (this.remove(waiter)) waiter.reject(failure)
   }
 
@@ -185,9 +189,9 @@ export class Witness {
   // Events
 
   /** Waits until there are events after the question's position, and returns as many as fit into an answer. */
-  private async waitForEvents(question: string, signal: AbortSignal): Promise<readonly string[]> {
+  private async waitForEvents(questionText: string, signal: AbortSignal): Promise<readonly string[]> {
     const { subscriptions, machine } = this.replica
-    const after = readEventsQuestion(question)
+    const after = readEventsQuestion(questionText)
 
     try {
       // The subscription serves only to wait for the first event, so the event is neither decoded nor used.
