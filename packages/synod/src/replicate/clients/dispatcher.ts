@@ -191,7 +191,6 @@ export class Dispatcher implements Transport {
     // kind starves the other.
     const isCommandOldest = queues.queries.size > 0 && firstDeadline(queues.commands) < firstDeadline(queues.queries)
     if (isReady && isCommandOldest) this.sendQueue(queues.commands, link)
-    this.sendQueue(queues.commands, link)
     this.sendQueue(queues.queries, link)
     if (isReady) this.sendQueue(queues.commands, link)
   }
