@@ -13,11 +13,18 @@ import { Timers } from './timers.ts'
 
 const minute = 60_000
 
+interface Scenario {
+  /** When the only timer is due, in milliseconds. */
+  readonly dueAt: number
+  /** Returns the leader's wall clock, given the test's time. By default, they are the same. */
+  readonly wallClock?: (now: number) => number
+}
+
 /**
- * Runs a leader for 30 minutes in this state, with a timer that is due in minute 15. Returns the type of each operation
- * that it submits, with the minute.
+ * Runs a leader for 30 minutes in this state, with one timer. Returns the type of each operation that it submits, with
+ * the minute.
  */
-async function writtenWhile(stateName: StateName): Promise<string[]> {
+async function writtenWhile(stateName: StateName, { dueAt, wallClock = (now) => now }: Scenario): Promise<string[]> {
   const time = new ManualTime()
   const signals = new Signals()
   const definition = { initial: () => 0, apply: () => 0 }
@@ -42,14 +49,14 @@ async function writtenWhile(stateName: StateName): Promise<string[]> {
     },
   } as unknown as LocalMember
 
-  const host = { now: time.now, wallClock: time.now, random: () => 0 }
+  const host = { now: time.now, wallClock: () => wallClock(time.now()), random: () => 0 }
   const parts = { member, machine, code: new MachineCode(definition), signals, log: silent }
   const state = new ReplicaState()
   const clock = new ClusterClock({ ...parts, host })
   const execution = { current: new OnEveryMember({ ...parts, clock }) }
   new Timers({ ...parts, state, clock, execution, events: { report() {} } }).start()
 
-  machine.system.timers.schedule({ name: 't', time: 15 * minute, value: '0', unchecked: '' })
+  machine.system.timers.schedule({ name: 't', time: dueAt, value: '0', unchecked: '' })
 
   state.enter(stateName)
   await time.runUntil(30 * minute)
@@ -58,9 +65,24 @@ async function writtenWhile(stateName: StateName): Promise<string[]> {
 
 test('a leader checks its clock once, and writes nothing more until a timer is due', async () => {
   // The first check of the clock has expired by minute 15, so it is repeated before the timer fires.
-  expect(await writtenWhile('serving')).toEqual(['clock 0', 'clock 15', 'fire 15'])
+  expect(await writtenWhile('serving', { dueAt: 15 * minute })).toEqual(['clock 0', 'clock 15', 'fire 15'])
+})
+
+test('a timer fires at once if it becomes due between two readings of the clock', async () => {
+  // The leader wakes just before the timer is due: at its first reading, the wall clock is still 1 ms behind.
+  const dueAt = minute / 10
+  let hasWoken = false
+  const wallClock = (now: number): number => {
+    if (now < dueAt || hasWoken) return now
+    hasWoken = true
+    return now - 1
+  }
+
+  const written = await writtenWhile('serving', { dueAt, wallClock })
+
+  expect(written).toEqual(['clock 0', 'fire 0.1'])
 })
 
 test.each<StateName>(['awaitingUpgrade', 'comparing', 'disputed'])('timers wait in the state %s', async (state) => {
-  expect(await writtenWhile(state)).toEqual([])
+  expect(await writtenWhile(state, { dueAt: 15 * minute })).toEqual([])
 })

@@ -90,7 +90,7 @@ export class Timers {
 
   /** Starts the work that is due, or sets the alarm for the earliest timer. */
   private advance(): void {
-    const { machine, clock } = this.parts
+    const { machine } = this.parts
     if (this.isBusy) return
 
     const { pending, waiting } = machine.system.timers
@@ -102,14 +102,23 @@ export class Timers {
       void this.doDueWork()
       return
     }
-    if (this.awaitedTime === Infinity) return
+    if (this.awaitedTime !== Infinity) this.alarm.after(this.timeToSleep())
+  }
 
-    // Before a member uses its clock, it verifies the time with the other members. Meanwhile there is no estimate, or
-    // the estimate shows a timer as due that `countDue` did not count. The alarm then gets the longest sleep, because
-    // the end of the verification calls `advance` anyway.
+  /** Returns how long to wait for the earliest timer, which `countDue` has just found not to be due. */
+  private timeToSleep(): number {
+    const { clock } = this.parts
+
+    // Before a member uses its clock, it verifies the time with the other members. The end of that verification calls
+    // `advance` anyway, so the longest sleep will do meanwhile.
     const now = clock.estimate()
-    const timeLeft = now === undefined ? Infinity : this.awaitedTime - now
-    this.alarm.after(timeLeft > 0 ? Math.min(timeLeft, sleepMaxMs) : sleepMaxMs)
+    if (now === undefined) return sleepMaxMs
+    if (now < this.awaitedTime) return Math.min(this.awaitedTime - now, sleepMaxMs)
+
+    // The timer is due after all. Either `countDue` could not read the clock, because a verification is in progress, or
+    // the timer has become due since `countDue` read it.
+    const isVerified = clock.read()
+    return isVerified ? 0 : sleepMaxMs
   }
 
   /** Returns the operation that suspends or resumes timers, if one is needed. */
