@@ -308,6 +308,26 @@ test('only the leader clears the alarm of an absent member', async () => {
   expect(await alarms()).toEqual([])
 })
 
+test('the leader clears the alarm of an absent member, although its own last alarm came at a lower usage', async () => {
+  // One large write raises the leader's alarm while the store is nearly empty. A compaction then clears it.
+  await put(5000)
+  await put(1)
+  expect(await put(99_000)).toEqual(noSpace)
+  await compact()
+  await tick()
+  expect(await alarms()).toEqual([])
+
+  // Later the store is larger, but far below the quota of the member whose alarm is left over.
+  expect(await put(20_000)).toBe('ok')
+  const leftOver = { type: 'alarm', on: true, alarm: 1, member: 77n, quotaBytes: quotaBackendBytes } as const
+  node.etcd.member.submit(leftOver, { applied: () => {}, readable: () => {}, failed: () => {} })
+  expect(await alarms()).toEqual(['NOSPACE of 77'])
+
+  await tick()
+
+  expect(await alarms()).toEqual([])
+})
+
 test('pitfall: a write that another member accepted before it knew of the alarm is rejected when applied', async () => {
   await client.call('Maintenance/Alarm', { action: 'ACTIVATE', memberID: '5', alarm: 'NOSPACE' })
 

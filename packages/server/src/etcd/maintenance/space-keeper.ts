@@ -54,8 +54,8 @@ export class SpaceKeeper {
   /** Whether a proposal to raise or clear an alarm has no outcome yet. */
   private proposing = false
   /**
-   * The quota usage when this member last raised the alarm, or Infinity if it never has. This member clears no alarm
-   * until the usage is lower.
+   * The quota usage when this member last raised the alarm, or Infinity if it never has. It does not clear its own
+   * alarm until the usage is lower, because the write that it has refused would only raise the alarm again.
    */
   private bytesAtAlarm = Infinity
   /** The bytes copied by `ignore_value` puts since the last tick. */
@@ -231,9 +231,11 @@ export class SpaceKeeper {
 
     if (this.memoryShortage(1 - freeShare) !== undefined) return false
 
+    if (isOwn && this.usage.bytes >= this.bytesAtAlarm) return false
+
     // For its own alarm, a member uses its current quota, which the operator may have raised at a restart.
     const quota = isOwn ? this.limits.quotaBytes : quotaInAlarm
-    return this.usage.bytes < this.bytesAtAlarm && this.usage.bytes <= quota * (1 - freeShare)
+    return this.usage.bytes <= quota * (1 - freeShare)
   }
 
   /** Raises the alarm if `on` is true, and otherwise clears it. */
