@@ -18,6 +18,7 @@
  *       const withClock = { ...detectorEnv, now: () => env.now() }
  *       return makeDetector(withClock, nodes, { kind: 'heartbeat', ...heartbeats }, state)
  *     },
+ *     // Resend messages after 400 to 600 ms.
  *     againMin: 400,
  *     againMax: 600,
  *   })

@@ -22,8 +22,8 @@ export type Verdict<Operation = unknown, Result = unknown> = Cost &
         /** All calls in the partition that may have taken effect. */
         readonly calls: readonly Call<Operation, Result>[]
         /**
-         * The first call at whose response the history stops being linearizable. Responses that came later are still
-         * used to tell which calls with an unknown outcome have taken effect.
+         * The first call at whose response the history stops being linearizable. To find it, the check also uses later
+         * responses, which can show whether an earlier call with an unknown outcome has taken effect.
          */
         readonly blocked: Call<Operation, Result>
       }
@@ -84,17 +84,17 @@ export function check<Operation, Result, State>(
 
   for (let budget = firstBudget; searches.length > 0; budget *= 2) {
     const paused: typeof searches = []
-    for (const search of searches) {
-      const found = search.run(budget, meter)
-      if (found === 'not-linearizable') return violation(search)
+    for (const partitionSearch of searches) {
+      const found = partitionSearch.run(budget, meter)
+      if (found === 'not-linearizable') return violation(partitionSearch)
 
       // All partitions share the limits on steps and time, so reaching one of those ends the whole check.
       if (found === 'steps' || found === 'time')
         return { ...cost(), outcome: 'unknown', limit: found, unfinished: searches.map(({ name }) => name) }
 
       // A search that gives up frees its memory, with which another partition may still find a violation.
-      if (found === 'memory') outOfMemory.push(search.name)
-      if (found === 'paused') paused.push(search)
+      if (found === 'memory') outOfMemory.push(partitionSearch.name)
+      if (found === 'paused') paused.push(partitionSearch)
     }
     searches = paused
   }

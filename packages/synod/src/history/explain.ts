@@ -6,7 +6,7 @@
 // - The _proof_ begins at the initial state, and stands on its own.
 //
 // Both are found by trial: leave out some calls, and search again. If there is still no linearization, those calls do
-// not matter.
+// not matter. This is called _shrinking_, and the function `shrink` does it for the window and the proof alike.
 
 import { prepareCalls } from './calls.ts'
 import type { Call } from './call.ts'
@@ -75,33 +75,56 @@ export function explain<Operation, Result, State>(
   const createMeter = (): Meter => new Meter({ ...limits, steps: Math.ceil(steps / 2) })
   const windowMeter = createMeter()
   const proofMeter = createMeter()
-  const prepare: Prepare<Operation, Result> = (some) => prepareCalls(some, model)
+
+  const { starts, kept, possible } = findWindow(calls, blocked, model, windowMeter)
+  const proof = findProof(calls, blocked, model, proofMeter)
+
+  const before = [...new Set(starts.map(({ text }) => text))]
+  const window = completedOf(kept)
+  const others = upTo(calls, blocked).length - window.length
+  return { partition, blocked, window, before, possible, others, proof: completedOf(proof) }
+}
+
+/** Returns the window's calls, the states before it, and descriptions of the states when the blocked call returned. */
+function findWindow<Operation, Result, State>(
+  calls: readonly Call<Operation, Result>[],
+  blocked: Call<Operation, Result>,
+  model: Model<Operation, Result, State>,
+  meter: Meter,
+): Shrunk<Operation, Result, State> & { readonly possible: readonly string[] } {
+  // A model's `prepare` uses the responses to tell which unknown calls have taken effect. Later responses help with
+  // that too, so all calls are prepared before the later ones are cut off.
+  const prefix = upTo(prepareCalls(calls, model), blocked)
   const alreadyPrepared: Prepare<Operation, Result> = (some) => some
+  const { starts, possible } = findStarts(prefix, blocked, model)
 
-  // The window. A model's `prepare` uses the responses to tell which unknown calls have taken effect. Later responses
-  // help with that too, so all calls are prepared before the later ones are cut off.
-  const preparedPrefix = upTo(prepare(calls), blocked)
-  const { starts, possible } = findStarts(preparedPrefix, blocked, model)
-  // `findStarts` ignores the later responses, so it may return a state from which the window is linearizable. Shrinking
-  // then returns undefined, and is repeated from the initial state.
+  // `findStarts` replays the calls in order, and knows at each moment only the responses so far. It may therefore
+  // return a state from which the window is linearizable. Shrinking then fails, and is repeated from the initial state.
   const shrunk =
-    shrink(starts, blocked, model, windowMeter, alreadyPrepared) ??
-    shrink([initialStart(preparedPrefix, model)], blocked, model, windowMeter, alreadyPrepared)
+    shrink(starts, blocked, model, meter, alreadyPrepared) ??
+    shrink([initialStart(prefix, model)], blocked, model, meter, alreadyPrepared)
+  if (shrunk !== undefined) return { ...shrunk, possible }
 
-  // The proof. It must not rely on calls that it omits, so each trial prepares just the calls that it keeps. If the
-  // calls up to the blocked one are linearizable by themselves, the violation depends on a later response, and all are
-  // used.
-  const prefix = upTo(calls, blocked)
-  const proof =
-    shrink([initialStart(prefix, model)], blocked, model, proofMeter, prepare) ??
-    shrink([initialStart(calls, model)], blocked, model, proofMeter, prepare)
+  // If that has failed too, the window consists of all calls up to the blocked one.
+  return { starts: [initialStart(prefix, model)], kept: prefix, possible }
+}
 
-  // If shrinking has failed, the window consists of all calls up to the blocked one.
-  const windowStarts = shrunk?.starts ?? [initialStart(preparedPrefix, model)]
-  const before = [...new Set(windowStarts.map(({ text }) => text))]
-  const window = completedOf(shrunk?.window ?? preparedPrefix)
-  const others = prefix.length - window.length
-  return { partition, blocked, window, before, possible, others, proof: completedOf(proof?.window ?? []) }
+/** Returns the calls of the proof, or none if a limit was reached before it was found. */
+function findProof<Operation, Result, State>(
+  calls: readonly Call<Operation, Result>[],
+  blocked: Call<Operation, Result>,
+  model: Model<Operation, Result, State>,
+  meter: Meter,
+): readonly Call<Operation, Result>[] {
+  // The proof must not rely on calls that it omits, so each trial prepares just the calls that it keeps.
+  const prepare: Prepare<Operation, Result> = (some) => prepareCalls(some, model)
+
+  // The calls up to the blocked one are usually enough. If they are linearizable by themselves, the violation depends
+  // on a later response, so the second attempt uses all calls.
+  const shrunk =
+    shrink([initialStart(upTo(calls, blocked), model)], blocked, model, meter, prepare) ??
+    shrink([initialStart(calls, model)], blocked, model, meter, prepare)
+  return shrunk?.kept ?? []
 }
 
 /** The preprocessing that each trial applies to its calls before it searches. */
@@ -158,14 +181,14 @@ function findStarts<Operation, Result, State>(
     if (checker.verdict === 'not-linearizable') break
 
     // A new start needs a moment before the blocked call's response at which nothing is in flight (a quiescent one).
-    // `now.all` lists the ways to linearize the calls so far. Each has a state, and lists the unknown calls that it has
-    // `used` by their index in `prefix`.
-    const { now, search } = checker
+    const { current, search } = checker
     const isQuiescent = isLast && checker.isQuiescent
-    if (!isQuiescent || now.all.length > startsMax || time >= blocked.returned) continue
+    if (!isQuiescent || current.all.length > startsMax || time >= blocked.returned) continue
 
+    // Each way to linearize the calls so far (each configuration) becomes a start.
     const later = prefix.filter(({ invoked }) => invoked > time)
-    starts = now.all.map((configuration) => {
+    starts = current.all.map((configuration) => {
+      // These unknown calls have taken effect in it, by their index in `prefix`. The others may still do so later.
       const { used } = configuration
       const value = search.stateOf(configuration)
       // For a nondeterministic model, the checker tracks single states, but `model` expects a list of possible states.
@@ -209,18 +232,18 @@ function eventsOf<Operation, Result>(calls: readonly Call<Operation, Result>[]):
   return sorted.map(({ time, event }, i) => ({ time, event, isLast: sorted[i + 1]?.time !== time }))
 }
 
-/** A window, and all possible states before it. */
+/** Completed calls that cannot be linearized from any of the `starts`. */
 interface Shrunk<Operation, Result, State> {
   readonly starts: readonly Start<Operation, Result, State>[]
-  readonly window: readonly Call<Operation, Result>[]
+  readonly kept: readonly Call<Operation, Result>[]
 }
 
 /**
- * Removes calls from the window for as long as it stays non-linearizable from every start. A pure call, which changes
- * no state, is simply dropped. Any other call might be what explains a later result, so it is made optional instead.
+ * Removes calls for as long as the rest stays non-linearizable from every start. A pure call, which changes no state,
+ * is simply dropped. Any other call might be what explains a later result, so it is made optional instead.
  *
- * Returns undefined if the original window is linearizable from some start, or if a limit was reached before that was
- * known.
+ * Returns undefined if the calls are linearizable from some start even before any is removed, or if a limit was reached
+ * before that was known.
  */
 function shrink<Operation, Result, State>(
   starts: readonly Start<Operation, Result, State>[],
@@ -230,19 +253,19 @@ function shrink<Operation, Result, State>(
   prepare: Prepare<Operation, Result>,
 ): Shrunk<Operation, Result, State> | undefined {
   // The starts differ only in their calls of unknown outcome, so the first one has all completed calls.
-  let window = starts[0]?.calls.filter(({ outcome }) => outcome === 'ok') ?? []
+  let kept = starts[0]?.calls.filter(({ outcome }) => outcome === 'ok') ?? []
   // Maps each removed call to its replacement: an optional call, or undefined if it is dropped.
   const removed = new Map<Call<Operation, Result>, Call<Operation, Result> | undefined>()
 
   // Whether the remaining calls have no linearization from any start. A search that runs out of steps refutes nothing.
   const isRefuted = (steps: number): boolean =>
     starts.every(({ state, calls }) => {
-      const kept = calls.flatMap((call) => {
+      const trialCalls = calls.flatMap((call) => {
         if (!removed.has(call)) return [call]
         return removed.get(call) ?? []
       })
       const bytesBefore = meter.bytes
-      const found = new Search(arrange(prepare(kept), model), model, meter, state).run(steps)
+      const found = new Search(arrange(prepare(trialCalls), model), model, meter, state).run(steps)
       meter.release(meter.bytes - bytesBefore)
       return found === 'not-linearizable'
     })
@@ -254,15 +277,15 @@ function shrink<Operation, Result, State>(
   const tryWithout = (calls: readonly Call<Operation, Result>[]): boolean => {
     for (const call of calls) removed.set(call, isPure(call, model) ? undefined : asOptional(call))
     const isStillRefuted = isRefuted(trialLimit)
-    if (isStillRefuted) window = window.filter((call) => !calls.includes(call))
+    if (isStillRefuted) kept = kept.filter((call) => !calls.includes(call))
     else for (const call of calls) removed.delete(call)
     return isStillRefuted
   }
 
-  // The window is valid after every trial, so reaching a limit only leaves it longer.
-  const candidates = window.filter((call) => !isSameCall(call, blocked))
+  // After every trial, `kept` is a valid result. Reaching a limit only leaves it longer.
+  const candidates = kept.filter((call) => !isSameCall(call, blocked))
   unlessLimitReached(() => minimize(candidates, tryWithout))
-  return { starts, window }
+  return { starts, kept }
 }
 
 /** Returns the result of `work`, or undefined if it has reached a limit on steps, time or memory. */

@@ -28,10 +28,12 @@ const compactionSizeMin = 256
 const configurationsMax = 20_000
 
 /**
- * Checks a history while it is being recorded, with a verdict after each event. It agrees with `check`, but cannot use
- * later events, so it does not call the model's `prepare`. Memory use is bounded: states that are no longer needed are
- * discarded. The checker tracks every way to linearize the calls so far, each of which is a _configuration_. With more
- * than `most` of them (default: 20,000), the verdict is `unknown`.
+ * Checks a history while it is being recorded, with a verdict after each event. The verdicts agree with those of
+ * `check`. The model's `prepare` is not called, because it needs the whole history.
+ *
+ * The checker tracks every way to linearize the calls so far, each of which is a _configuration_. With more than `most`
+ * of them (default: 20,000), the verdict is `unknown`. Memory use is bounded, because states that are no longer needed
+ * are discarded.
  *
  * ```ts
  * const checker = new IncrementalChecker(register())
@@ -43,10 +45,13 @@ export class IncrementalChecker<Operation, Result, State> {
   verdict: IncrementalVerdict = 'linearizable'
   private readonly model: Model<Operation, Result, State>
   private readonly configurationLimit: number
-  /** One checker for each partition, by name. */
-  private readonly parts = new Map<string, PartChecker<Operation, Result>>()
+  /** One checker for each partition, by the partition's name. */
+  private readonly checkers = new Map<string, PartChecker<Operation, Result>>()
   /** For each client with a call in flight, that call's ID and the checker of its partition. */
-  private readonly inFlight = new Map<string, { readonly id: number; readonly part: PartChecker<Operation, Result> }>()
+  private readonly inFlight = new Map<
+    string,
+    { readonly id: number; readonly checker: PartChecker<Operation, Result> }
+  >()
   private invocations = 0
 
   constructor(model: Model<Operation, Result, State>, most: number = configurationsMax) {
@@ -63,9 +68,9 @@ export class IncrementalChecker<Operation, Result, State> {
 
       // An observation, such as a watch event, counts as a call that is invoked and answered at the same instant.
       const id = this.invocations++
-      const part = this.partOf(observation.operation)
-      return this.feedPart(
-        part,
+      const checker = this.checkerOf(observation.operation)
+      return this.feedChecker(
+        checker,
         time,
         { type: 'invoke', id, client: observer, operation: observation.operation },
         { type: 'ok', id, client: observer, result: observation.result },
@@ -78,39 +83,40 @@ export class IncrementalChecker<Operation, Result, State> {
       if (call !== undefined)
         throw new MalformedHistory(`${client} invokes an operation while another one is in flight`)
 
-      const part = this.partOf(event.operation)
+      const checker = this.checkerOf(event.operation)
       const id = this.invocations++
-      this.inFlight.set(client, { id, part })
-      return this.feedPart(part, time, { type: 'invoke', id, client, operation: event.operation })
+      this.inFlight.set(client, { id, checker })
+      return this.feedChecker(checker, time, { type: 'invoke', id, client, operation: event.operation })
     }
 
     if (call === undefined) throw new MalformedHistory(`${client} gets a response without an invocation`)
     this.inFlight.delete(client)
-    const { id, part } = call
-    if (event.type === 'ok') return this.feedPart(part, time, { type: 'ok', id, client, result: event.result })
-    return this.feedPart(part, time, { type: event.type, id, client })
+    const { id, checker } = call
+    if (event.type === 'ok') return this.feedChecker(checker, time, { type: 'ok', id, client, result: event.result })
+    return this.feedChecker(checker, time, { type: event.type, id, client })
   }
 
-  private partOf(operation: Operation): PartChecker<Operation, Result> {
+  /** Returns the checker of the operation's partition, and creates it on first use. */
+  private checkerOf(operation: Operation): PartChecker<Operation, Result> {
     const name = this.model.partition?.(operation) ?? ''
-    let part = this.parts.get(name)
-    if (part === undefined) {
-      part = new PartChecker(this.model as Model<Operation, Result, unknown>, this.configurationLimit)
-      this.parts.set(name, part)
+    let checker = this.checkers.get(name)
+    if (checker === undefined) {
+      checker = new PartChecker(this.model as Model<Operation, Result, unknown>, this.configurationLimit)
+      this.checkers.set(name, checker)
     }
-    return part
+    return checker
   }
 
   /** Passes events to their partition's checker, and returns the worst verdict of all partitions. */
-  private feedPart(
-    part: PartChecker<Operation, Result>,
+  private feedChecker(
+    checker: PartChecker<Operation, Result>,
     time: number,
     ...events: PartEvent<Operation, Result>[]
   ): IncrementalVerdict {
-    const before = part.verdict
-    for (const event of events) part.feed(time, event)
-    if (part.verdict !== before) {
-      const verdicts = new Set([...this.parts.values()].map(({ verdict }) => verdict))
+    const before = checker.verdict
+    for (const event of events) checker.feed(time, event)
+    if (checker.verdict !== before) {
+      const verdicts = new Set([...this.checkers.values()].map(({ verdict }) => verdict))
       if (verdicts.has('not-linearizable')) this.verdict = 'not-linearizable'
       else if (verdicts.has('unknown')) this.verdict = 'unknown'
       else this.verdict = 'linearizable'
@@ -132,8 +138,8 @@ export class PartChecker<Operation, Result> {
   readonly search: JustInTime<Operation, Result>
   /** The configurations before the last outcome was processed. After a violation, they show what was possible then. */
   beforeLastOutcome: Configurations<Operation>
-  /** The configurations after all events so far. If `now.all` is empty, the history is not linearizable. */
-  now: Configurations<Operation>
+  /** The configurations after all events so far. If `current.all` is empty, the history is not linearizable. */
+  current: Configurations<Operation>
   /** The configurations before the current instant, from which its events are replayed. */
   private beforeInstant: Configurations<Operation>
   private instant = Number.NEGATIVE_INFINITY
@@ -145,7 +151,7 @@ export class PartChecker<Operation, Result> {
   constructor(model: Model<Operation, Result, unknown>, configurationLimit: number) {
     this.search = new JustInTime(model, configurationLimit)
     this.beforeInstant = this.search.begin()
-    this.now = this.beforeInstant
+    this.current = this.beforeInstant
     this.beforeLastOutcome = this.beforeInstant
   }
 
@@ -158,7 +164,7 @@ export class PartChecker<Operation, Result> {
     this.events.push(event)
     try {
       this.replayInstant()
-      this.verdict = this.now.all.length === 0 ? 'not-linearizable' : 'linearizable'
+      this.verdict = this.current.all.length === 0 ? 'not-linearizable' : 'linearizable'
     } catch (error) {
       if (!(error instanceof LimitReached)) throw error
       this.verdict = 'unknown'
@@ -167,7 +173,7 @@ export class PartChecker<Operation, Result> {
 
   /** Whether no call is in flight, so that every later call follows all completed ones. Unknown calls do not count. */
   get isQuiescent(): boolean {
-    return [...this.now.open.values()].every(({ isUnknown }) => isUnknown)
+    return [...this.current.open.values()].every(({ isUnknown }) => isUnknown)
   }
 
   /** Moves on to a later instant, which makes the results of the earlier events final. */
@@ -176,35 +182,36 @@ export class PartChecker<Operation, Result> {
     this.events = []
     // Unused states and results are discarded whenever their number has doubled.
     if (this.search.size > 2 * this.sizeAfterCompaction + compactionSizeMin) {
-      this.now = this.search.compact(this.now)
+      this.current = this.search.compact(this.current)
       this.sizeAfterCompaction = this.search.size
     }
-    this.beforeInstant = this.now
+    this.beforeInstant = this.current
   }
 
-  /**
-   * Computes `now` from `beforeInstant` and the current instant's events: first the invocations, and then the outcomes.
-   */
+  /** Computes `current` from `beforeInstant` and this instant's events: first invocations, and then outcomes. */
   private replayInstant(): void {
-    // For each client, its call that returned at this instant. Its next call must follow that one.
-    const answeredNow = new Map<string, number>()
-    let now = this.beforeInstant
+    // Calls at one instant are concurrent, with one exception. If a client gets a response and then invokes its next
+    // call, the answered call is the next one's predecessor, and must be linearized first.
+    const answeredCallByClient = new Map<string, number>()
+    let current = this.beforeInstant
     for (const event of this.events) {
-      if (event.type === 'ok') answeredNow.set(event.client, event.id)
+      if (event.type === 'ok') answeredCallByClient.set(event.client, event.id)
       if (event.type !== 'invoke') continue
-      const predecessor = answeredNow.get(event.client)
-      if (predecessor !== undefined) now = this.search.gainedSuccessor(now, predecessor)
-      now = this.search.invoked(now, event.id, event.operation, predecessor)
+
+      const predecessor = answeredCallByClient.get(event.client)
+      // From now on, each configuration must say whether the predecessor has taken effect.
+      if (predecessor !== undefined) current = this.search.gainedSuccessor(current, predecessor)
+      current = this.search.invoked(current, event.id, event.operation, predecessor)
     }
 
-    this.beforeLastOutcome = now
+    this.beforeLastOutcome = current
     for (const event of this.events) {
-      if (event.type === 'invoke' || now.all.length === 0) continue
-      this.beforeLastOutcome = now
-      if (event.type === 'ok') now = this.search.answered(now, event.id, event.result)
-      else if (event.type === 'rejected') now = this.search.rejected(now, event.id)
-      else now = this.search.unknown(now, event.id)
+      if (event.type === 'invoke' || current.all.length === 0) continue
+      this.beforeLastOutcome = current
+      if (event.type === 'ok') current = this.search.answered(current, event.id, event.result)
+      else if (event.type === 'rejected') current = this.search.rejected(current, event.id)
+      else current = this.search.unknown(current, event.id)
     }
-    this.now = now
+    this.current = current
   }
 }

@@ -47,7 +47,7 @@ export interface Problem<Operation, Result> {
   readonly twin: Int32Array
 }
 
-/** One end of a call's interval. */
+/** One end of a call's interval: its invocation or its return. */
 interface End {
   readonly time: number
   /** 0 for an invocation and 1 for a return, so that invocations sort first. */
@@ -56,7 +56,7 @@ interface End {
 }
 
 /**
- * Numbers the calls and ranks their events. If one call returns at the instant at which another is invoked, the clock
+ * Numbers the calls and ranks their ends. If one call returns at the instant at which another is invoked, the clock
  * cannot tell which came first. The invocation gets the lower rank, so that the calls count as concurrent
  * (porcupine#40). If both belong to the same client, `previous` keeps them in order.
  */
@@ -137,9 +137,14 @@ function previousOf(recorded: readonly Call[], calls: readonly Call[]): Int32Arr
  * places only the second, or the second before the first, works just as well with the two swapped. So the search may
  * insist on placing the first, which is the second's _twin_, before it tries the second.
  *
- * The swap requires that the twin can be placed wherever the call can. An earlier call fails that test only if it may
- * still be waiting for its own `previous` call, and was invoked at the same time as this call. If this call was invoked
- * later, it follows that `previous` call anyway.
+ * The swap works only if the twin can be placed wherever the second call can. That is true of an earlier call, unless
+ * the earlier call has to wait for a `previous` call P, and the second call does not. So there are three cases:
+ *
+ * - The earlier call has no `previous` call. It can be the twin.
+ * - It has one, but the second call was invoked later, and so after P had returned. Both calls must follow P, and the
+ *   earlier one can be the twin.
+ * - It has one, and both calls were invoked at the instant at which P returned. The second call may be placed before P,
+ *   but the earlier one may not, so it cannot be the twin.
  */
 function twinsOf(
   calls: readonly Call[],

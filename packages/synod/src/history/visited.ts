@@ -107,8 +107,9 @@ export class Visited {
     this.slots[2 * slot] = entryHash
     this.slots[2 * slot + 1] = this.appendEntry(completed, unknown, state) + 1
     this.count++
-    // The table, which has two integers per slot, grows when it is two thirds full.
-    if (3 * this.count > this.slots.length) this.growTable()
+    const slotCount = this.slots.length / 2
+    const isOverTwoThirdsFull = 3 * this.count > 2 * slotCount
+    if (isOverTwoThirdsFull) this.growTable()
     return true
   }
 

@@ -31,7 +31,7 @@ export class LocalEvent<Simulated extends SimulatedNode> extends NodeEvent<Simul
   }
 }
 
-/** The arrival of a frame, which is an encoded message, at the node's current incarnation. */
+/** The arrival of a frame, which is an encoded message. It is meant for the node's current `life`. */
 export class FrameArrival<Simulated extends SimulatedNode> extends NodeEvent<Simulated> {
   private readonly from: NodeId
   private readonly frame: Uint8Array

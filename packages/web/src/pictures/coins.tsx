@@ -10,7 +10,7 @@ import type { PictureProps } from './picture.ts'
 const exchanges = ['report', 'proposal'] as const
 type Exchange = (typeof exchanges)[number]
 
-/** A member's visible state at a moment, or its last one if it is down. */
+/** A member's visible state (its "look") at a moment, or its last one if it is down. */
 function stateOf(record: Recorded, id: NodeId, at: number): BenOrLook | undefined {
   return lastLookAt(record, id, at) as BenOrLook | undefined
 }
@@ -25,12 +25,12 @@ function stateOf(record: Recorded, id: NodeId, at: number): BenOrLook | undefine
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, part } = props
-  const lookOf = (id: NodeId): BenOrLook | undefined => stateOf(record, id, at)
+  const currentState = (id: NodeId): BenOrLook | undefined => stateOf(record, id, at)
   const isDown = (id: NodeId): boolean => lookAt(record, id, at) === undefined
 
   // Show the latest two or three rounds. A member's `said` lists its own votes, by round.
   const roundCount = width > 760 ? 3 : 2
-  const lastRound = Math.max(roundCount, ...record.members.map((id) => lookOf(id)?.said.length ?? 0))
+  const lastRound = Math.max(roundCount, ...record.members.map((id) => currentState(id)?.said.length ?? 0))
   const rounds = Array.from({ length: roundCount }, (_, i) => lastRound - roundCount + i + 1)
 
   // The members' rows share the height that is left by the heading, the legend and any quorums that a lesson shows.
@@ -60,8 +60,8 @@ export function Picture(props: PictureProps): JSX.Element {
               ))}
             </span>
           ))}
-          <span class={`result bit-${lookOf(id)?.decided} ${part('decision', id)}`}>
-            {isDown(id) ? <small>down</small> : lookOf(id)?.decided}
+          <span class={`result bit-${currentState(id)?.decided} ${part('decision', id)}`}>
+            {isDown(id) ? <small>down</small> : currentState(id)?.decided}
           </span>
         </div>
       ))}

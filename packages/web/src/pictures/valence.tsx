@@ -36,8 +36,8 @@ const views: Readonly<Record<string, (props: ViewProps) => JSX.Element>> = {
  * event that it has `taken`, any event that it has `held` back, and the `futures`: the values that can still be
  * decided.
  *
- * Three views show the run or its possible starts. The other three (`no-detour`, `two-members` and `one-member`) draw
- * the proof of the paper's Lemma 3, and show an impossible case instead.
+ * The default view and the views `run` and `inputs` show the real run and its possible starts. The views `no-detour`,
+ * `two-members` and `one-member` are fixed drawings for the proof of the paper's Lemma 3.
  *
  * `part(...names)` names an element, and returns a CSS class if the lesson highlights it. The names are
  * `state-STEP ZONE`, `inputs-BITS ZONE`, `held-STEP ZONE`, `taken-STEP`, `future ZONE by-IDS`, `order ZONE` and
@@ -235,8 +235,10 @@ function Inputs({ record: { members }, scheduler, part }: ViewProps): JSX.Elemen
 }
 
 // The next views draw the proof of Lemma 3, which says that any message M can be delivered eventually without ending
-// the bivalence. The proof assumes the opposite. It follows that there is a configuration in which the order of M and
-// one other event E settles the value, and both possible cases of that lead to a contradiction.
+// the bivalence. The proof assumes the opposite: whenever M is delivered, it settles the value. Both values are still
+// possible, so M settles 1 at some moments and 0 at others. There must then be a single event E that makes the
+// difference: "M, then E" settles 1, and "E, then M" settles 0. M and E happen either at two members or at one, and
+// both cases lead to a contradiction.
 
 /** The configuration in which the order of M and E would settle the value. */
 function Fork({ part }: ViewProps): JSX.Element {
@@ -352,7 +354,8 @@ function WholeRun(props: ViewProps): JSX.Element {
   const starts = range(0, at).filter((step) => isHeld(step) && !isHeld(step - 1))
 
   const renderDetour = (step: number, i: number): JSX.Element => {
-    // The message is delivered by the first step that no longer holds it, so it has arrived one step later.
+    // `released` is the first step that no longer holds the message. That step delivers it, so the configuration in
+    // which it has arrived has the next number.
     const released = range(step, at - 1).find((later) => !isHeld(later))
     const stepsSincePreviousDetour = step - (starts[i - 1] ?? 0)
     return (

@@ -199,21 +199,21 @@ const delayFactor = 10
  * The simulator cannot delay a single message. So the link is made slow for an instant, from this long before the
  * message leaves until this long after.
  */
-const faultLeadMs = 0.001
+const slowLinkMarginMs = 0.001
 
 /** Delays a message. As on a TCP connection, later messages on the same link wait behind the delayed one. */
 export function delay(player: Player, { from, to, sent, arrives = sent }: Message): Edit {
   const link = `${from}>${to}`
   const delayedLatencyMs = arrives - sent + delayFactor * player.record.typicalLatency
   const latency = { kind: 'uniform', min: delayedLatencyMs, max: delayedLatencyMs } as const
-  const at = Math.max(0, sent - faultLeadMs)
+  const at = Math.max(0, sent - slowLinkMarginMs)
 
   return {
     action: 'delay',
     target: link,
     text: `Delay the message ${from} → ${to}`,
     apply: (plan) =>
-      withFault(planSoFar(player, plan), { type: 'latency', links: [link], at, for: 2 * faultLeadMs, latency }),
+      withFault(planSoFar(player, plan), { type: 'latency', links: [link], at, for: 2 * slowLinkMarginMs, latency }),
   }
 }
 

@@ -102,7 +102,7 @@ export class Locks {
     }
   }
 
-  /** Keeps the lock for up to six seconds, and checks all the while that nobody else has got it. */
+  /** Keeps the lock for up to six seconds (30 steps of 200 ms), and checks in each step that nobody else has got it. */
   private async hold(name: string, { token, signal }: Lock): Promise<void> {
     this.trial.count('locks that were held')
     // The two guarantees can be violated only from the second holder on.

@@ -7,7 +7,7 @@ const keepAliveProbesMs = 10_000
 const retransmissionsMs = 15 * 60_000
 
 /**
- * Decides when a socket finds out that its connection is dead.
+ * Decides when a socket finds out that its connection is dead. The socket creates this object when the connection dies.
  *
  * A connection dies silently when the peer's machine loses power, or when the simulator injects a `half-open` fault.
  * Nothing arrives from then on, not even an error. TCP can only notice by sending something and getting no
@@ -46,7 +46,8 @@ export class DeadConnection {
       // probe.
       if (version !== this.keepAliveVersion || !this.out.isEmpty) return
 
-      // If the probe gets through, the peer's machine has rebooted. It does not know the connection, and resets it.
+      // If the network would deliver a probe, the peer's machine gets it. That machine no longer knows the connection,
+      // for example after a reboot, and answers with a reset. Otherwise the probes time out.
       this.fail(this.out.canDeliver ? 'ECONNRESET' : 'ETIMEDOUT')
     }, delay + keepAliveProbesMs)
   }

@@ -25,6 +25,10 @@ import type { Call, Text } from './timeline.ts'
 //   method with `invocation.proceed()`.
 // - `begin(invocation)` adds the call to the timeline, and returns its entry, a `Call`.
 // - `settle(call, promise, textOfResult)` records the outcome when the promise settles, and passes it on.
+//
+// An invocation has the call's arguments (`values`), the calling `process`, and the simulated world (`site`). Besides
+// the timeline, the site has the store's `history`: every revision that the cluster has applied. The timeline uses the
+// history to say what the client cannot know, such as whether a write that timed out was applied after all.
 
 type ClientCall = Invocation<Client>
 
@@ -85,8 +89,9 @@ function trackLeaseOwners(): void {
 }
 
 /**
- * The store's history normally notices that a write was applied by seeing its revision. A failed transaction, or a
- * delete that finds no key, may create none. For those we hook into the server, where it is about to respond.
+ * The store's history normally notices that a write was applied by seeing the revision that the write created. But a
+ * transaction whose conditions fail, or a delete that finds no key, may create no revision. So we wrap the server's
+ * method `applied`, and tell the history when the server is about to respond to such a write.
  */
 function trackWritesWithoutEffect(): void {
   redirectMethod(WriteCall.prototype, 'applied', ({ process, self, original }, result: OperationResult) => {
@@ -114,8 +119,8 @@ function recordUnary(
 function recordWrite(invocation: ClientCall): unknown {
   const { history } = invocation.site
   const branches = branchesOf(invocation)
-  // A transaction may consist of reads only.
-  const isWrite = branches.some(({ length }) => length > 0)
+  // A transaction is no write if neither its `do` branch nor its `else` branch changes anything.
+  const isWrite = branches.some((mutations) => mutations.length > 0)
   const call = begin(invocation, { isWrite })
   if (isWrite) history.writeBegan(call, branches)
 
@@ -219,11 +224,12 @@ function recordAcquisition(invocation: ClientCall, lock: Lock): Text {
   const name = lockNameOf(invocation)
   const holder = invocation.process.host.name
   const { token } = lock
-  const previous = lastHolders.get(name) ?? holder
+  const previousHolder = lastHolders.get(name)
   lastHolders.set(name, holder)
 
   recordReleaseOrLoss(invocation, lock, () => `lock ${quoted(name)} with token ${token}`)
-  const handover = previous === holder ? '' : `, taking over from ${previous}`
+  const isHandover = previousHolder !== undefined && previousHolder !== holder
+  const handover = isHandover ? `, taking over from ${previousHolder}` : ''
   return () => `acquired with token ${token}${handover}`
 }
 
@@ -247,7 +253,8 @@ function recordLeadership(invocation: ClientCall): unknown {
     }
   }
 
-  // The outcome of `lead` ends the last wait. Which wait that is, we know only once `lead` has settled.
+  // When `lead` returns or throws, its outcome ends whichever wait is open by then. So `currentWait` is read only after
+  // `leading` has settled. `settle` then passes the same outcome on to the caller.
   const leading = proceed() as Promise<void>
   const endLastWait = async (): Promise<unknown> => settle(currentWait, leading, () => 'resigned')
   return leading.then(endLastWait, endLastWait)

@@ -26,7 +26,7 @@ export function checkPage(title: string, pictures: readonly Picture[]): string {
 
 /**
  * Returns the JavaScript that draws the timelines in the browser. It is the module picture/page, which we read as text.
- * That module exists in the same form as this one, of which there are three:
+ * Synod runs in one of three forms, and this file's own extension tells which:
  *
  * - `.js`: compiled, in the sibling folder `picture`.
  * - `.cjs`: bundled, with all files in one folder.

@@ -64,6 +64,7 @@ export class StepTape {
   file(found: Pick<Exploration, 'property' | 'text'> & Partial<Exploration>, isViolated = true): string {
     const { steps, changes } = this
     const end = steps.length
+    // A violation has a time (`at`) and an event number. Here both are the number of the last step.
     const violation = isViolated ? { at: end, event: end, invariant: found.property, message: found.text } : undefined
     const messages = this.messages.toSorted((a, b) => a.sent - b.sent)
 

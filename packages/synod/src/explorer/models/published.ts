@@ -39,8 +39,9 @@ const names: Readonly<Record<string, string>> = {
 
 /** Returns a row's state space, and the search options that its publisher used. */
 export function publishedSpace(row: Published): { readonly space: Space; readonly options: SearchOptions } {
-  // The model checker Stateright published this count for a search that stops early, at the first state that decides
-  // all properties together. How many states it has seen by then depends on the order in which it tries deliveries.
+  // The model checker Stateright published this count for a search that stops early: at the first state that both
+  // violates the `always` properties and satisfies the `sometimes` properties. How many states the search has seen by
+  // then depends on the order in which it tries deliveries.
   if (row.id === 'stateright-single-copy-2c2s') {
     const system = { ...singleCopyRegister({ clients: 2, servers: 2 }), deliveryOrder: bySourceAndDestination }
     return { space: new ActorSpace(system), options: { stop: 'together' } }

@@ -46,18 +46,18 @@ export function checkLiveness(space: Space, known: Fingerprints, parents: Number
 
     // The graph is expensive, so it is built only if there is such a property, and only once.
     graph ??= new WaitingStates(space, known)
-    // Without a component in which a fair run can stay, the property holds, unless the bounds have cut a run short.
-    const { fair, isCutShort } = fairComponent(graph, property)
-    if (fair === undefined) {
+    const { fairStates, isCutShort } = fairComponent(graph, property)
+    if (fairStates === undefined) {
+      // No fair run avoids the property forever. That proves the property, unless the bounds have cut a run short.
       if (isCutShort) unproven.push(name)
       continue
     }
 
     // The counterexample is a path to the component, followed by a loop within it. The graph has only indexes, so the
     // loop's events are run again to describe them.
-    const entry = earliest(fair)
+    const entry = earliest(fairStates)
     const { start, steps, state } = pathTo(space, entry, parents, known)
-    const loop = fairLoop(graph, new Set(fair), entry)
+    const loop = fairLoop(graph, new Set(fairStates), entry)
     const path = [...steps]
     let current = state
     for (const edge of loop) {
@@ -118,7 +118,7 @@ class WaitingStates implements Graph {
     const state = new Int32Array(space.width)
     while (pending.size > 0) {
       const index = pending.shift(state)
-      // `judge` returns those of the given properties that hold.
+      // `judge` takes a mask of properties, and returns the mask of those among them that hold in the state.
       const unsatisfied = eventuallyMask & ~space.judge(state, eventuallyMask)
       this.unsatisfied[index] = unsatisfied
       this.firstEdges[index] = this.targets.length
@@ -133,6 +133,7 @@ class WaitingStates implements Graph {
 
       if (unsatisfied === 0) continue
       const due = present(space.due?.(state), 'a space with an `eventually` property defines `due`')
+      // `number` returns the list's ID. Lists with the same text get the same one.
       this.dueListIds[index] = this.dueLists.number(due, due.join())
     }
   }
@@ -170,28 +171,30 @@ function earliest(states: readonly number[]): number {
 
 interface FairComponent {
   /** The states of the earliest component in which a fair run can stay, or undefined if there is no such component. */
-  readonly fair: readonly number[] | undefined
-  /** Whether fairness requires a run to leave some component, but only by events that the search's bounds exclude. */
+  readonly fairStates: readonly number[] | undefined
+  /** Whether some run ends only because the search's bounds exclude its next events. Its outcome is then unknown. */
   readonly isCutShort: boolean
 }
 
 /** Looks for a component in which a fair run can stay forever while the property does not hold. */
 function fairComponent(graph: WaitingStates, property: number): FairComponent {
-  let fair: readonly number[] | undefined
+  let fairStates: readonly number[] | undefined
   let earliestFairState = Infinity
   let isCutShort = false
 
   for (const component of components(graph, (state) => graph.awaits(state, property))) {
     const { neglected, possible } = eventsOf(graph, component)
     if (neglected.length > 0) {
-      // A fair run has to leave by a neglected event. If the search could take none of them, a bound was in the way.
+      // A fair run cannot stay here: it has to leave by a neglected event. But an event can be due and still have no
+      // edge, such as a retry after the bounds have allowed the last timeout. If no neglected event has an edge, the
+      // search has not seen how the run goes on.
       isCutShort ||= !neglected.some((event) => possible.has(event))
     } else if (earliest(component) < earliestFairState) {
-      fair = component
+      fairStates = component
       earliestFairState = earliest(component)
     }
   }
-  return { fair, isCutShort }
+  return { fairStates, isCutShort }
 }
 
 interface ComponentEvents {

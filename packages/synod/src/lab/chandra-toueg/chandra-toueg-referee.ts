@@ -16,7 +16,7 @@ type Stand = Extract<Durable, { type: 'stand' }>
 type Estimate = Extract<Message, { type: 'estimate' }>
 
 /** What the watched node has received and proposed in one round. */
-interface RoundRecord {
+interface RoundEvents {
   readonly estimates: Map<NodeId, Estimate>
   readonly acks: Set<NodeId>
   /** The proposal that the node has received from the coordinator. */
@@ -33,11 +33,12 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
   private readonly id: NodeId
   private readonly nodes: readonly NodeId[]
   private readonly check: Check
-  private readonly rounds = new Map<Round, RoundRecord>()
-  /** The last such record that the node has stored. */
+  private readonly rounds = new Map<Round, RoundEvents>()
+  /** The last `Stand` record that the node has stored. */
   private stand: Stand = { type: 'stand', round: 0, estimate: undefined, timestamp: 0 }
   /**
-   * The round in which the node was when it last stopped. It does not remember whether it had proposed a value there.
+   * The round in which the node was when it last stopped. A node does not store its proposals, so after a restart it
+   * must not propose in this round: it might contradict a proposal that it has forgotten.
    */
   private roundBeforeRestart: Round = 0
   /** The checksums of the values that this node knows to be decided. */
@@ -59,9 +60,9 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
   }
 
   received(message: Message, from: NodeId): void {
-    if (message.type === 'estimate') this.recordOf(message.round).estimates.set(from, message)
-    if (message.type === 'ack') this.recordOf(message.round).acks.add(from)
-    if (message.type === 'proposal') this.recordOf(message.round).receivedProposal = message.value
+    if (message.type === 'estimate') this.eventsOf(message.round).estimates.set(from, message)
+    if (message.type === 'ack') this.eventsOf(message.round).acks.add(from)
+    if (message.type === 'proposal') this.eventsOf(message.round).receivedProposal = message.value
 
     // A decision arrives either directly, or inside a broadcast that other nodes relay.
     if (message.type === 'decision') this.knownDecisions.add(message.value.checksum)
@@ -96,17 +97,17 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
 
     // The node's own input, with timestamp 0, may change, because no decision depends on it.
     const isKept = timestamp === before.timestamp && (timestamp === 0 || isSameValue(estimate, before.estimate))
-    const isAdopted = timestamp === round && isSameValue(estimate, this.recordOf(round).receivedProposal)
+    const isAdopted = timestamp === round && isSameValue(estimate, this.eventsOf(round).receivedProposal)
     return isKept || isAdopted ? undefined : "it is neither its previous estimate nor this round's proposal"
   }
 
   /** A node may send only the estimate that it has stored. */
   private checkEstimate({ round, estimate, timestamp }: Estimate): string | undefined {
     const { stand } = this
-    const hasStoredRounds = round === stand.round && timestamp === stand.timestamp
+    const hasStoredRoundAndTimestamp = round === stand.round && timestamp === stand.timestamp
     // The node's own input need not be durable.
     const hasStoredValue = timestamp === 0 || isSameValue(estimate, stand.estimate)
-    return hasStoredRounds && hasStoredValue ? undefined : 'it has stored another one'
+    return hasStoredRoundAndTimestamp && hasStoredValue ? undefined : 'it has stored another one'
   }
 
   /** Checks step 2. It also remembers the round's first proposal, which the coordinator may repeat but not change. */
@@ -115,12 +116,12 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
     if (nodes[round % nodes.length] !== id) return 'it is not the coordinator'
     if (round <= this.roundBeforeRestart) return 'it may have proposed another value before its restart'
 
-    const record = this.recordOf(round)
-    if (record.ownProposal !== undefined)
-      return isSameValue(value, record.ownProposal) ? undefined : 'it has proposed another value'
-    record.ownProposal = value
+    const events = this.eventsOf(round)
+    if (events.ownProposal !== undefined)
+      return isSameValue(value, events.ownProposal) ? undefined : 'it has proposed another value'
+    events.ownProposal = value
 
-    const estimates = [...record.estimates.values()]
+    const estimates = [...events.estimates.values()]
     if (2 * estimates.length <= nodes.length) return `it has only ${estimates.length} estimates`
 
     const newest = Math.max(...estimates.map(({ timestamp }) => timestamp))
@@ -132,15 +133,15 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
   private checkDecision(value: Command): string | undefined {
     if (this.knownDecisions.has(value.checksum)) return undefined
 
-    const { ownProposal, acks } = this.recordOf(this.stand.round)
+    const { ownProposal, acks } = this.eventsOf(this.stand.round)
     if (!isSameValue(value, ownProposal)) return 'it has not proposed that value in its round'
     return 2 * acks.size > this.nodes.length ? undefined : `it has only ${acks.size} acks`
   }
 
-  private recordOf(round: Round): RoundRecord {
-    const record = this.rounds.get(round) ?? { estimates: new Map(), acks: new Set() }
-    this.rounds.set(round, record)
-    return record
+  private eventsOf(round: Round): RoundEvents {
+    const events = this.rounds.get(round) ?? { estimates: new Map(), acks: new Set() }
+    this.rounds.set(round, events)
+    return events
   }
 }
 

@@ -1,6 +1,10 @@
 // Simulates validators whose clocks are wrong by hours, and checks that this does no lasting harm. The plan lists those
-// nodes as `farOff`. The danger is a vote for an epoch far in the future: until that epoch, any further vote of the
-// same validator would conflict with it, and cost the validator its stake.
+// nodes as `farOff`.
+//
+// Time is divided into slots, and slots are grouped into epochs. The danger is a vote for an epoch far in the future.
+// Until that epoch really comes, any further vote of the same validator would conflict with it, and cost the validator
+// its stake. So a validator does not trust its clock alone. It votes only close to a slot that it has "confirmed",
+// either by its own timers or by the signatures of two thirds of the stake.
 
 import type { Invariant, Milliseconds, NodeId } from '../../core/index.ts'
 import type { ProofOfStakeOptions, ProofOfStakeState } from '../../protocols/proof-of-stake/index.ts'
@@ -14,8 +18,8 @@ import { settingsOf } from './settings.ts'
 const commonErrorMax = 100
 
 /**
- * How many times faster than real time a node's slots may advance. A node whose clock stays ahead comes to believe it
- * gradually, at twice the speed of time. The rest is a margin for drift.
+ * How many times faster than real time a node's confirmed slot may advance. If the node's clock stays ahead, its timers
+ * confirm two slots for each one that really passes. The rest is a margin for drift.
  */
 const speedMax = 3
 
@@ -47,8 +51,9 @@ export function leapOf(
 }
 
 /**
- * The invariant that a node whose clock is hours ahead does not vote for that time. It is excused once the far-off and
- * the Byzantine nodes together have held two thirds of the stake, because that share defines the time.
+ * The invariant that a node whose clock is hours ahead does not vote for that time. A node is excused once the far-off
+ * and the Byzantine nodes together have held two thirds of the stake, because their signatures can then confirm any
+ * slot.
  */
 export function noDistantVote(
   settings: Json,
@@ -58,7 +63,7 @@ export function noDistantVote(
   const farOff = farOffOf(settings)
   const unreliable = new Set([...farOff, ...liarsOf(settings)])
 
-  // Whether the unreliable nodes hold two thirds of the stake. A leak or a slashing can raise their share.
+  // Whether the unreliable nodes hold two thirds of the stake. Their share rises when other validators lose stake.
   const unreliableHaveSupermajority = (state: ProofOfStakeState): boolean => {
     // The stakes as of the last final block. Before there is one, they are those of the genesis block (`ledger.chain`).
     const { stakes } = entryIn(state, state.decided.at(-1) ?? state.ledger.chain)
@@ -69,7 +74,7 @@ export function noDistantVote(
 
   return {
     name: 'no vote for a distant epoch',
-    // A run counts as a test of this invariant only if some node believes in an implausible time.
+    // A run counts as a test of this invariant only if some node's clock (`state.slot`) shows an implausible time.
     precondition: ({ state }) => state.slot > latestPlausibleSlot(),
     watch: () => {
       let isExcused = false

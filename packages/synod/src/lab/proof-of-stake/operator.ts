@@ -10,17 +10,21 @@ type Stage = RunContext<Participant<SimulatedValidator, Message, Durable>>
 const fallbackEvery = 8
 
 /**
- * Simulates the human operator of a proof-of-stake network. A node that has been away for long waits until it is given
- * a checkpoint to trust. At regular intervals, the operator makes a round, and gives each such node the latest
- * checkpoint that any running node has finalized.
+ * Simulates the human operator of a proof-of-stake network, who helps nodes that have been away for long. Such a node
+ * goes through two phases before it takes part again:
  *
- * The operator also makes mistakes. In odd rounds, the first checkpoint that a node gets has a typing error. The node
- * then waits for a block that does not exist, until the next round corrects the error.
+ * 1. It waits for the operator to give it a checkpoint to trust (`state.awaitsCheckpoint`).
+ * 2. It treats that checkpoint as finalized, and waits for the checkpoint's block to arrive from its peers. Until the
+ *    block arrives, the operator may replace the checkpoint.
+ *
+ * At regular intervals, the operator makes a round, and gives each waiting node the latest checkpoint that any running
+ * node has finalized. The operator also makes mistakes: in odd rounds, a node in phase 1 gets a checkpoint with a
+ * typing error. The node then waits for a block that does not exist, until the next round corrects the error.
  */
 export function startOperator({ world }: Stage, every: Milliseconds): void {
   let round = 0
 
-  const visit = (): void => {
+  const makeRound = (): void => {
     round++
 
     const members = [...world.nodes.values()].flatMap(({ id, member }) =>
@@ -32,26 +36,28 @@ export function startOperator({ world }: Stage, every: Milliseconds): void {
     const latest = checkpoints.toSorted((a, b) => a.epoch - b.epoch).at(-1)
 
     for (const { id, member, state } of members) {
-      // A node that has been given a checkpoint may still be waiting for that checkpoint's block.
       const awaitsBlock = !hasFinalizedBlock(state)
-      if (!state.awaitsCheckpoint && !awaitsBlock) continue
+      const isWaiting = state.awaitsCheckpoint || awaitsBlock
+      if (!isWaiting) continue
 
       // The node may refuse the latest checkpoint, or be unable to fetch its block. So now and then, the operator falls
-      // back on the node's own last final block, or on the genesis block (`ledger.chain`) if it has none.
+      // back on the node's own last final block, or on the genesis block (`ledger.chain`) if it has none. A node
+      // accepts a block that it already has under any past epoch, so 0 will do.
       const ownCheckpoint = { epoch: 0, root: state.decided.at(-1) ?? state.ledger.chain }
       const intended = latest === undefined || round % fallbackEvery === 0 ? ownCheckpoint : latest
 
       // A node that is already fetching the right block is left alone.
       if (state.finalized.root === intended.root && awaitsBlock) continue
 
-      const typed = !awaitsBlock && round % 2 === 1 ? mistyped(intended) : intended
+      const makesTypingError = !awaitsBlock && round % 2 === 1
+      const typed = makesTypingError ? mistyped(intended) : intended
       world.act(id, () => member.call(() => void member.protocol.trust(typed)))
     }
 
-    world.schedule.after(every, visit)
+    world.schedule.after(every, makeRound)
   }
 
-  world.schedule.after(every, visit)
+  world.schedule.after(every, makeRound)
 }
 
 function hasFinalizedBlock({ finalized, tree }: ProofOfStakeState): boolean {

@@ -44,10 +44,12 @@ const situations: readonly Situation<Node>[] = [
   reorganization,
   whenever('no finality for four epochs', ({ state }) => {
     const head = headOf(state)
-    // `checkpoints[1]` is the checkpoint of the current epoch.
+    // Stake leaks at the end of an epoch that is more than four epochs past the finalized one. So the leak has begun
+    // once the current epoch, whose checkpoint is `checkpoints[1]`, is more than five past it.
     return head !== undefined && head.checkpoints[1].epoch - head.finalized.epoch > 5
   }),
   paymentInBlock,
+  // A block's `proofs` are pairs of conflicting votes, for which the voter is slashed.
   whenever('a validator lost its stake by its votes', ({ state }) => (headOf(state)?.block.proofs.length ?? 0) > 0),
   punishedBlocks,
   whenever('a node needs a trusted checkpoint', ({ state }) => state.awaitsCheckpoint),
@@ -113,6 +115,7 @@ function validatorSubject(
       return node
     },
     codec: proofOfStakeCodec,
+    // A run draws its number of nodes from this list, so a repeated number is more likely.
     sizes: [1, 2, 3, 3, 4, 4, 4, 4, 5, 5, 6],
     options: optionsOf,
     settings: drawSettings,
@@ -125,8 +128,9 @@ function validatorSubject(
 
 /** The system under test for `synod simulate proof-of-stake`. */
 export const proofOfStakeSubject: StakeSubject = {
-  // The simulator generates plans from this part, which needs neither checks nor clock errors. Both depend on the plan,
-  // so `play`, which creates the run for a plan, builds the system again with them.
+  // The simulator uses a subject twice: first to generate a plan, and then to create the run for that plan (`play`).
+  // The checks and the clock errors depend on the plan. So these fields, which generate plans, are built without them,
+  // and `play` builds a second subject with them.
   ...validatorSubject(
     () => undefined,
     () => 0,

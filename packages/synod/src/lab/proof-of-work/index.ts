@@ -10,7 +10,8 @@ export { selfishRound } from './selfish-miner.ts'
 export { withheldBlocks, type SelfishState } from './selfish-strategy.ts'
 export { timewarp } from './timewarp.ts'
 
-/** A sample with every option, from which a plan's settings are validated. */
+// A plan's settings are validated against a sample that has every setting. Only the names and types in the sample
+// matter, and not its values. `power` is the miners' total hash rate, and `liars` lists those that forge blocks.
 const proofOfWork = { ...defaultProofOfWorkOptions, maturity: 0 }
 
 export const proofOfWorkEntry: ProtocolEntry = {

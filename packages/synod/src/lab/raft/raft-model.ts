@@ -95,7 +95,8 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
   const maxMessageBytes = bounds.oneEntry ? 1 : defaultRaftOptions.maxMessageBytes
   const options: RaftOptions = { ...defaultRaftOptions, preVote, checkQuorum, maxMessageBytes }
 
-  // The scripted events that run before the search, and those that the search leaves out.
+  // A search may begin after a scripted run. `before` are that script's events. To keep the search small, the script
+  // may also name events that the search must not try (`excluded`).
   const { events: before = [], excluded } = beginnings[bounds.begin - 1] ?? {}
 
   // The ways in which a disk may lose records. Undefined if the bounds allow no damage.
@@ -110,7 +111,8 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
   return {
     nodes,
     make,
-    // The methods of the environment whose calls are recorded in the history.
+    // The properties need to know about earlier events. So the model checker records each call of these methods of a
+    // server's environment, and `history` below accumulates those calls.
     abilities: ['decide', 'led', 'readable', 'unreadable', 'reconfigured', 'install', 'asked', 'askedLeader'],
     bootstrap: (raft) => bootstrap(raft, nodes, bounds.behind),
     // The messages in flight have no order.
@@ -127,13 +129,15 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
       duplicates,
       ...(damage && { damage }),
       ...(excluded && { excluded }),
+      // How often each timer may fire. With `repair`, a server with a damaged disk asks its peers again for what it
+      // lost.
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
       inputs: raftInputs(nodes, bounds),
       // The search stops at a server that is beyond the bounds.
       within: ({ currentTerm, round, compacted, log }) =>
         currentTerm <= terms && round <= rounds && isWithinEntries(compacted.index + log.length, bounds),
-      // `fires` says which timers may fire. Without `checkQuorum`, a leader's election timer has no effect, so it is
-      // left out. `firesText` and `withinText` tell the user what the search has left out.
+      // Without `checkQuorum`, a leader's election timer has no effect, so the search does not let it fire. The two
+      // texts below tell the user what the search has left out.
       ...(!checkQuorum && {
         fires: (timer: string, { role }: RaftState) => timer !== 'election' || role !== 'leader',
         firesText: 'a leader that looks whether it still has a quorum: nothing comes of it',
@@ -161,6 +165,8 @@ class RaftWithOldRejections extends Raft {
       return
     }
 
+    // A rejection at index 0 is Raft's way of telling an outdated leader the current term. Today's followers send the
+    // same message, but with round 0.
     const rejection = { prevLogIndex: 0, conflictTerm: undefined, conflictIndex: 1 }
     this.env.send(from, { type: 'appended', term, matchIndex: 0, rejection, round: message.round })
   }

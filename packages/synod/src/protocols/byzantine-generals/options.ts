@@ -1,7 +1,7 @@
 import { assert, type NodeId } from '../../core/index.ts'
 import type { Order } from './messages.ts'
 
-/** Options for `OralMessages`. Every general must use the same values. */
+/** Options for `OralMessages` and `SignedMessages`. Every general must use the same values. */
 export interface GeneralsOptions {
   /** The general whose order the others must obey. */
   readonly commander: NodeId

@@ -114,17 +114,17 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
   private onAlive({ incarnation, sequence }: Stamp, from: NodeId): void {
     // The sender numbers its messages, and `heard` has its latest stamp. Ignore a reply that was overtaken.
     const stamp = { incarnation, sequence }
-    const fresh = freshness(this.state, stamp, from)
-    if (fresh === 'stale') return
+    const stampAge = freshness(this.state, stamp, from)
+    if (stampAge === 'stale') return
     this.update({ heard: { ...this.state.heard, [from]: stamp } })
 
     // 'newer' means that the sender has not restarted since its last message. If we suspect it, we were too impatient.
-    if (fresh === 'newer' && this.suspects(from)) this.increaseTimeout(from)
+    if (stampAge === 'newer' && this.suspects(from)) this.increaseTimeout(from)
 
     // A reply matters only if it is from the target or from a suspect. All suspects come before the target on the ring,
     // so a suspect that replies becomes the new target.
-    const isNearer = this.suspects(from)
-    if (!isNearer && from !== this.target) return
+    const isFromSuspect = this.suspects(from)
+    if (!isFromSuspect && from !== this.target) return
     this.update({ suspected: without(this.state.suspected, from) })
 
     // The sender is our target now. The processes after it are monitored by others, so stop watching them.

@@ -9,7 +9,7 @@ export interface LockStepState<State, Message> {
   round: number
   /** The local time at which this node started, in milliseconds. */
   began: Milliseconds
-  /** The algorithm's state; undefined in round 0, and after a restart. */
+  /** The state of the algorithm that this node runs. Undefined in round 0, and after a restart. */
   place: State | undefined
   /** Messages received for this and later rounds. */
   heard: Heard<Message>[]

@@ -14,6 +14,7 @@ export interface Voted {
 /** A journal record of `ProofOfStake`. */
 export type Durable =
   | BlockRecord<Block>
+  /** Evidence that a validator has signed two blocks for one slot. */
   | Caught
   /** This validator signed the vote. It is recorded before it is sent, so that no conflicting vote is ever sent. */
   | { readonly type: 'signed'; readonly vote: Vote }

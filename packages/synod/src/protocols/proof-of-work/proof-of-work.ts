@@ -150,7 +150,7 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   receive(message: Message, from: NodeId): void {
     onExchange(this, message, from)
 
-    // Both messages name the sender's newest block, and so show whether the sender is behind.
+    // Both messages name a block that the sender has, usually its head, and so show whether the sender is behind.
     if (message.type === 'head') announceIfBehind(this, from, message.id)
     if (message.type === 'blocks') announceIfBehind(this, from, message.wanted)
   }
@@ -179,6 +179,8 @@ function announceIfBehind({ chain, env }: Miner, peer: NodeId, peerHead: BlockId
 
 function takeBlock(miner: Miner, block: Block): boolean {
   const { chain, env, options } = miner
+  // The hash must meet the block's own target, which may be no easier than the genesis block's. `isValid` checks later
+  // that the target is the right one.
   if (!hasWork(block, options.genesis.bits)) return false
 
   // A block from the future may become valid later, so drop it without marking it invalid.

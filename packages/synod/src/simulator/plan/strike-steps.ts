@@ -78,7 +78,8 @@ export class StepGenerator {
     // Holding all messages keeps their order, as TCP would.
     if (chance(this.stream, 0.5)) return { type: 'hold', ...links, window: period, copies: false, for: period }
 
-    // With a short window, later messages overtake the held ones. With `copies`, the held ones also arrive on time.
+    // With a short window, later messages overtake the held ones. With `copies`, only copies are held, so each message
+    // arrives twice: once on time, and once late.
     return { type: 'hold', ...links, window: this.time(0.1, 0.5), copies: chance(this.stream, 0.5), for: period }
   }
 

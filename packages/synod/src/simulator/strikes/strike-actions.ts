@@ -11,7 +11,9 @@ import type { StrikeTarget } from './strike-target.ts'
 
 // A _strike_ is a script of faults in a simulated run, such as "when a leader is elected, cut its links for a second".
 // Each step of the script has an action. An action names members by role, such as `leader`, and its field `for` says
-// how long its effect lasts. The role `frail` is the member whose disk the strike may damage.
+// how long its effect lasts. The role `frail` is the one member whose disk this strike may damage.
+//
+// Note that `action.target` is the role at which an action is aimed, but `context.target` is the system under test.
 
 /** What strikes need from their run. */
 export interface StrikeContext<Simulated extends SimulatedNode> {
@@ -21,7 +23,7 @@ export interface StrikeContext<Simulated extends SimulatedNode> {
   readonly faultInjector: FaultInjector<Simulated>
   /** The time at which all faults of the run end. */
   readonly end: Milliseconds
-  /** The nodes on which any fault or strike of the run may destroy durable data. */
+  /** All nodes whose disks may be damaged in this run, whether by this strike or by any other fault. */
   readonly frail: readonly NodeId[]
   /** Has a client send a random operation to a node, unless it is still waiting for its previous one. */
   request(client: string, id: NodeId, stream: RandomState): void
@@ -93,6 +95,7 @@ export class StrikeActions<Simulated extends SimulatedNode> {
       case 'release':
         return this.releases.forEach((release) => release())
       case 'truncation':
+        // The member's journal loses the data of its last few syncs.
         return this.crashFrailMember(action.for, (id) => this.context.target.loseSyncs(id, action.syncs))
       case 'copy':
         return this.crashFrailMember(action.for, (id) => this.copyDisk(id))
@@ -128,11 +131,11 @@ export class StrikeActions<Simulated extends SimulatedNode> {
 
   /** Blocks a member's state machine, while the rest of the member keeps running. */
   private stallApply(action: ActionOf<'stalledApply'>): void {
-    const { world, target } = this.context
+    const { world, target: system } = this.context
     const id = this.cast.memberOf(action.target)
     if (id === undefined || !world.isUp(id)) return
 
-    const resume = target.stallApply(id)
+    const resume = system.stallApply(id)
     this.afterPeriod(action.for, resume)
   }
 
@@ -153,6 +156,8 @@ export class StrikeActions<Simulated extends SimulatedNode> {
   private hold(action: ActionOf<'hold'>): void {
     const links = this.linksOf(action)
     const names = links.map(([from, to]) => `${from}>${to}`)
+    // The hold catches the messages that are sent within the next `window` milliseconds. With `copies`, those messages
+    // also arrive on time, so that the release delivers them a second time.
     const deliver = this.shared.heldFrames.hold(names, action.window, action.copies)
 
     // The run's checks must know that these links have a fault. An empty impairment marks them, and changes no message.
@@ -200,8 +205,8 @@ export class StrikeActions<Simulated extends SimulatedNode> {
   }
 
   private copyDisk(id: NodeId): void {
-    const { world, target } = this.context
-    this.diskCopy = { files: world.node(id).disk.copy(), isTolerated: target.diskCopied(id) }
+    const { world, target: system } = this.context
+    this.diskCopy = { files: world.node(id).disk.copy(), isTolerated: system.diskCopied(id) }
   }
 
   /**

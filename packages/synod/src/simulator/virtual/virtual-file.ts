@@ -14,12 +14,13 @@ export interface Write {
 }
 
 /**
- * The state of a block that cannot be read from the disk:
+ * The state of a bad block. Reading a bad block fails in every state. The states differ in what a write can do.
  *
- * - `unnoticed`: no read has hit the block yet, and it is still in the page cache.
- * - `noticed`: a read has failed on the block, so the process knows that it is bad.
- * - `missed`: the process has rewritten the block to repair it, but that write landed elsewhere. The block is still
- *   bad.
+ * - `unnoticed`: no read has hit the block yet. A write still finds the block in the page cache, and so repairs it.
+ * - `noticed`: a read has failed on the block, so the process knows that it is bad. Only a write of the whole block
+ *   repairs it.
+ * - `missed`: like `noticed`, but the process believes that it has repaired the block. Its write was misdirected, which
+ *   means that the disk put it at another offset.
  */
 type BadBlockState = 'unnoticed' | 'noticed' | 'missed'
 
@@ -96,7 +97,7 @@ function coversBlock(block: number, offset: number, length: number, fileBytes: n
  *
  * - `ordinary`: the write succeeds, and has touched no block that the process knew to be bad.
  * - `repaired`: the write succeeds, and has repaired such a block.
- * - `noticed` or `missed`: the write fails on a bad block that is in this state.
+ * - `noticed` or `missed`: the write fails, because it covers only a part of a bad block. This is that block's state.
  */
 type RepairResult = 'ordinary' | 'repaired' | 'noticed' | 'missed'
 
@@ -115,7 +116,7 @@ export function repairBlocks({ unreadable, bytes, synced }: Inode, offset: numbe
       unreadable.delete(block)
     } else if (coversBlock(block, offset, length, bytes.length)) {
       unreadable.delete(block)
-      // The block's old contents are gone, whether or not a sync follows.
+      // The bad block's old contents must not come back if the power fails before this write is synced.
       synced.fill(0, block * blockBytes, Math.min((block + 1) * blockBytes, bytes.length))
       result = 'repaired'
     } else {
@@ -149,6 +150,7 @@ export function tear(
 
     const losesWrite = inode.writes.slice(survivorCount).some((write) => touchesSector(write, sector))
     if (losesWrite) {
+      // The sector is torn if it keeps an earlier write and loses a later one. Otherwise it simply stays as it was.
       const keepsWrite = survivors.some((write) => touchesSector(write, sector))
       reportLoss(keepsWrite ? 'tornWrite' : 'lostWrite')
     }
@@ -161,8 +163,7 @@ export function tear(
     }
   }
 
-  // The page cache is gone, so reads now return the durable contents. Most large files have kept their length, and
-  // need no new buffer.
+  // The page cache is gone, so reads now return the durable contents. If the length is the same, reuse the buffer.
   inode.writes = []
   if (inode.bytes.length === inode.synced.length) inode.bytes.set(inode.synced)
   else inode.bytes = inode.synced.slice()

@@ -9,7 +9,7 @@ export type Fault = (message: string, cause?: Error) => void
  */
 export interface Repeatable {
   readonly trial: CommandContext<unknown>
-  /** The requests that were made through `trial`, each as its name followed by its arguments. */
+  /** The requests that were made through `trial`. Each is its name, followed by its arguments unless it was refused. */
   readonly trialRequests: readonly unknown[]
   readonly real: CommandContext<unknown>
   /** The requests that were made through `real`, in the same form. */

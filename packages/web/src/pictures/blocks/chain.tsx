@@ -20,7 +20,7 @@ const panelHeight = 330
 const networkHeight = 270
 
 interface ChainProps extends PictureProps {
-  /** The panels that a lesson's step can show instead of the table. The step names one in `scene.view`. */
+  /** The panels that a lesson can show instead of the table. The lesson names one in `scene.view`. */
   readonly panels: Readonly<Record<string, Picture>>
 }
 
@@ -32,24 +32,27 @@ interface ChainProps extends PictureProps {
  * The data comes from each member's visible state, called its look. `lookAt` returns undefined for a member that is
  * down, and `lastLookAt` returns its last look.
  *
- * `part(...names)` names an element, and returns a CSS class if the current step of a lesson highlights it:
+ * A block's height is its position in the chain. All other heights and widths are in pixels.
+ *
+ * `part(...names)` names an element, and returns a CSS class if the lesson currently highlights it:
  * - A block has the names `block-HEIGHT`, `by-ID` and its status. With payments, it also has `payment` and `to-ID`.
  * - The other elements are `tip ID`, `member ID`, `decided ID`, `tally ID of-ID` and `network`.
  */
 export function Chain({ panels, ...props }: ChainProps): JSX.Element {
-  const { record, at, width, height, scene } = props
+  const { record, at, width, height: pictureHeight, scene } = props
   const Panel = scene?.view === 'network' ? Network : panels[scene?.view ?? '']
   const isWide = width >= 600
-  const isTall = isWide && height >= 640
+  const isTall = isWide && pictureHeight >= 640
   // On a phone, the tree grows downward, and gets the height that the panel or the table leaves.
-  const phoneTreeHeight = height - (Panel ? panelHeight : headingsHeight + memberRow * record.members.length)
+  const phoneTreeHeight = pictureHeight - (Panel ? panelHeight : headingsHeight + memberRow * record.members.length)
 
   // A long chain does not fit, so only some block heights are shown.
   const tree = treeAt(record, at)
   const fittingCount = Math.floor(isWide ? width / columnMin : phoneTreeHeight / rowMin)
   const blockHeights = heightsToShow(tree, Math.max(4, fittingCount))
 
-  // The blocks are placed on a grid. Each shown block height is a step along it, and each branch is a lane across it.
+  // The blocks are placed on a grid with two coordinates. `step` counts the shown blocks along a chain, and `lane`
+  // counts the branches side by side.
   const placed = layOut(tree, blockHeights)
   const stepCount = blockHeights.length
   const laneCount = Math.max(0, ...placed.map(({ lane }) => lane + 1))
@@ -123,7 +126,7 @@ interface BlockProps extends PictureProps {
 
 /** One block, and beside it the names of the members whose chains end there. */
 function Block({ record, at, part, placed: { block, step, lane }, tree, geometry }: BlockProps): JSX.Element {
-  const { height, producer, detail, payments, status, mark, tips } = block
+  const { height: blockHeight, producer, detail, payments, status, mark, tips } = block
   const { x, y } = geometry.corner(step, lane)
   const [payment] = payments
   const paymentNames = payments.flatMap(({ to }) => ['payment', `to-${to}`])
@@ -135,18 +138,18 @@ function Block({ record, at, part, placed: { block, step, lane }, tree, geometry
   return (
     <div class="block-place" style={{ left: x, top: y, ...geometry.block }}>
       <div
-        class={`block is-${status} ${part(`block-${height}`, `by-${producer}`, status, ...paymentNames)}`}
+        class={`block is-${status} ${part(`block-${blockHeight}`, `by-${producer}`, status, ...paymentNames)}`}
         title={payments.map(paymentText).join(', ')}
       >
-        <b>{height === 0 ? 'genesis' : `by ${producer}`}</b>
-        {height > 0 && <span class="block-detail">{detail}</span>}
+        <b>{blockHeight === 0 ? 'genesis' : `by ${producer}`}</b>
+        {blockHeight > 0 && <span class="block-detail">{detail}</span>}
         {payment !== undefined && (
           <span class={`payment${hasConflict(block, tree) ? ' conflict' : ''}`}>
             {payments.length === 1 ? `${payment.from}→${payment.to} ${payment.amount}` : `${payments.length} paid`}
           </span>
         )}
         {mark !== undefined && status === 'open' && <span class="block-mark">{mark}</span>}
-        <span class="unseen">{`block ${height}, ${statusWords}`}</span>
+        <span class="unseen">{`block ${blockHeight}, ${statusWords}`}</span>
       </div>
       <div class="tips">
         {tips.toSorted().map((id) => (
@@ -194,6 +197,7 @@ function Legend(props: PictureProps & { readonly placed: readonly Placed[]; read
 
 /** The view `network`: the ring, which small screens otherwise leave out. */
 function Network(props: PictureProps): JSX.Element {
+  // On a phone, the ring takes the height that `below` leaves, which is `networkHeight` here.
   return <Ring {...props} below={props.height - networkHeight} />
 }
 

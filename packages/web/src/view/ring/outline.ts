@@ -11,17 +11,32 @@ export function marginOf({ radius }: Seating, index: number): number {
 }
 
 /**
- * Tells how far a member's status text must move up or down to clear an outline.
+ * Tells how far a member's status text must move up or down to clear an outline's edge. The edge runs parallel to the
+ * line between two members, at the distance `margin`. Here the text is below the member at `from`:
  *
- * The outline's edge runs parallel to the line from the member at `from` to the member at `to`, at the distance
- * `margin`. The text reaches `inward` units horizontally from `from` toward `to`. The result is the vertical distance
- * between `from` and the edge, at that end of the text.
+ * ```text
+ *   \     from
+ *    \     | \
+ *     \    |  \
+ *      \   |   \  the line to `to`
+ *  edge \  |    \
+ *        \ |
+ *         \|
+ *          \
+ *          |\
+ *    text text\
+ *          |---|  inward
+ * ```
+ *
+ * The text reaches `inward` units horizontally from `from` toward `to`. The result is the vertical distance between
+ * `from` and the edge, at that end of the text.
  */
 export function edgeHeight(from: Place, to: Place, margin: number, inward: number): number {
   const dx = Math.abs(to.x - from.x)
   const dy = Math.abs(to.y - from.y)
-  // The edge is `margin * length / dx` above or below the line, and the line itself rises or falls by `inward * dy /
-  // dx`.
+  // The result is the sum of two heights, with `dx` as their common divisor:
+  // - margin * distance / dx, the vertical gap between the line and the edge;
+  // - inward * dy / dx, by which the line itself has risen or fallen at the end of the text.
   return (margin * distance(from, to) + inward * dy) / dx
 }
 

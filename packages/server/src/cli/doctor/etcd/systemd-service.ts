@@ -147,13 +147,13 @@ function checkCompatibility(unit: UnitFile): Finding[] {
   return findings
 }
 
-const exponentByUnit: Readonly<Record<string, number>> = { K: 1, M: 2, G: 3, T: 4 }
+const exponentBySuffix: Readonly<Record<string, number>> = { K: 1, M: 2, G: 3, T: 4 }
 
 /** Parses a memory limit such as `512M` or `50%`. Anything else means no limit. */
 function parseMemoryLimit(limit: string): number {
-  const [, count, unit = ''] = /^(\d+(?:\.\d+)?)\s*([KMGT%]?)$/.exec(limit) ?? []
+  const [, count, suffix = ''] = /^(\d+(?:\.\d+)?)\s*([KMGT%]?)$/.exec(limit) ?? []
   if (count === undefined) return Infinity
 
-  const unitBytes = unit === '%' ? totalmem() / 100 : 1024 ** (exponentByUnit[unit] ?? 0)
-  return Number(count) * unitBytes
+  const multiplier = suffix === '%' ? totalmem() / 100 : 1024 ** (exponentBySuffix[suffix] ?? 0)
+  return Number(count) * multiplier
 }

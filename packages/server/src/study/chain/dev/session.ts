@@ -31,7 +31,8 @@ export interface SessionParts {
  * Executes the commands of `synod chain dev`, and prints what happens to the chain. The first half of the class handles
  * the events that the nodes report, and the second half the user's commands.
  *
- * The nodes a to d, which begin the chain, are the founders. Nodes that are added later are joiners.
+ * The nodes a to d, which begin the chain, are the founders. Nodes that are added later are joiners. A `ChainMember` is
+ * the session's handle on one node, and `member.node` is the protocol instance that runs there.
  */
 export class ChainSession implements MemberEvents {
   readonly members: Map<NodeId, ChainMember>
@@ -39,9 +40,9 @@ export class ChainSession implements MemberEvents {
   private readonly keys: ReadonlyMap<string, Signs>
   private readonly accounts: readonly string[]
   private readonly print: (line: string) => void
-  /** The sides of the current partition. Without one, there is a single group. */
-  private groups: readonly (readonly NodeId[])[]
-  /** Every node reports each block, but it is printed only once. These are the IDs of the blocks that are done. */
+  /** The nodes on each side of the current partition. Without a partition, all nodes are on one side. */
+  private sides: readonly (readonly NodeId[])[]
+  /** Every node reports each block, but it is printed only once. These are the IDs of the blocks not to print again. */
   private readonly printedBlocks = new Set<string>()
   /** The reorganizations that wait to be printed together. */
   private reorganizations: Reorganization[] = []
@@ -55,15 +56,15 @@ export class ChainSession implements MemberEvents {
     this.keys = keys
     this.accounts = accounts
     this.print = print
-    this.groups = [ids]
+    this.sides = [ids]
   }
 
   canReach(a: NodeId, b: NodeId): boolean {
-    return this.groupOf(a).includes(b)
+    return this.sideOf(a).includes(b)
   }
 
-  private groupOf(id: NodeId): readonly NodeId[] {
-    return this.groups.find((group) => group.includes(id)) ?? []
+  private sideOf(id: NodeId): readonly NodeId[] {
+    return this.sides.find((side) => side.includes(id)) ?? []
   }
 
   /**
@@ -71,9 +72,9 @@ export class ChainSession implements MemberEvents {
    * so a joiner on a side without founders is alone.
    */
   private connectedTo(id: NodeId): ChainMember[] {
-    const group = this.groupOf(id)
-    const hasFounder = group.some((peer) => founders.includes(peer))
-    const ids = hasFounder ? group : [id]
+    const side = this.sideOf(id)
+    const hasFounder = side.some((peer) => founders.includes(peer))
+    const ids = hasFounder ? side : [id]
     return ids.map((peer) => this.member(peer))
   }
 
@@ -88,17 +89,18 @@ export class ChainSession implements MemberEvents {
     for (const id of blocks) this.printedBlocks.add(id)
   }
 
-  /** Prints a new block, as in `#7 a: 3f2c`: its height, its producer, and its payments. */
+  /** A node reports a block. A new one is printed as in `#7 a: 3f2c`: its height, its producer, and its payments. */
   found(member: NodeId, height: number, { id, parent, producer, payments }: ChainBlock): void {
     if (this.printedBlocks.has(id)) return
     this.printedBlocks.add(id)
 
     // Each side of a partition prints its blocks in its own column.
-    const column = this.groups.findIndex((group) => group.includes(member))
+    const column = this.sides.findIndex((side) => side.includes(member))
     const names = payments.map((payment) => paymentName(payment))
     const contents = names.length === 0 ? '' : `: ${names.join(', ')}`
     const text = `#${height} ${producer ?? ''}${contents}`
-    this.print(column === 0 ? text : `${' '.repeat(column * columnWidth - 2)}| ${text}`)
+    const separator = '| '
+    this.print(column === 0 ? text : `${' '.repeat(column * columnWidth - separator.length)}${separator}${text}`)
 
     // In delegated proof of stake, a block may change the producers. Other chains have no schedule.
     const before = this.members.get(member)?.schedule(parent)?.current.join(', ')
@@ -138,6 +140,7 @@ export class ChainSession implements MemberEvents {
 
       this.payments.delete(payment)
 
+      // An account numbers its payments. A rival is another payment with the same sender and number.
       const rivals = members.map((member) => member.paymentOf(payment))
       const rival = rivals.find((candidate) => candidate !== undefined)
       const reason =
@@ -173,10 +176,10 @@ export class ChainSession implements MemberEvents {
       case 'pay':
         return this.pay(command)
       case 'partition':
-        this.groups = command.groups
+        this.sides = command.groups
         return undefined
       case 'heal':
-        this.groups = [[...this.members.keys()]]
+        this.sides = [[...this.members.keys()]]
         return undefined
       case 'join':
         return this.join(command.node)
@@ -219,11 +222,11 @@ export class ChainSession implements MemberEvents {
 
     this.payments.add(payment)
 
-    const group = this.connectedTo(at)
-    const hasSpread = (): boolean => group.every((peer) => peer.has(payment))
+    const connected = this.connectedTo(at)
+    const hasSpread = (): boolean => connected.every((peer) => peer.has(payment))
     for (let waited = 0; waited < propagationMs && !hasSpread(); waited += pollMs) await sleep(pollMs)
 
-    const holders = group.filter((peer) => peer.has(payment)).map(({ id }) => id)
+    const holders = connected.filter((peer) => peer.has(payment)).map(({ id }) => id)
     this.print(`${paymentName(payment)}: pending at ${holders.join(', ')}`)
   }
 
@@ -232,19 +235,19 @@ export class ChainSession implements MemberEvents {
    * it cannot start, the session goes on without it.
    */
   private async join(id: NodeId): Promise<void> {
-    const groupsBefore = this.groups
-    const side = this.groupOf(present(founders[0], 'a chain has founders'))
-    const heightToReach = Math.min(...side.map((peer) => this.member(peer).height))
+    const sidesBefore = this.sides
+    const joinedSide = this.sideOf(present(founders[0], 'a chain has founders'))
+    const heightToReach = Math.min(...joinedSide.map((peer) => this.member(peer).height))
 
     const joiner = new ChainMember(id, this)
     this.members.set(id, joiner)
-    this.groups = this.groups.map((group) => (group === side ? [...group, id] : group))
+    this.sides = this.sides.map((side) => (side === joinedSide ? [...side, id] : side))
 
     try {
       await this.startJoiner(joiner)
     } catch (error) {
       this.members.delete(id)
-      this.groups = groupsBefore
+      this.sides = sidesBefore
       throw error
     }
 

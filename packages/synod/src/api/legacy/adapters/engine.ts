@@ -3,11 +3,11 @@
 //
 // 1. The field `standing` became `status`. Within it, `parting` became `removedPeers`, and `stranded` became
 //    `unrepairable`.
-// 2. An engine that tolerates lying members (a Byzantine engine) used to keep its extra methods in an object named
+// 2. An engine that tolerates lying nodes (a Byzantine engine) used to keep its extra methods in an object named
 //    `distrust`. Now it declares a `faultModel`, and has those methods itself (see `ByzantineEngine`).
 //
-// This file converts in both directions. `currentEngine` lets today's member run an old engine. `standingOf` and
-// `distrustOf` let an old program read today's engines.
+// This file converts in both directions. `currentEngine` lets today's Synod run an old engine. `standingOf` and
+// `distrustOf` let an old program read today's engines. A "member" is a field or a method here, and not a node.
 
 import { overlay } from '../../../core/overlay.ts'
 import * as current from '../../../core/index.ts'
@@ -137,11 +137,13 @@ export function currentEngine<State, Message, Durable>(
   const engine = withStatus(given)
   const { distrust, faultModel } = engine
 
-  // An engine with `distrust` is Byzantine, whatever `faultModel` it has inherited, so its methods are built from that
-  // object. The exception is a `distrust` that `distrustOf` made for this very engine: such an engine already has the
-  // current methods.
-  if (distrust !== undefined && engineOfDistrust.get(distrust) !== engine)
-    return withMembers(engine, byzantineMembersOf(distrust))
+  // An old Byzantine engine has a `distrust` object of its own, from which we build the current methods. That also
+  // overrides any `faultModel` that the engine has inherited from a built-in class.
+  //
+  // Today's `Pbft` has a `distrust` too, which `distrustOf` has made for old programs to read. That one only calls the
+  // engine's current methods, so there is nothing to convert.
+  const needsConversion = distrust !== undefined && engineOfDistrust.get(distrust) !== engine
+  if (needsConversion) return withMembers(engine, byzantineMembersOf(distrust))
 
   const claimsByzantine = faultModel?.isByzantine === true
   const hasByzantineMembers = byzantineMemberNames.every((name) => name in engine)

@@ -115,7 +115,7 @@ export class ReadChecks {
 
     for (const read of this.open) {
       const { witnesses, terms } = read
-      if (!witnesses.hasHeard(id) || witnesses.isConfirmedAt(id)) continue
+      if (!witnesses.hasHeard(id) || witnesses.knowsConfirmation(id)) continue
 
       terms.set(id, Math.min(status.term, terms.get(id) ?? Infinity))
       if (this.canConfirm(read, id, status)) witnesses.confirm(id, this.context.event())
@@ -142,7 +142,7 @@ export class ReadChecks {
 
     // Condition 2. A single voter is its own quorum, so its reads do not put this check to the test.
     if (this.context.electorate(member).voters.length > 1) this.quorumCheck.markInForce()
-    if (!witnesses.isConfirmedAt(member)) {
+    if (!witnesses.knowsConfirmation(member)) {
       const heard = witnesses.knownTo(member).join(', ')
       const served = `${member} served a read that no quorum had confirmed`
       this.quorumCheck.fail(`${served}: since it arrived, ${member} has heard only of ${heard}`)

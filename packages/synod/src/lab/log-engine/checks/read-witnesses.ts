@@ -36,7 +36,7 @@ export class ReadWitnesses {
     if (!this.confirmed.has(id)) this.confirmed.set(id, now)
   }
 
-  isConfirmedAt(id: NodeId): boolean {
+  knowsConfirmation(id: NodeId): boolean {
     return this.confirmed.has(id)
   }
 
