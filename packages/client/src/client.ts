@@ -215,7 +215,7 @@ export class Client implements AsyncDisposable {
 
   /** Sets the value of a key. Rejects with `Rejected` if it was not applied, and with `Unknown` if it may have been. */
   async put(key: Bytes, value: Bytes, given: PutOptions = {}): Promise<Stored> {
-    // `given` may also have the undocumented `PutFlags`. Earlier releases sent those to the server, so we still do.
+    // Callers can also pass etcd's own `PutFlags` among the options. They are undocumented, but must keep working.
     const { flags, options } = splitEtcdFlags(given)
     checkOptionsOf('put', options)
     const { signal } = given
@@ -257,6 +257,7 @@ export class Client implements AsyncDisposable {
 
     const request = requestOf(transaction, this.namespace)
     const encode = (out: ProtoWriter): void => writeTxn(out, request)
+    // As in `sendRange`, a serializable read is not checked against the timeline, because its member may lag behind.
     const decode = isSerializable(request) ? readTxnResponse : this.cluster.timelines.checking(readTxnResponse)
 
     const path = '/etcdserverpb.KV/Txn'

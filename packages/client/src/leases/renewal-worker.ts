@@ -25,6 +25,8 @@ parentPort?.on('message', (order: RenewalOrder) => {
   } else if (order.type === 'drop') {
     renewals.drop(order.id)
   } else {
+    // The order is `keep`. `memory` is shared with the holder's thread, which reads there how long the lease is valid.
+    // `clusterId` and `generation` identify the cluster that granted the lease.
     const { id, seconds, clusterId, generation, memory } = order
     const clock = new LeaseClock(memory, () => holderTime.now())
     const ended = (why: string): void => report({ type: 'ended', id, why })

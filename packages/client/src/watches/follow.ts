@@ -22,7 +22,7 @@ export interface Changes {
 /** The pause between attempts to resume a watch. */
 const pauseMs = 200
 /** How many bytes may be queued for a watch's consumer before the watch is suspended. */
-const waitingBytesMax = 1024 * 1024
+const queuedBytesMax = 1024 * 1024
 /** Roughly the memory of a decoded response or event, beyond its encoded size. */
 const overheadBytes = 256
 
@@ -38,7 +38,8 @@ export function follow(
   failoverTimeout: number,
   signal?: AbortSignal,
 ): AsyncGenerator<Changes, void, void> {
-  return changesOf(cluster, followed, { timeline: cluster.timelines.current, failoverTimeout, signal, resumes: true })
+  const options = { timeline: cluster.timelines.current, failoverTimeout, signal, endsAfterOutage: false }
+  return changesOf(cluster, followed, options)
 }
 
 /**
@@ -52,10 +53,10 @@ export function follow(
 export async function* followRead(
   cluster: Cluster,
   followed: Followed,
-  options: Omit<FollowOptions, 'resumes'>,
+  options: Omit<FollowOptions, 'endsAfterOutage'>,
 ): AsyncGenerator<Changes, void, void> {
   try {
-    yield* changesOf(cluster, followed, { ...options, resumes: false })
+    yield* changesOf(cluster, followed, { ...options, endsAfterOutage: true })
   } catch (error) {
     if (!(error instanceof Compacted)) throw error
   }
@@ -69,21 +70,26 @@ interface FollowOptions {
   readonly timeline: Timeline
   readonly failoverTimeout: number
   readonly signal: AbortSignal | undefined
-  /** If false, the iteration ends once the cluster is available again after a lost connection. */
-  readonly resumes: boolean
+  /** If true, a lost connection ends the iteration, as soon as the cluster is available again. */
+  readonly endsAfterOutage: boolean
 }
 
-/** Runs one `MemberWatch` after the other, each from the revision at which the one before it ended. */
+/**
+ * Runs one `MemberWatch` after the other, each from the revision at which the one before it ended. Unless it fails
+ * with an error, a member's watch ends for one of three reasons:
+ *
+ * - The caller aborts `signal`. The iteration ends too.
+ * - The consumer has fallen behind, and the watch is suspended. The next watch begins without a pause.
+ * - There is an outage, such as a lost connection. The next watch begins after a pause, perhaps at another member.
+ */
 async function* changesOf(
   cluster: Cluster,
   followed: Followed,
-  { timeline, failoverTimeout, signal, resumes }: FollowOptions,
+  { timeline, failoverTimeout, signal, endsAfterOutage }: FollowOptions,
 ): AsyncGenerator<Changes, void, void> {
   // Tracks the next revision to report, across all members.
   const position = new WatchPosition(cluster, followed, timeline)
-  // Whether any member's watch has been interrupted, for example by a lost connection. Ending one because the consumer
-  // is slow does not count.
-  let wasLost = false
+  let hadOutage = false
   const isStopped = (): boolean => signal?.aborted === true
   // Once the caller has stopped the iteration, a failure to reach a member no longer matters.
   const ignoreIfStopped = (error: unknown): undefined => {
@@ -98,8 +104,8 @@ async function* changesOf(
       : cluster.watchStream(signal)
   let stream = await firstStream.catch(ignoreIfStopped)
 
-  // Each iteration uses one member. `isResumed` is false only for the first. There is no stream after an abort.
-  for (let isResumed = false; stream !== undefined; isResumed = true) {
+  // Each iteration uses one member. There is no stream after an abort.
+  for (let isFirstWatch = true; stream !== undefined; isFirstWatch = false) {
     const watch = new MemberWatch(stream, { ...followed, startRevision: position.nextRevision })
     const { stop } = watch
     signal?.addEventListener('abort', stop)
@@ -108,11 +114,11 @@ async function* changesOf(
     try {
       // Use this member only if it has accepted the watch, and still has the history that the watch has seen.
       const header = await watch.created()
-      const continues =
-        header !== undefined && (await position.continuesAt(header, isResumed, signal).catch(ignoreIfStopped))
-      if (continues === true) {
-        // After an interruption, the cluster is now available again. `followRead` ends here, so its caller reads anew.
-        if (wasLost && !resumes) return
+      const isUsable =
+        header !== undefined && (await position.continuesAt(header, !isFirstWatch, signal).catch(ignoreIfStopped))
+      if (isUsable === true) {
+        // The cluster is available. After an outage, `followRead` ends here, so that its caller reads the keys again.
+        if (hadOutage && endsAfterOutage) return
 
         watch.joinTimeline(position.timeline)
         for (let changes = await watch.next(); changes !== undefined; changes = await watch.next()) {
@@ -131,7 +137,7 @@ async function* changesOf(
     position.checkTimeline()
 
     // A watch that was only suspended for a slow consumer has lost nothing, and can continue without a pause.
-    wasLost ||= !watch.isSuspended
+    hadOutage ||= !watch.isSuspended
     const pause = watch.isSuspended ? 0 : pauseMs
     stream = await nextStream(cluster, pause, failoverTimeout, signal).catch(ignoreIfStopped)
   }
@@ -179,9 +185,9 @@ class MemberWatch implements Watcher {
   private partialEvents: WatchedEvent[] = []
   /** The memory that `partialEvents` takes. */
   private partialBytes = 0
-  /** The changes that the consumer has not taken yet. */
-  private readonly waiting: { readonly changes: Changes; readonly bytes: number }[] = []
-  private waitingBytes = 0
+  /** The changes that the consumer has not asked for yet, oldest first. */
+  private readonly queue: { readonly changes: Changes; readonly bytes: number }[] = []
+  private queuedBytes = 0
   private isOver = false
   /** The error that the consumer gets after the queued changes. Undefined if another watch may continue instead. */
   private failure: Error | undefined
@@ -202,7 +208,10 @@ class MemberWatch implements Watcher {
     return this.header
   }
 
-  /** From now on, the watch records its revisions in the timeline, and stops when that ends. */
+  /**
+   * From now on, the watch tells the timeline which revisions it has seen. If the timeline ends, because the cluster is
+   * recovered or replaced, the watch stops.
+   */
   joinTimeline(timeline: Timeline): void {
     if (timeline.end !== undefined) {
       this.stop()
@@ -220,31 +229,39 @@ class MemberWatch implements Watcher {
     })
   }
 
-  /** Returns undefined when this watch has ended, and another one should continue. */
+  /** Waits for the next changes. Returns undefined when this watch has ended, and another one should continue. */
   async next(): Promise<Changes | undefined> {
-    while (this.waiting.length === 0 && !this.isOver) await this.waitForWake()
-    const oldest = this.waiting.shift()
+    while (this.queue.length === 0 && !this.isOver) await this.waitForWake()
+    const oldest = this.queue.shift()
     if (oldest === undefined && this.failure !== undefined) throw this.failure
-    this.waitingBytes -= oldest?.bytes ?? 0
+    this.queuedBytes -= oldest?.bytes ?? 0
     return oldest?.changes
   }
 
-  /** Ends the watch, and discards the changes that the consumer has not taken. */
+  /** Ends the watch, and discards the queued changes. */
   readonly stop = (): void => {
     this.timeline?.listeners.delete(this.stop)
-    this.waiting.length = 0
+    this.queue.length = 0
     this.end(undefined)
   }
 
   /** Called by the stream with each response for this watch. */
   take(response: WatchResponse, encodedBytes: number): void {
     const { header, canceled, compactRevision, cancelReason } = response
-    // A proxy may keep the stream open while the cluster behind it is replaced. The next watch then detects that.
-    if (isFromOtherCluster(header, this.header?.clusterId ?? 0n)) this.end(undefined)
-    // The member sets `compactRevision` only if the wanted revision has been compacted.
-    else if (compactRevision > 0) this.end(new Compacted(this.nextRevision, compactRevision))
-    else if (canceled) this.handleRefusal(reasonIn(cancelReason), Code.cancelled)
-    else this.accept(response, encodedBytes)
+    // Before the first response, the cluster's ID is 0, which means unknown and matches any cluster.
+    const clusterId = this.header?.clusterId ?? 0n
+
+    if (isFromOtherCluster(header, clusterId)) {
+      // A proxy may keep the stream open while the cluster behind it is replaced. The next watch then detects that.
+      this.end(undefined)
+    } else if (compactRevision > 0) {
+      // The member sets `compactRevision` only if the wanted revision has been compacted.
+      this.end(new Compacted(this.nextRevision, compactRevision))
+    } else if (canceled) {
+      this.handleRefusal(reasonIn(cancelReason), Code.cancelled)
+    } else {
+      this.accept(response, encodedBytes)
+    }
   }
 
   /** Handles a response that confirms the watch, or carries events or a progress notification. */
@@ -261,7 +278,7 @@ class MemberWatch implements Watcher {
     }
 
     // The consumer has fallen behind. Drop this response, which the next watch will receive again.
-    if (this.waitingBytes >= waitingBytesMax) {
+    if (this.queuedBytes >= queuedBytesMax) {
       this.isSuspended = true
       this.end(undefined)
       return
@@ -277,8 +294,8 @@ class MemberWatch implements Watcher {
       events: this.partialEvents,
       revision: this.partialEvents.at(-1)?.kv.modRevision ?? header.revision,
     }
-    this.waiting.push({ changes, bytes: this.partialBytes })
-    this.waitingBytes += this.partialBytes
+    this.queue.push({ changes, bytes: this.partialBytes })
+    this.queuedBytes += this.partialBytes
     this.partialEvents = []
     this.partialBytes = 0
 

@@ -42,9 +42,10 @@ export function autoCompaction(mode: string, retention: string): AutoCompaction 
   const setting = `--auto-compaction-retention ${retention}`
 
   // The retention is either a plain number or a duration such as 10m. A plain number counts revisions in revision mode,
-  // and hours in periodic mode. Both modes have the same upper limit: as hours, it must convert exactly to
-  // milliseconds.
+  // and hours in periodic mode.
   const count = /^\d+$/.test(retention) ? Number(retention) : undefined
+
+  // A number of hours must convert exactly to milliseconds. The same upper limit applies to a number of revisions.
   if (count !== undefined && !Number.isSafeInteger(count * hourMs)) throw new UsageError(`${setting} is too large`)
 
   if (mode === 'revision') {

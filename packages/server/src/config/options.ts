@@ -99,14 +99,14 @@ export function expandBooleanFlags(argv: readonly string[], root: Command): stri
   })
 }
 
-/** Whether the flag is followed by a value, as opposed to being a boolean. The value may be required or optional. */
-export function takesValue({ required, optional }: Option): boolean {
-  return required || optional
+/** Whether the flag is followed by a value, as opposed to being a boolean. */
+export function takesValue({ required: needsValue, optional: mayHaveValue }: Option): boolean {
+  return needsValue || mayHaveValue
 }
 
 /**
- * Reads a boolean option. If an environment variable has set it, its value is a string. Any string counts as true,
- * because `checkEnvironment` has kept the variables that say false from setting the option.
+ * Reads a boolean option. If an environment variable has set the option, its value is a string. Any string counts as
+ * true, because a variable that says false never sets the option: `checkEnvironment`, below, prevents that.
  */
 export function isYes(value: boolean | string | undefined): boolean {
   return value !== undefined && value !== false
@@ -190,9 +190,17 @@ function detachUnusedVariable(option: Option, environment: Environment): void {
   const value = envVar === undefined ? undefined : environment[envVar]
   if (envVar === undefined || value === undefined) return
 
-  // As in etcd, an empty variable sets nothing. Neither does one that Kubernetes has set (see `isServiceLink`).
-  if (value === '' || isServiceLink(envVar, value)) delete option.envVar
-  if (value === '' || takesValue(option)) return
+  // As in etcd, an empty variable sets nothing.
+  if (value === '') {
+    delete option.envVar
+    return
+  }
+
+  // Neither does a variable that Kubernetes has set, and that only happens to have the name of one of ours.
+  if (isServiceLink(envVar, value)) delete option.envVar
+
+  // The rest concerns only boolean flags.
+  if (takesValue(option)) return
 
   const isOn = yesOrNo(value)
   if (isOn === undefined) throw new UsageError(`${envVar} is ${JSON.stringify(value)}: expected true or false`)
@@ -202,7 +210,11 @@ function detachUnusedVariable(option: Option, environment: Environment): void {
   if (isOn === negate) delete option.envVar
 }
 
-/** Whether each of Synod's variables in the environment belongs to one of the commands under `root`. */
+/**
+ * Whether each of Synod's variables in the environment belongs to one of the commands under `root`. To start faster,
+ * the program first builds only some of its commands. If this is false, it needs the others too, to tell their
+ * variables from misspelled ones.
+ */
 export function coversEnvironment(environment: Environment, root: Command): boolean {
   const isKnown = (name: string): boolean =>
     name === defaultDataDirVariable || optionsOf(root).some(({ envVar }) => envVar === name)

@@ -416,9 +416,9 @@ type RequiredOption =
 export interface StartOptions extends Partial<Omit<StartValues, RequiredOption>>, Pick<StartValues, RequiredOption> {
   /** etcd's `--wal-dir`, which only an import of etcd's data reads. It is `true` if the flag has no value. */
   readonly walDir?: string | true
-  /** Warnings about etcd settings that have no effect in Synod. */
+  /** A warning for each of etcd's settings that was given, but has no effect in Synod. */
   readonly ignored?: readonly string[]
-  /** Errors for `ETCD_*` variables that would be unsafe to ignore. */
+  /** An error for each `ETCD_*` variable that Synod does not read, and that would be unsafe to ignore. */
   readonly unread?: readonly string[]
   /** The line of the configuration file that sets each flag, for error messages. */
   readonly settingLines?: SettingLines

@@ -34,7 +34,10 @@ export class LocalMember {
   readonly machine: Replicated['machine']
   /** Returns the index up to which the store has applied the log. */
   readonly applied: Replicated['applied']
-  /** Whether the users and roles restored at startup may lack a change that this member has acknowledged. */
+  /**
+   * True if this member may have acknowledged a change to users or roles before its restart, which is missing from the
+   * state that it has restored from its disk.
+   */
   readonly mayLackUsersChange: boolean
   readonly faultModel: FaultModel
   /** One buffer for all operations: the replica copies what it is given. */
@@ -63,8 +66,8 @@ export class LocalMember {
   }
 
   /**
-   * Whether the store has every change to the permissions that this member has acknowledged, also before a restart. If
-   * not, it must not check permissions until it has caught up.
+   * Whether the store has every change to the permissions that this member has ever acknowledged. A restart or a repair
+   * can lose such a change. The member must then not check permissions until it has caught up with the cluster.
    */
   get knowsPermissions(): boolean {
     if (this.machine.hasCaughtUp) return true
@@ -115,20 +118,23 @@ export class LocalMember {
    * is refused, or undefined if it may be proposed.
    */
   private checkAndRaiseLevel(operation: Operation): StoreError | undefined {
-    // An operation may be wrapped with the name of its user. `rowOf` looks up the requirements of the one inside.
+    // An operation may be wrapped with the name of its user. `rowOf` looks up the requirements of the one inside: the
+    // cluster level that it needs (0 for none), and its limits.
     const bare = withoutCaller(operation)
     const { level, budget } = rowOf(bare)
 
-    // The storage quota does not count everything that takes memory. `Budget` has the limits for the rest.
+    // The storage quota does not count everything that takes memory, such as users. `Budget` has the limits for those
+    // things. It also adds up the work of the operations that it sees, so a new one judges this operation alone.
     const overBudget = budget.isOutsideQuota === true ? new Budget().refuse(this.store, bare) : undefined
     if (overBudget !== undefined) return overBudget
 
-    return level > 0 && level > this.store.level ? this.raiseFor(operation, level) : undefined
+    const needsHigherLevel = level > 0 && level > this.store.level
+    return needsHigherLevel ? this.raiseFor(operation, level) : undefined
   }
 
   /**
    * Makes sure that the cluster will have `level` when the operation is applied, or returns why that is not possible.
-   * There are three ways to reach a level:
+   * In the table of levels, the field `raise` says in which of three ways a level is reached:
    *
    * - An `implicit` level needs no entry in the log. It is enough that all members support it.
    * - An `automatic` level is raised by the leader, as soon as all members support it.
@@ -147,9 +153,10 @@ export class LocalMember {
     if (lacking.length > 0) return unsupported(featureName, lacking)
     if (raise === 'implicit') return undefined
 
-    // Raising to `level` must not pass an automatic level, which only the leader may raise. The leader is about to.
-    const automatic = nextAutomaticLevel(store.level)
-    if (automatic !== undefined && automatic <= level) return levelTooLow(level, store.level)
+    // Only the leader may raise the cluster to an automatic level. If `level` is one, or lies beyond one that has not
+    // been reached, the operation is refused for now. All members support that level, so the leader will raise it soon.
+    const automaticLevel = nextAutomaticLevel(store.level)
+    if (automaticLevel !== undefined && automaticLevel <= level) return levelTooLow(level, store.level)
 
     // A raise cannot be undone, so a request that is going to be rejected must not cause one.
     const forbidden = store.checkPermission(operation) ?? store.checkAlarms(operation)

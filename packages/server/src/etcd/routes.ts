@@ -67,8 +67,9 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
     etcd.access.keepTokenAlive(call)
     const handler = new Handler(etcd, call)
 
-    // The order matters here. Both the handler's constructor and `catchUpIfRefused` may start a read, and without a
-    // quorum, reads fail in order. The handler's read must fail first and end the stream, before the other resumes it.
+    // This must come after the constructor, which may start a linearizable read, as `catchUpIfRefused` may. Without a
+    // quorum, both reads fail, in the order in which they began. The handler's failure ends the stream. That has to
+    // happen before the other failure resumes the stream, and lets its requests in.
     catchUpIfRefused(etcd, call, right)
     // With the `hasleader` metadata, a client asks that its stream end when this member has no leader.
     if (call.metadata('hasleader') === 'true') etcd.leaderLoss.watch(waitingStream(call, handler))
@@ -88,7 +89,7 @@ function withRequestChecks(etcd: EtcdParts, rpc: StreamRpc, call: Streaming, han
   return {
     message: (message) => {
       // With `check: 'handler'`, the handler checks each request's permissions itself.
-      const refused = check === 'handler' ? undefined : etcd.access.refusalOf(call, right)
+      const refused = check === 'handler' ? undefined : etcd.access.checkRight(call, right)
       if (refused !== undefined) {
         refuse(call, refused)
         return handler.cancelled?.()
@@ -129,7 +130,7 @@ function whyNotServed(
  * until a linearizable read has brought the store up to date, or has failed. Its first request is checked after that.
  */
 function catchUpIfRefused({ access, member }: EtcdParts, call: Streaming, right: Right): void {
-  if (access.refusalOf(call, right) === undefined) return
+  if (access.checkRight(call, right) === undefined) return
 
   call.pause()
   const resume = (): void => call.resume()

@@ -33,7 +33,7 @@ export function refuseSpace(
   request: PutRequest | TxnRequest,
 ): Status | undefined {
   // A write that its user may not make will take no space, so it must not raise the alarm that blocks all writes.
-  const isPermitted = (): boolean => access.forbidden(call, request) === undefined
+  const isPermitted = (): boolean => access.checkRequest(call, request) === undefined
   return space.refuse(request, isPermitted)
 }
 

@@ -46,8 +46,8 @@ export function findEtcdFiles(path: string, wal?: string): EtcdFiles | undefined
 }
 
 /**
- * A database that is still in etcd's `snap` directory has its WAL nearby. A copy elsewhere has none, unless it is
- * named.
+ * A database that is still in etcd's `snap` directory has its WAL in the sibling directory `wal`. A copy elsewhere has
+ * a WAL only if the operator has named one.
  */
 function findBesideFile(file: string, wal: string | undefined): EtcdFiles | undefined {
   const snap = dirname(realpathSync(file))

@@ -32,6 +32,7 @@ export const storageVersionRow: Row = { key: Buffer.from('storageVersion'), valu
 
 export const revisionBytes = 17
 const underscore = 0x5f
+/** Follows the revision of a deletion. */
 export const letterT = 0x74
 
 /** A change of a key, as etcd stores it. */
@@ -57,6 +58,7 @@ export function revisionKey(revision: number, position: number): Uint8Array {
  * half of its u64 is written.
  */
 export function writeRevision(bytes: Buffer, at: number, revision: number, position: number): void {
+  // The number is in bytes 0 to 7, the underscore in byte 8, and the position in bytes 9 to 16.
   bytes.writeUInt32BE(Math.floor(revision / 2 ** 32), at)
   bytes.writeUInt32BE(revision >>> 0, at + 4)
   bytes[at + 8] = underscore

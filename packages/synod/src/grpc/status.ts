@@ -72,7 +72,7 @@ export function decodeTimeout(text: string): number | undefined {
   return count * msPerUnit
 }
 
-/** Formats `grpc-timeout` in the finest unit for which eight digits are enough. It rounds up. */
+/** Formats `grpc-timeout` in the finest unit, from microseconds up, for which eight digits are enough. It rounds up. */
 export function encodeTimeout(timeoutMs: number): string {
   for (const unit of ['u', 'm', 'S', 'M'] as const) {
     const count = Math.max(1, Math.ceil(timeoutMs / (unitMs[unit] ?? 1)))

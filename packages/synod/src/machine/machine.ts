@@ -6,10 +6,12 @@
  * Commands, responses and effects may contain JSON values, `Map`, `Set`, `Date`, `BigInt` and `Uint8Array`. The state must
  * be a JSON value without undefined fields or -0, unless the machine defines `snapshot` and `restore`.
  *
- * A command is rejected if `apply` is async, returns nothing, swaps the arguments of `reply`, or modifies the state. To
- * detect a modification, the state is frozen, except for class instances and arrays of more than 1,000 elements. Code
- * that is not in JavaScript's strict mode ignores such a write instead of throwing. These checks start once every member
- * runs a Synod release that has them.
+ * A command is rejected if `apply` is async, returns nothing, swaps the arguments of `reply`, or modifies the state.
+ * These checks start once every member runs a Synod release that has them.
+ *
+ * To detect a modification, Synod freezes the state, so that a write to it throws. There are two gaps. Class instances
+ * and arrays of more than 1,000 elements are not frozen. And in code that is not in JavaScript's strict mode, a write
+ * to a frozen object is silently ignored.
  */
 export interface Machine<State, Command, Result, Piece = unknown> {
   /** Returns the state before the first command. */
@@ -29,9 +31,14 @@ export interface Machine<State, Command, Result, Piece = unknown> {
 }
 
 /**
- * Turns common mistakes in `apply` into type errors: it is async, or its next state is missing, is of another kind than
- * `State`, or has an unknown field. `Machine` intersects the result of `apply` with this type, which is `unknown` if
- * there is no mistake, and otherwise an object type that no result matches.
+ * Turns common mistakes in `apply` into type errors. It works in three steps:
+ *
+ * 1. It takes the next state out of `Result`: the state in a `Reply`, or else the result itself.
+ * 2. `MistakeIn` compares that with `State`, and gives a message such as `'apply must not be async'`, or never.
+ * 3. `Unless` turns never into unknown, and a message into the type `{ mistake: message }`.
+ *
+ * `Machine` intersects the result of `apply` with this type. An intersection with unknown changes nothing. But no
+ * result has the field `mistake`, so the compiler reports an error, and prints the message as a part of it.
  *
  * Simply requiring the next state to be a `State` would reject correct machines, because TypeScript widens the literals
  * in an inferred result, such as `'open'` to `string`. If `State` or `Result` is unknown or any, nothing is checked.
@@ -43,19 +50,22 @@ export type CheckedResult<State, Result> = Unless<
 >
 
 /**
- * Means `[Mistake] extends [never] ? unknown : { mistake: Mistake }`, so that the compiler's error shows the mistake.
+ * Means `[Mistake] extends [never] ? unknown : { mistake: Mistake }`. The brackets are needed to test for never.
  *
- * That plain form would reject every generic machine, because TypeScript cannot resolve it while `Mistake` depends on a
- * type parameter. So the condition only chooses a key, which is looked up in a table: `none` gives unknown, and any
- * other key gives the mistake. While the condition is unresolved, TypeScript takes the first key, so generic machines
- * pass.
+ * That plain form would reject every generic machine: while `Mistake` depends on a type parameter, TypeScript cannot
+ * decide the condition, and accepts no value. So this is written as a lookup, `Table[Key]`, in which the condition only
+ * chooses the key. The key `'none'` gives unknown. The key `any` selects the `Record`, and gives `{ mistake }`.
+ * If the condition is undecided here, TypeScript uses `'none'`, so generic machines pass.
  */
 type Unless<Mistake> = (Record<string, { mistake: Mistake }> & { none: unknown })[[Mistake] extends [never]
   ? 'none'
   : // oxlint-disable-next-line typescript/no-explicit-any -- see above
     any]
 
-/** The message that describes what is wrong with the next state, or never if nothing is. */
+/**
+ * The message that describes what is wrong with the next state, or never if nothing is. It checks, in this order, that
+ * the next state is not a promise, that it is of the same rough kind as `State`, and that it has no unknown field.
+ */
 type MistakeIn<Next, State> =
   Next extends PromiseLike<unknown>
     ? 'apply must not be async'

@@ -39,8 +39,8 @@ const nothing = (): void => undefined
  * callbacks. This class offers promises instead, and each of them settles even if the member stops without responding.
  * A failure is returned, not thrown: `Rejected` if the operation had no effect, and `Unknown` if it may have had one.
  *
- * Code that gives the member work must run as one of its events, which is what `enter(callback)` arranges. The methods
- * that return a promise do that themselves. The others say if the caller must.
+ * Code that gives the member work must run as one of the member's events: pass it to `enter`. The methods here that
+ * return a promise do that themselves. If another method needs it, its comment says so.
  */
 export class LocalMember {
   readonly self: NodeId
@@ -51,7 +51,7 @@ export class LocalMember {
   private readonly machine: Pick<MachineState, 'rules'>
   private readonly host: MemberHost
   private readonly signals: Signals
-  /** For each call in flight, the function that settles its promise. */
+  /** A _call_ is a request to the member whose promise has not settled yet. This has each call's `settle` function. */
   private readonly calls = new Set<(failure: Failure) => void>()
   private readonly waits: Waits
   /** Every operation is encoded into this one writer. */
@@ -124,8 +124,8 @@ export class LocalMember {
   }
 
   /**
-   * Whether a connected peer runs one of the earliest builds, which support only cluster level 0. This comes from the
-   * connection's handshake, so it is known before the peer has published anything about itself.
+   * Whether a connected peer runs one of the earliest builds of Synod, which know no cluster level above 0. The
+   * connection's handshake shows that, as the release `earlier`, before the peer has published anything about itself.
    */
   greetedAsEarliest(peer: NodeId): boolean {
     return this.member.core.links.releaseOf(peer) === 'earlier'
@@ -147,8 +147,7 @@ export class LocalMember {
     this.member.publish(description)
   }
 
-  /** Number of calls in flight. */
-  get count(): number {
+  get callsInFlight(): number {
     return this.calls.size
   }
 
@@ -157,13 +156,13 @@ export class LocalMember {
     return this.calls.size === 0 && this.waits.isEmpty
   }
 
-  /** The error for new calls once the member has stopped. Undefined while it is running. */
+  /** The error for new calls after `end`, when the member has stopped. Undefined before that. */
   get refusal(): Rejected | undefined {
     return this.stopReason === undefined ? undefined : new Rejected(this.stopReason, { code: 'stopping' })
   }
 
-  /** Like `refusal`, but it comes from the member itself, and is set earlier: as soon as `close` is called. */
-  get memberRefusal(): Rejected | undefined {
+  /** The error for new calls from the moment the member begins to close, which is earlier than `refusal`. */
+  get closingRefusal(): Rejected | undefined {
     return this.member.refusal
   }
 
@@ -268,6 +267,7 @@ export class LocalMember {
     if (to !== undefined && !membership.voters.includes(to))
       return new Rejected(`member ${nameIn(to)} does not vote, so it cannot lead`, { code: 'no-voters' })
 
+    // If the member stops meanwhile, the result is a failure instead of a boolean. The wait below then ends at once.
     const hasBegun = await this.call<boolean>((settle) => settle(this.member.transfer(to)))
     if (hasBegun === false) return new Rejected(whyNoSuccessor(this.member, to), { code: 'no-voters' })
 

@@ -149,11 +149,16 @@ function checkMachine(machine: Readonly<Record<string, unknown>>): void {
   if (absent !== undefined) throw new TypeError(`machine.${absent} must be a function`)
   if ((snapshot === undefined) !== (restore === undefined))
     throw new TypeError('machine: define both `snapshot` and `restore`, or neither')
+
+  // These two fields have no effect on a bare machine. `versioned()` turns such a machine into a `StorageMachine`.
   if ('version' in machine && 'previous' in machine)
     throw new TypeError('machine: pass a machine with `version` and `previous` to `versioned()` first')
 }
 
-/** The versions must ascend. The first may be 0, provided that a higher one follows. */
+/**
+ * The versions must be ascending integers. They are positive, with one exception that the message leaves out: the first
+ * may be 0, provided that a higher one follows.
+ */
 function checkVersions(versions: unknown): void {
   const exceedsPrevious = (version: number, i: number, all: number[]): boolean =>
     Number.isSafeInteger(version) && version > (all[i - 1] ?? -1)

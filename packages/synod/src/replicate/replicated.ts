@@ -233,7 +233,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   /** With `all`, it also yields events of the whole cluster, such as its health and the switch to a new version. */
   events(options: CallOptions & { readonly all: boolean }): AsyncIterableIterator<ClusterEvent>
   events({ signal, all = false }: CallOptions & { readonly all?: boolean } = {}): AsyncIterableIterator<ClusterEvent> {
-    return all ? this.replica.events.all(signal) : this.replica.events.from(signal)
+    return all ? this.replica.events.openFullStream(signal) : this.replica.events.openStream(signal)
   }
 
   /** Whether this member is running, has caught up with the log, and reaches a quorum. Use it for a readiness probe. */
@@ -423,7 +423,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
       commands: machine.state.commands,
       sessions: machine.state.sessions.count,
       waitingEffects: machine.state.effects.size,
-      waitingCalls: local.count + proposer.count,
+      waitingCalls: local.callsInFlight + proposer.count,
       ...this.parts.counters(),
     }
   }

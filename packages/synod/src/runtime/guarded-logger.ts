@@ -11,7 +11,8 @@ export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, er
 
 /**
  * Wraps an application's logger so that it cannot stop a member by throwing or rejecting. A failure of the logger
- * cannot be logged, so it becomes a process warning. To avoid a flood, only the 1st, 10th, 100th failure and so on do.
+ * cannot be logged, so it becomes a process warning. To avoid a flood, there is a warning only for the 1st failure, the
+ * 10th, the 100th, and so on.
  *
  * A message may quote what a client or a peer has sent, so its control characters are escaped (by `printable`).
  */

@@ -21,13 +21,21 @@ export interface RowSums {
  * 1. It ignores the part of a text after a NUL character.
  * 2. On some Node.js versions, it ignores the values before an empty blob.
  *
- * So two more sums are kept for the rows that these flaws affect.
+ * So there is a second hash, which has neither flaw. It is called the _whole hash_, because it covers the whole row. It
+ * is computed only for the rows that the flaws affect, and feeds two more sums: `wholeSum` and `correction`.
  */
 export class ChangeChecksum {
+  /** The sum of the flawed hashes of the rows. */
   sum = 0
-  /** The sum of a flawless hash of the rows with a NUL or an empty blob, since the database was opened. */
+  /**
+   * The sum of the whole hashes of the affected rows that have changed since the database was opened. A row that has
+   * both a NUL and an empty blob is counted once for each.
+   */
   wholeSum = 0
-  /** Adding this to `sum` cancels the second flaw, so that the result is the same on all Node.js versions. */
+  /**
+   * For the rows with an empty blob, the whole hashes minus the flawed ones. `sum + correction` is therefore free of
+   * the second flaw, and the same on all Node.js versions.
+   */
   correction = 0
   private readonly db: DatabaseSync
 
@@ -79,16 +87,18 @@ export class ChangeChecksum {
   }
 
   /**
-   * Like `rewind`, after a statement has failed. Such a statement may keep the rows that it had changed so far, as with
-   * OR FAIL. `sum` forgets those rows like all others, so their hashes are moved to `wholeSum`.
+   * Like `rewind`, after a statement has failed. Usually SQLite has undone the statement. But with OR FAIL, for
+   * example, the rows that it changed before the failure stay changed. `sum` is rewound all the same, and so misses
+   * those changes. They are added to `wholeSum` instead, so that the members still compare them.
    */
   rewindStatement(before: RowSums): void {
-    const added = totalOf(this) - totalOf(before)
+    const addedByStatement = totalOf(this) - totalOf(before)
     this.rewind(before)
-    if (added === 0) return
+    if (addedByStatement === 0) return
 
+    // `changes()` is the number of rows that the last statement has left changed.
     const keptRows = this.db.prepare('SELECT changes() AS kept').get()?.['kept']
-    if (keptRows !== 0) this.wholeSum = (this.wholeSum + added) >>> 0
+    if (keptRows !== 0) this.wholeSum = (this.wholeSum + addedByStatement) >>> 0
   }
 
   add(hash: number): void {

@@ -25,7 +25,7 @@ const pageBytes = 4096
 const journalModeOffset = 18
 const rollbackJournalMode = Uint8Array.of(1, 1)
 const walMode = Uint8Array.of(2, 2)
-/** The caller pauses while a scratch file is read or written, so each operation takes several chunks. */
+/** Each read or write of a scratch file makes the reader pause. So each one covers a _batch_ of several chunks. */
 const batchBytes = 8 * chunkBytes
 
 /**
@@ -47,16 +47,17 @@ const program = `
   process.getBuiltinModule('node:fs').rmSync(from)`
 
 /**
- * Returns a compacted copy of the database whose pages `pages` streams. Its temporary files go into the directory
- * `scratch`, which the caller must clean up.
+ * Returns a compacted copy of the database that `original` streams. Temporary files go into the directory `scratch`,
+ * which the caller must clean up.
  */
-export function compactedSnapshot(pages: SnapshotSource, scratch: string): SnapshotSource {
+export function compactedSnapshot(original: SnapshotSource, scratch: string): SnapshotSource {
   function* chunks(): Generator<Uint8Array, undefined> {
     const path = join(scratch, 'copy.sqlite')
     const file = new ScratchFile(path)
+    // Step 1. `compact` does the other steps.
     try {
       let length = 0
-      for (let batch = nextBatch(pages); batch !== undefined; batch = nextBatch(pages)) {
+      for (let batch = nextBatch(original); batch !== undefined; batch = nextBatch(original)) {
         yield* file.write(batch, length)
         length += batch.length
         yield nothingYet
@@ -70,18 +71,18 @@ export function compactedSnapshot(pages: SnapshotSource, scratch: string): Snaps
       file.discard()
     }
 
-    pages.close()
+    original.close()
     yield* compact(path)
   }
-  return sourceOf(chunks(), pages)
+  return sourceOf(chunks(), original)
 }
 
 /** Joins the next few chunks. Returns undefined at the end of the source. */
-function nextBatch(pages: SnapshotSource): Uint8Array | undefined {
+function nextBatch(original: SnapshotSource): Uint8Array | undefined {
   const chunks: Uint8Array[] = []
 
   for (let length = 0; length < batchBytes;) {
-    const chunk = pages.next()
+    const chunk = original.next()
     if (chunk === undefined) break
     chunks.push(chunk)
     // With an empty chunk, the source asks for a pause.
@@ -92,14 +93,16 @@ function nextBatch(pages: SnapshotSource): Uint8Array | undefined {
   return chunks.length === 0 ? undefined : Buffer.concat(chunks)
 }
 
-/** Like `compactedSnapshot`, for a file in a scratch directory, which it deletes. */
+/** Like `compactedSnapshot`, for a database that is already in a scratch file. That file is deleted on the way. */
 export function compactedFile(path: string): SnapshotSource {
   return sourceOf(compact(path))
 }
 
 /**
- * Turns a generator of chunks into a `SnapshotSource`. The chunks share one buffer, so each is copied, unless the
- * reader passes `isBorrowed` to say that it is done with a chunk before it asks for the next.
+ * Turns a generator of chunks into a `SnapshotSource`. Closing the result also closes `input`.
+ *
+ * The chunks share one buffer, so each is copied. The reader can avoid that by passing `isBorrowed`, which promises
+ * that it is done with a chunk before it asks for the next.
  */
 function sourceOf(chunks: Generator<Uint8Array, undefined>, input?: SnapshotSource): SnapshotSource {
   return {
@@ -119,18 +122,20 @@ function* compact(from: string): Generator<Uint8Array, undefined> {
   const to = `${from}-compacted`
   const file = new ScratchFile(to)
   try {
-    // Create the file here, with private permissions, before SQLite fills it.
+    // Step 2. Create the file here, with private permissions, before SQLite fills it.
     yield* file.created()
     yield* vacuum(from, to)
     yield* file.write(walMode, journalModeOffset)
 
-    const pages = new PageSum(pageBytes)
+    // Step 3. Read the file once to compute its checksum. `headerStamp` says which bytes of the header store that.
+    const checksum = new PageSum(pageBytes)
     for (const chunk of chunksOf(file)) {
       if (chunk === nothingYet) yield nothingYet
-      else pages.append(chunk)
+      else checksum.append(chunk)
     }
-    for (const { offset, bytes } of headerStamp(pages.sum)) yield* file.write(bytes, offset)
+    for (const { offset, bytes } of headerStamp(checksum.sum)) yield* file.write(bytes, offset)
 
+    // Step 4.
     yield* chunksOf(file)
   } finally {
     file.discard()

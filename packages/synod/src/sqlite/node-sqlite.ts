@@ -22,6 +22,7 @@ export function nodeSqlite(): typeof NodeSqlite {
 export function openDatabase(path: string, options: { readonly readOnly?: boolean } = {}): NodeSqlite.DatabaseSync {
   // A statement waits up to 5 seconds for a lock. `defensive` forbids the SQL that can corrupt a database on purpose.
   const db = new (nodeSqlite().DatabaseSync)(path, { timeout: 5000, defensive: true, ...options })
+  // Even a database in memory would otherwise keep its temporary tables and indexes in files.
   if (path === ':memory:') db.exec('PRAGMA temp_store = MEMORY')
   return db
 }

@@ -84,6 +84,9 @@ export function placeholdersOf(sql: string): Placeholders {
   const bare = found.filter((text) => text === '?')
   const numbered = new Set(found.filter((text) => /^\?\d/.test(text)))
   const names = found.filter((text) => /^[:@$]./.test(text))
+
+  // Each bare `?` needs a parameter, and so does each distinct number. Both may refer to the same parameter, as in
+  // `SELECT ?, ?1`, so only the greater count is certain.
   return { positional: Math.max(bare.length, numbered.size), names }
 }
 
@@ -132,8 +135,8 @@ export function refusalOfClauses(sql: string): string | undefined {
   if (/ (INSERT OR|UPDATE OR|ON CONFLICT|RAISE \() ROLLBACK /.test(text))
     return 'the conflict resolution ROLLBACK would undo other commands: use ABORT, and let `apply` throw'
 
-  // This matches DEFERRABLE INITIALLY DEFERRED, unless NOT precedes it. It uses `\s`, and not a space, because `\s`
-  // also matches a byte-order mark, which SQLite treats as white space.
+  // This matches DEFERRABLE INITIALLY DEFERRED, unless NOT precedes it. SQLite treats a byte-order mark between words
+  // as white space, but the tokenizer leaves it in a word. `\s`, unlike a plain space, matches that mark too.
   if (/(?<!\sNOT\s*)\sDEFERRABLE\s+INITIALLY\s+DEFERRED /.test(text))
     return 'deferred foreign keys are not supported, because a violation could not be traced to its command'
   return undefined
@@ -174,7 +177,7 @@ export interface SpecialTables {
    * read may seem to write them. SQLite itself refuses direct writes.
    */
   readonly shadows: ReadonlySet<string>
-  /** Deleting a row of these changes other tables, through a foreign key. */
+  /** Deleting a row of these tables changes others, through a foreign key. foreign-keys.ts reads this list. */
   readonly cascading: ReadonlySet<string>
 }
 

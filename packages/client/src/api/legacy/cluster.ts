@@ -1,3 +1,5 @@
+// The exports of the deprecated entry point `@synod/client/cluster`. Each one says what replaces it.
+
 export { /** @deprecated Use `connect` from `@synod/client`. */ Cluster } from '../../cluster/cluster.ts'
 export { /** @deprecated Use `connect` from `@synod/client`. */ type ChangeOptions } from '../../cluster/cluster.ts'
 export { /** @deprecated Use `connect` from `@synod/client`. */ type ClusterOptions } from '../../cluster/cluster.ts'

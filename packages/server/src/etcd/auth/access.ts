@@ -54,8 +54,8 @@ type Handler = (call: Unary, message: Uint8Array) => void
  * Authenticates callers and authorizes their calls. The routes pass every unary call through `admit` before its handler
  * runs, and handlers propose writes with `submitFor`.
  *
- * Three methods check a permission. Each returns the error for the client, or undefined if the caller is allowed:
- * `refusal` applies any `Rule`, `forbidden` applies the rule for a request's keys, and `refusalOf` that for a `Right`.
+ * Three methods check a permission: `checkRule` for any `Rule`, `checkRequest` for the keys in a request, and
+ * `checkRight` for a `Right`. Each returns the error for the client, or undefined if the caller is allowed.
  *
  * A caller is identified by a token or by the name in its TLS certificate. A login returns a JWT if those are
  * configured, and otherwise a random "simple token" (`SessionTokens`). A login without a quorum returns a read-only
@@ -140,12 +140,12 @@ export class Access {
   }
 
   /** Returns the reason if the caller's current permissions forbid this request. */
-  forbidden(call: Asking, request: RangeRequest | PutRequest | TxnRequest): StoreError | undefined {
-    return this.refusal(call, (store, caller) => refuseRequest(store, caller, request))
+  checkRequest(call: Asking, request: RangeRequest | PutRequest | TxnRequest): StoreError | undefined {
+    return this.checkRule(call, (store, caller) => refuseRequest(store, caller, request))
   }
 
   /** Returns why `rule` refuses the caller in the store's current state, or undefined if the caller is allowed. */
-  refusal(call: Asking, rule: Rule): StoreError | undefined {
+  checkRule(call: Asking, rule: Rule): StoreError | undefined {
     if (!this.member.knowsPermissions) return this.unknownPermissions()
 
     const caller = this.callerOf(call)
@@ -155,16 +155,18 @@ export class Access {
   }
 
   /** Returns why the caller lacks `right` in this member's possibly stale state, or undefined if the caller has it. */
-  refusalOf(call: Asking, right: Right): StoreError | undefined {
+  checkRight(call: Asking, right: Right): StoreError | undefined {
     const { users } = this.member.store
     if (right === 'anybody' || (!users.enabled && this.member.knowsPermissions)) return undefined
 
-    return this.refusal(call, (store, caller) => {
+    return this.checkRule(call, (store, caller) => {
       if (right === 'root') return refuseRoot(store, caller)
 
-      // `refuseCaller` checks that the call comes from a user at all.
+      // `refuseCaller` checks that the call comes from a user at all. It passes a call without a caller only if
+      // authentication is disabled, and then there is nothing more to check.
       const refused = refuseCaller(store, caller)
-      if (refused !== undefined || caller === undefined) return refused
+      if (refused !== undefined) return refused
+      if (caller === undefined) return undefined
 
       // As in etcd, a JWT from before the last change to users or roles gives no access to keys. Clients log in again
       // when they get this error.
@@ -205,14 +207,18 @@ export class Access {
     const isWriteWithLocalToken = kind === 'write' && member.store.users.enabled && isLocalToken(tokenOf(call))
     if (isWriteWithLocalToken) return refuse(call, errors.invalidToken, readOnlyTokenReason)
 
-    // With authentication, the local state may admit a permitted call that does not need root. Without authentication,
-    // it may admit the RPCs that are marked as trusting it.
-    const isCertain = member.store.users.enabled
-      ? right !== 'root' && this.refusalOf(call, right) === undefined
-      : check === 'local'
-    if (isCertain && member.knowsPermissions) return handle(call, message)
+    const isPermitted = this.mayAdmitWithoutCatchingUp(call, right, check)
+    if (isPermitted && member.knowsPermissions) return handle(call, message)
 
     this.admitAfterCatchingUp(call, message, right, kind, handle)
+  }
+
+  /** Whether this member's possibly stale state is reason enough to let the call through. */
+  private mayAdmitWithoutCatchingUp(call: Unary, right: Right, check: Admission['check']): boolean {
+    // Authentication seems disabled, but may have just been enabled. The RPC's row says whether to take that risk.
+    if (!this.member.store.users.enabled) return check === 'local'
+
+    return right !== 'root' && this.checkRight(call, right) === undefined
   }
 
   /** Brings the store up to date with a linearizable read, and then checks the caller's right. */
@@ -230,7 +236,7 @@ export class Access {
     const admitOrRefuse = (): void => {
       if (call.cancelled) return
 
-      const refused = this.refusalOf(call, right)
+      const refused = this.checkRight(call, right)
       if (refused === undefined) handle(call, messageCopy)
       else refuse(call, refused, refused === errors.noUser ? needsUserReason : undefined)
     }
@@ -254,7 +260,8 @@ export class Access {
 
   private issueJwt(jwt: Jwt, call: Unary, user: User, onToken: (token: string) => void): void {
     // Comparing a password takes a while. Meanwhile, authentication may have been disabled, or the password may have
-    // changed, which changes the user's `since`. For a simple token, the store makes these checks.
+    // changed. The user's `since`, the revision at which the password was set, would then differ. For a simple token,
+    // the store makes these checks.
     const { users } = this.member.store
     if (!users.enabled) return refuse(call, errors.authOff)
     if (users.users.get(user.name)?.since !== user.since) return refuse(call, errors.wrongPassword)

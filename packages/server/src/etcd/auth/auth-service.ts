@@ -282,7 +282,7 @@ function proposeChange(etcd: Parts, call: Unary, change: UsersChange): void {
 /** Reads linearizably, and calls `respond` if the rule allows the caller in that state. */
 function readUsers(etcd: Parts, call: Unary, rule: Rule, respond: (users: Store['users']) => void): void {
   readLinearizable(etcd.member, call, () => {
-    const refused = etcd.access.refusal(call, rule)
+    const refused = etcd.access.checkRule(call, rule)
     if (refused === undefined) respond(etcd.member.store.users)
     else refuse(call, refused)
   })

@@ -26,6 +26,7 @@ export function check(etcd: Parts, call: Unary, message: Uint8Array): void {
 }
 
 export function list(etcd: Parts, call: Unary, message: Uint8Array): void {
+  // The request has no fields. It is decoded only so that a malformed one is refused.
   decode('grpc.health.v1.HealthListRequest', message)
   const statuses = [{ key: '', value: { status: statusOf(etcd) } }]
   call.respond(encode('grpc.health.v1.HealthListResponse', { statuses }))

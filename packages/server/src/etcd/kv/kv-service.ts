@@ -75,7 +75,7 @@ export function txn(etcd: Parts, call: Unary, message: Uint8Array): void {
   const tooManyComparisons = checkComparisons(request, etcd.member.store.tree)
   if (tooManyComparisons !== undefined) {
     // This error reveals how many keys a range has. A client that may not read them gets a permission error instead.
-    return refuse(call, etcd.access.forbidden(call, request) ?? tooManyComparisons)
+    return refuse(call, etcd.access.checkRequest(call, request) ?? tooManyComparisons)
   }
 
   if (isReadOnly(request)) return readOnlyTxn(etcd, call, message, request)
@@ -117,7 +117,7 @@ export function range(etcd: Parts, call: Unary, message: Uint8Array): void {
 }
 
 function answerRange(etcd: Parts, call: Unary, request: RangeRequest): void {
-  const forbidden = etcd.access.forbidden(call, request)
+  const forbidden = etcd.access.checkRequest(call, request)
   if (forbidden !== undefined) return refuse(call, forbidden)
 
   const retry = (): void => answerRange(etcd, call, request)
@@ -158,7 +158,7 @@ function readOnlyTxn(etcd: Parts, call: Unary, message: Uint8Array, request: Txn
 }
 
 function answerTxn(etcd: Parts, call: Unary, request: TxnRequest): void {
-  const forbidden = etcd.access.forbidden(call, request)
+  const forbidden = etcd.access.checkRequest(call, request)
   if (forbidden !== undefined) return refuse(call, forbidden)
 
   const { store } = etcd.member

@@ -9,7 +9,7 @@ import type { Status } from '../failures.ts'
 import { readForRange } from '../reads.ts'
 import { runHeldSteps } from './held-steps.ts'
 
-type Parts = Needs<'member' | 'responses' | 'access'>
+type Etcd = Needs<'member' | 'responses' | 'access'>
 
 /** A response is full once its keys and values have reached this size. */
 const bytesPerResponse = 1024 * 1024
@@ -29,7 +29,7 @@ const filterUnsupported: Status = { code: Code.unimplemented, message: 'RangeStr
  * part begins after the last key of the one before. It pauses while the client is not reading.
  */
 export class RangeStream implements StreamHandler {
-  private readonly etcd: Parts
+  private readonly etcd: Etcd
   private readonly call: Streaming
   /** The client's request, once it has arrived. Its `key` moves forward as parts are sent. */
   private request: RangeRequest | undefined
@@ -40,7 +40,7 @@ export class RangeStream implements StreamHandler {
   /** Whether the stream has paused because the client is not reading. `writable` resumes it. */
   private isCongested = false
 
-  constructor(etcd: Parts, call: Streaming) {
+  constructor(etcd: Etcd, call: Streaming) {
     this.etcd = etcd
     this.call = call
   }
@@ -92,7 +92,7 @@ export class RangeStream implements StreamHandler {
     if (this.isCongested) return
 
     // Permissions are checked for every part, because the user may lose them during the call.
-    const refused = etcd.access.refusal(call, (store, caller) => refuseReading(store, caller, request))
+    const refused = etcd.access.checkRule(call, (store, caller) => refuseReading(store, caller, request))
     if (refused !== undefined) return refuse(call, refused)
 
     if (this.keysToSend === 0) return this.sendLastPart([])
@@ -106,8 +106,8 @@ export class RangeStream implements StreamHandler {
     this.keysToSend -= part.length
     if (this.keysToSend === 0) return this.sendLastPart(part)
 
-    // The next part begins right after this part's last key. That works only if the range is sorted by key, so a range
-    // with another sort target must fit into a single response.
+    // The next part begins right after this part's last key, which works only if the range is sorted by key. Most other
+    // orders were refused at the start. The one that `unsupported` lets through must fit into a single response.
     if (request.sortTarget !== sortTargets.key) return refuse(this.call, sortUnsupported)
 
     // Appending a zero byte gives the smallest key that is greater.
@@ -148,7 +148,7 @@ export class RangeStream implements StreamHandler {
   /** Reads from the store over as many ticks as it takes, and calls `onResult`. An error ends the call instead. */
   private read(request: RangeRequest, onResult: (result: RangeResult) => void): void {
     const { etcd, call } = this
-    const steps = readPart(etcd.member.store, request)
+    const steps = readUpToLimit(etcd.member.store, request)
 
     // The callback runs once per tick, for as long as it returns true.
     runHeldSteps(etcd, () => {
@@ -165,18 +165,21 @@ export class RangeStream implements StreamHandler {
   }
 }
 
-/** Reads a range in steps. It stops at the request's limit, without counting the keys that follow. */
-function* readPart(store: Store, request: RangeRequest): Steps<RangeResult | StoreError> {
-  // The store returns the pairs of a short range in its result. For a long range, it passes a reader to `readLater`.
+/** Reads a range in steps. Unlike KV/Range, it stops at the request's limit, without counting the keys that follow. */
+function* readUpToLimit(store: Store, request: RangeRequest): Steps<RangeResult | StoreError> {
+  // `pace` measures the work, and says when a step is full.
   const pace = new Pace()
-  const readers: UnreadPairs[] = []
-  const collector = { readLater: (_: unknown, pairs: UnreadPairs) => readers.push(pairs) }
-  const pairsMax = Infinity
-  const result = yield* store.readInSteps(request, pairsMax, collector, pace)
 
-  // Each step of the reader appends pairs to `kvs`.
+  // The store reads a single key at once. For a range of keys, it returns a result without key-value pairs, and passes
+  // an object to `readLater` from which they can be read. That happens at most once, so the list has at most one item.
+  const unread: UnreadPairs[] = []
+  const lateReader = { readLater: (_: unknown, pairs: UnreadPairs) => unread.push(pairs) }
+  const pairsMax = Infinity
+  const result = yield* store.readInSteps(request, pairsMax, lateReader, pace)
+
+  // Each of these steps appends pairs to `kvs`.
   const kvs: KeyValue[] = []
-  const steps = readers[0]?.read(kvs, pace)
+  const steps = unread[0]?.read(kvs, pace)
   assert(result.type !== 'txn', 'a range has the result of a range')
   if (steps === undefined || result.type === 'error') return result
 
@@ -187,9 +190,9 @@ function* readPart(store: Store, request: RangeRequest): Steps<RangeResult | Sto
     step = steps.next()
   }
 
-  // The reader returns the range's `count` and `more`, or an error. Only an error has a `type`.
-  const outcome = step.value
-  return 'type' in outcome ? outcome : { ...result, kvs, ...outcome }
+  // The last step returns the range's `count` and `more`, or an error. Only an error has a `type`.
+  const totalsOrError = step.value
+  return 'type' in totalsOrError ? totalsOrError : { ...result, kvs, ...totalsOrError }
 }
 
 /** Returns the reason if etcd refuses to stream such a range. */

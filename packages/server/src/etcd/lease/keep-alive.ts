@@ -144,7 +144,7 @@ export class KeepAlive implements StreamHandler, StoreContext {
   private checkPermissions(): StoreError | undefined {
     const { etcd, call, round } = this
     for (const id of new Set(round)) {
-      const refused = etcd.access.refusal(call, (store, caller) => refuseLeaseChange(store, caller, id))
+      const refused = etcd.access.checkRule(call, (store, caller) => refuseLeaseChange(store, caller, id))
       if (refused === undefined) continue
 
       const index = round.indexOf(id)

@@ -74,7 +74,7 @@ function* respondWithTimeToLive(
   remainingSeconds: number,
 ): Steps<void> {
   // Any valid caller may ask for the time. Listing the lease's keys requires permission to read them.
-  const refused = etcd.access.refusal(call, (store, caller) =>
+  const refused = etcd.access.checkRule(call, (store, caller) =>
     wantsKeys ? refuseLeaseKeys(store, caller, id) : undefined,
   )
   if (refused !== undefined) return refuse(call, refused)
@@ -106,7 +106,7 @@ function* respondWithLeases(etcd: Parts, call: Unary): Steps<void> {
   for (let start = 0; start === 0 || start < active.length; start += itemsPerStep) {
     if (start > 0) yield
     const ids = active.slice(start, start + itemsPerStep).map(({ id }) => id)
-    const refused = etcd.access.refusal(call, (store, caller) => refuseList(store, caller, ids))
+    const refused = etcd.access.checkRule(call, (store, caller) => refuseList(store, caller, ids))
     if (refused !== undefined) return refuse(call, refused)
     response.add((out) => writeLeases(out, ids))
   }

@@ -108,7 +108,7 @@ export class DelegatedCall {
 
   /** Returns true if the caller may read these keys. Otherwise refuses the call and returns false. */
   checkReadPermission(keys: Parameters<typeof refuseReading>[2]): boolean {
-    const refused = this.etcd.access.refusal(this.unary, (store, caller) => refuseReading(store, caller, keys))
+    const refused = this.etcd.access.checkRule(this.unary, (store, caller) => refuseReading(store, caller, keys))
     if (refused !== undefined) this.refuse(refused)
     return refused === undefined
   }

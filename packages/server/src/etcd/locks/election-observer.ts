@@ -131,7 +131,7 @@ export class ElectionObserver implements StreamHandler, WatchReader {
     const { etcd, call, name } = this
     if (name === undefined) return true
 
-    const refused = etcd.access.refusal(call, (store, caller) => refuseReading(store, caller, keysOf(name)))
+    const refused = etcd.access.checkRule(call, (store, caller) => refuseReading(store, caller, keysOf(name)))
     if (refused === undefined) return true
 
     // etcd's election service gives every error the code UNKNOWN.

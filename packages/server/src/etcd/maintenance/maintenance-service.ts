@@ -151,7 +151,7 @@ function beginHash(etcd: Parts, call: Unary, revision: number, responseName: Has
   readLocal(etcd.member, call, () => {
     // Only root may ask. That is checked again here, because a member that has just started may have learned only while
     // `readLocal` waited that authentication is enabled.
-    const hasherOrError = etcd.access.refusalOf(call, 'root') ?? etcd.member.store.hashKv(revision)
+    const hasherOrError = etcd.access.checkRight(call, 'root') ?? etcd.member.store.hashKv(revision)
     const isError = 'type' in hasherOrError
     if (isError) return refuse(call, hasherOrError)
 

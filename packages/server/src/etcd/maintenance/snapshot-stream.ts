@@ -103,7 +103,7 @@ export class SnapshotStream implements StreamHandler {
     if (call.isOver) return this.close()
 
     // The user may have lost the permission while the call waited.
-    const refused = etcd.access.refusalOf(call, 'root')
+    const refused = etcd.access.checkRight(call, 'root')
     if (refused !== undefined) return this.fail(refused)
 
     this.database = new StoreDatabase(etcd.member.store)

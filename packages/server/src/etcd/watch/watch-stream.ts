@@ -223,7 +223,7 @@ export class WatchStream implements StreamHandler {
     const { access, member } = this.etcd
     const caller = access.callerOf(this.call)
     if (isStoreError(caller)) return caller
-    return access.refusalOf(this.call, 'keys') ?? refuseReading(member.store, caller, keys) ?? caller
+    return access.checkRight(this.call, 'keys') ?? refuseReading(member.store, caller, keys) ?? caller
   }
 
   /** Cancels watches on keys that their users may no longer read. */

@@ -138,7 +138,7 @@ class Console implements ConsolePages {
   private serveCluster(exchange: Exchange): void {
     const { etcd, backups } = this.sources
     const credentials = credentialsOf(exchange)
-    const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.refusalOf(credentials, 'user')
+    const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.checkRight(credentials, 'user')
     if (refused !== undefined) {
       // Without a quorum, a login can be checked only against this member's own copy of the users, and the page must
       // ask for that. `readsLocally` tells it to.
@@ -167,7 +167,7 @@ class Console implements ConsolePages {
     const { member, access } = this.sources.etcd
     const fail = (code: number, message: string): void => answerJson(exchange, statusOf(code), { code, message })
     const respond = async (): Promise<void> => {
-      const refused = access.refusalOf(credentialsOf(exchange), 'root')
+      const refused = access.checkRight(credentialsOf(exchange), 'root')
       if (refused !== undefined) return fail(refused.code, refused.message)
       answerJson(exchange, 200, await report())
     }

@@ -81,9 +81,10 @@ export class Answers {
       return
     }
 
-    // Throws if a trailer has an invalid name or value. Below, `indexed` is for fields that will be sent again, and
-    // `literal` for those that are not worth a place in the dynamic table.
+    // Throws if a trailer has an invalid name or value.
     checkMetadata(trailers)
+
+    // `indexed` is for fields that will be sent again, and `literal` for those not worth a place in the dynamic table.
     const block: number[] = []
     this.encoder.begin(block)
     if (httpStatus !== undefined) {
@@ -95,8 +96,8 @@ export class Answers {
     for (const [name, value] of Object.entries(trailers ?? {})) this.encoder.literal(block, name, value)
     this.sender.headers(streamId, Flag.endStream, block)
 
-    // Cache the frame, unless the block needs several frames. If encoding the block has changed the dynamic table,
-    // `generation` is already out of date, so the frame will not be reused.
+    // Cache the frame, unless the block needs several frames. A block that has changed the dynamic table must not be
+    // sent twice. It never is: the frame is cached under the generation from before that change, which has passed.
     if (block.length > defaultMaxFrameSize) return
     const frame = frameOf(Flag.endHeaders | Flag.endStream, block)
     this.lastStatus = { httpStatus, code, message, trailers: { ...trailers }, frame, generation }

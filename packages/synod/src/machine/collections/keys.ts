@@ -30,7 +30,10 @@ export function checkKey(key: unknown, table: string): void {
   throw new TypeError(`a key of table ${table} must be a string, a finite number or an array of those, not ${found}`)
 }
 
-/** Parses a key from its JSON, or throws `Malformed`. Unlike a slice, the result does not keep `text` in memory. */
+/**
+ * Parses a key from its JSON, or throws `Malformed`. A string key is returned as a new string. That matters because V8
+ * lets a slice of a string keep the whole original in memory.
+ */
 export function parseKey(text: string): TableKey {
   const key = decodeValue(text)
   if (!isKey(key)) throw new Malformed('a table has an invalid key')

@@ -53,6 +53,7 @@ function isSingleLongRow(page: Page): boolean {
 export function findRow(page: Page, key: TableKey): number {
   const text = `${JSON.stringify(key)}\t`
   if (page.startsWith(text)) return 0
+  // A long page has no other row, so it need not be searched.
   if (isSingleLongRow(page)) return -1
 
   // Every row but the first follows a line break.
@@ -102,7 +103,7 @@ export function sumOf(rows: string): number {
     hash ^= hash >>> 15
     if (code !== lineBreak) continue
 
-    // The row is complete.
+    // The row is complete. `| 0` wraps the sum around to a signed 32-bit integer.
     sum = (sum + hash) | 0
     hash = 0
   }

@@ -28,7 +28,7 @@ export function outcomeTexts(outcomes: readonly Outcome[]): string[] {
   })
 }
 
-/** Encodes one outcome. `outcomeText` alone would drop a long result (an `answer`), but here it is kept. */
+/** Like `outcomeText`, except that it keeps a command's result (an `answer`) even if that is long. */
 function wholeText(outcome: Outcome): string {
   if (outcome.type !== 'answer') return outcomeText(outcome)
 
@@ -58,8 +58,8 @@ export function rejectionOfCall(thrown: Thrown): Rejected {
   const { detail } = rejection
   if (thrown.name !== refusalName || detail.code !== 'thrown') return rejection
 
-  // Undo `asThrowable`. Data that is too long is not stored. Only the list of `issues` of an invalid input gets that
-  // long, so missing data is replaced by an empty list.
+  // Undo `asThrowable`. The error's `data` is missing if it was too long to store. The only refusal with that much data
+  // is the one for an invalid input, with its list of `issues`. So the caller gets an empty list instead.
   const fields = detail.data ?? { issues: [] }
   return new Rejected(thrown.message, { ...fields, code: detail.errorCode } as RejectedDetail)
 }

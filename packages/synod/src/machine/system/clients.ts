@@ -3,10 +3,16 @@
  * another member, so no single member can recognize the retry. The replicated state therefore keeps a _record_ for each
  * client, with the outcomes that the client still waits for.
  *
- * The number of records is limited, so old ones are evicted, and their calls can no longer be recognized. To stay safe,
- * the cluster numbers all its commands, and remembers the _horizon_: the highest command number in any evicted record.
- * Each call says how many commands there were before it was first sent. If that is less than the horizon, the call may
- * have been in an evicted record, and it is refused as `expired`.
+ * The number of records is limited, so old ones are evicted. A retry of a call from an evicted record would look like a
+ * new call. Three numbers keep it from being applied again, all of which count the cluster's commands:
+ *
+ * - The _horizon_ is the number of the latest command in any evicted record.
+ * - A record's `floor` is the horizon at the time when the record was created.
+ * - A call's `since` says how many commands the client knew of before it first sent the call.
+ *
+ * If `since` is below `floor`, the call may have been in an earlier record of this client, and is refused as `expired`.
+ * For example, a call with `since` 40 is applied as command 42, and the client's record is evicted. The horizon is now
+ * at least 42. The retry gets a new record with that floor, and is refused.
  *
  * @module
  */
@@ -29,9 +35,9 @@ export interface ClientCall {
 type ClientLimits = Pick<SystemLimits, 'clients' | 'clientsLength'>
 
 /** The record of one client. */
-interface Client {
+interface ClientRecord {
   readonly id: string
-  /** The horizon when this record was created. Calls from before that may be missing here, but no later ones. */
+  /** The horizon when this record was created. The record knows of all the client's commands after that number. */
   readonly floor: number
   /** The cluster's number for this client's latest command, or 0 before the first. */
   latest: number
@@ -69,19 +75,20 @@ export function isCount(value: unknown): value is number {
 export class Clients implements Paged {
   /** The total length of the outcomes, with their overhead. */
   length = 0
+  /** The number of the latest command in any evicted record. */
   private horizon = 0
   /** The XOR of all records' `latest`. It is a part of `sum`, the checksum that members compare. */
   private latestSum = 0
   /** Ordered from least to most recently used. */
-  private readonly clients = new Map<string, Client>()
+  private readonly records = new Map<string, ClientRecord>()
   /** The most recently used record. */
-  private newest: Client | undefined
+  private newest: ClientRecord | undefined
   private readonly limits: ClientLimits
   /**
    * The records that have changed since the last save, each with the ID of the page that it had then, or 0 if it had
    * none. Undefined if changes are not tracked.
    */
-  private readonly unsaved: Map<Client, number> | undefined
+  private readonly unsaved: Map<ClientRecord, number> | undefined
   /** The results of `once` that are known to belong to the very call that was passed to it. */
   private readonly verified = new WeakSet<Outcome>()
 
@@ -97,45 +104,45 @@ export class Clients implements Paged {
 
   /** Returns the stored outcome of the call, or undefined if there is none. */
   outcomeOf({ id, sequence }: ClientCall): Outcome | undefined {
-    const text = this.clients.get(id)?.outcomes.get(sequence)
+    const text = this.records.get(id)?.outcomes.get(sequence)
     return text === undefined ? undefined : parseOutcome(text)
   }
 
-  /** Whether the call is new and has not expired. `commands` is the number of commands that the cluster has applied. */
-  admits(call: ClientCall, commands: number): boolean {
-    const client = this.clients.get(call.id) ?? newClient(call.id, this.horizon)
-    return !client.outcomes.has(call.sequence) && !hasExpired(call, client, commands)
+  /** Whether the call is new and has not expired. `appliedCount` is how many commands the cluster has applied. */
+  admits(call: ClientCall, appliedCount: number): boolean {
+    const record = this.records.get(call.id) ?? newRecord(call.id, this.horizon)
+    return !record.outcomes.has(call.sequence) && !hasExpired(call, record, appliedCount)
   }
 
   /**
    * Returns the stored outcome of the call, or else applies it with `attempt.apply` and stores the outcome. Nothing
-   * changes if `attempt` throws. `commands` is the number of commands that the cluster has applied before this call.
+   * changes if `attempt` throws. `appliedCount` is how many commands the cluster has applied before this call.
    *
    * Under PBFT, pass the call's hash as `digest`. It affects only `isVerified`, not the replicated state or the
    * outcome.
    */
-  once(call: ClientCall, commands: number, attempt: Attempt, digest?: string): Outcome {
+  once(call: ClientCall, appliedCount: number, attempt: Attempt, digest?: string): Outcome {
     const { id, sequence, lowest } = call
-    const client = this.clients.get(id) ?? newClient(id, this.horizon)
+    const record = this.records.get(id) ?? newRecord(id, this.horizon)
 
-    const known = client.outcomes.get(sequence)
+    const known = record.outcomes.get(sequence)
     if (known !== undefined) {
       // This is a retry. `conclude` counts it as a command, without running it.
       const repeated = attempt.conclude(parseOutcome(known))
-      if (digest !== undefined && client.digests?.get(sequence) === digest) this.verified.add(repeated)
+      if (digest !== undefined && record.digests?.get(sequence) === digest) this.verified.add(repeated)
       return repeated
     }
-    if (hasExpired(call, client, commands)) return expired
+    if (hasExpired(call, record, appliedCount)) return expired
 
     const outcome = attempt.apply()
-    this.markChanged(client)
-    this.markUsed(client, commands + 1)
-    if (lowest > client.lowest) this.forgetBelow(client, lowest)
-    this.remember(client, sequence, outcomeText(outcome))
+    this.markChanged(record)
+    this.markUsed(record, appliedCount + 1)
+    if (lowest > record.lowest) this.forgetBelow(record, lowest)
+    this.remember(record, sequence, outcomeText(outcome))
 
     if (digest !== undefined) {
-      client.digests ??= new Map()
-      client.digests.set(sequence, digest)
+      record.digests ??= new Map()
+      record.digests.set(sequence, digest)
       this.verified.add(outcome)
     }
 
@@ -144,40 +151,42 @@ export class Clients implements Paged {
   }
 
   /**
-   * Whether a result of `once` is certainly the one and only outcome of that very call. It is false in three cases:
+   * Under PBFT, a faulty member can forge a call with a client's ID and sequence number. This returns whether a result
+   * of `once` is certainly the one and only outcome of the very call that was passed in. It is false in three cases:
    *
    * - A different command was applied under the call's sequence number.
    * - The outcome came in a snapshot, which has no hashes of calls.
-   * - The outcome is `expired`. A faulty member can have a call applied, and then make the table forget it.
+   * - The outcome is `expired`. That does not prove that the call was never applied: a faulty member can have it
+   *   applied, and then cause its record to be evicted.
    */
   isVerified(outcome: Outcome): boolean {
     return this.verified.has(outcome)
   }
 
   private get isOverLimit(): boolean {
-    return this.clients.size > this.limits.clients || this.length > this.limits.clientsLength
+    return this.records.size > this.limits.clients || this.length > this.limits.clientsLength
   }
 
-  private markChanged(client: Client): void {
-    client.text = undefined
-    if (this.unsaved?.has(client) === false) this.unsaved.set(client, client.latest)
+  private markChanged(record: ClientRecord): void {
+    record.text = undefined
+    if (this.unsaved?.has(record) === false) this.unsaved.set(record, record.latest)
   }
 
   /** Notes the number of the client's latest command, and makes its record the most recently used one. */
-  private markUsed(client: Client, command: number): void {
+  private markUsed(record: ClientRecord, command: number): void {
     // XOR takes the old number out of the sum, and puts the new one in.
-    this.latestSum ^= client.latest ^ command
-    client.latest = command
-    if (client === this.newest) return
+    this.latestSum ^= record.latest ^ command
+    record.latest = command
+    if (record === this.newest) return
 
     // A map keeps the order of insertion, so this moves the record to the end.
-    this.clients.delete(client.id)
-    this.clients.set(client.id, client)
-    this.newest = client
+    this.records.delete(record.id)
+    this.records.set(record.id, record)
+    this.newest = record
   }
 
-  private remember(client: Client, sequence: number, text: string): void {
-    client.outcomes.set(sequence, text)
+  private remember(record: ClientRecord, sequence: number, text: string): void {
+    record.outcomes.set(sequence, text)
     this.length += text.length + outcomeOverhead
   }
 
@@ -185,26 +194,27 @@ export class Clients implements Paged {
    * Deletes the outcomes with sequence numbers below `lowest`. It goes through them in their order of arrival, and
    * stops at the first that is still needed. An outcome that arrived out of order is therefore deleted by a later call.
    */
-  private forgetBelow(client: Client, lowest: number): void {
-    client.lowest = lowest
-    for (const [sequence, text] of client.outcomes) {
+  private forgetBelow(record: ClientRecord, lowest: number): void {
+    record.lowest = lowest
+    for (const [sequence, text] of record.outcomes) {
       if (sequence >= lowest) break
-      client.outcomes.delete(sequence)
-      client.digests?.delete(sequence)
+      record.outcomes.delete(sequence)
+      record.digests?.delete(sequence)
       this.length -= text.length + outcomeOverhead
     }
   }
 
   /** Evicts the least recently used records until the table is within its limits. */
   private evict(): void {
-    for (const client of this.clients.values()) {
+    for (const record of this.records.values()) {
       if (!this.isOverLimit) return
 
-      this.markChanged(client)
-      this.forgetBelow(client, Infinity)
-      this.clients.delete(client.id)
-      this.latestSum ^= client.latest
-      this.horizon = client.latest
+      this.markChanged(record)
+      // Delete all of the record's outcomes, which takes their length out of the total.
+      this.forgetBelow(record, Infinity)
+      this.records.delete(record.id)
+      this.latestSum ^= record.latest
+      this.horizon = record.latest
     }
   }
 
@@ -217,19 +227,19 @@ export class Clients implements Paged {
 
     // A record's page has its fields with tabs between them, as `textOf` writes it.
     const [id = '', floor, lowest, ...outcomes] = text.split('\t')
-    const client = { id, floor: parseCount(floor), latest: 0, lowest: parseCount(lowest), outcomes: new Map(), text }
-    this.markUsed(client, parseCount(page))
+    const record = { id, floor: parseCount(floor), latest: 0, lowest: parseCount(lowest), outcomes: new Map(), text }
+    this.markUsed(record, parseCount(page))
 
     // Sequence numbers and outcomes alternate.
     for (let at = 0; at < outcomes.length; at += 2)
-      this.remember(client, parseCount(outcomes[at]), outcomes[at + 1] ?? '')
+      this.remember(record, parseCount(outcomes[at]), outcomes[at + 1] ?? '')
   }
 
   /** Returns all pages. The one for the horizon is omitted while the horizon is 0. */
   all(): ReturnType<Paged['all']> {
-    const clients = [...this.clients.values()]
-    const ids = clients.map(({ latest }) => latest)
-    const texts = clients.map(textOf)
+    const records = [...this.records.values()]
+    const ids = records.map(({ latest }) => latest)
+    const texts = records.map(textOf)
     return this.horizon === 0 ? { ids, texts } : { ids: [0, ...ids], texts: [String(this.horizon), ...texts] }
   }
 
@@ -244,13 +254,13 @@ export class Clients implements Paged {
    */
   takeUnsaved(): ReturnType<Paged['takeUnsaved']> {
     const changes: [number, string | undefined][] = []
-    for (const [client, savedId] of this.unsaved ?? []) {
+    for (const [record, savedId] of this.unsaved ?? []) {
       // The record has been used or evicted since it was saved. Either way, its old page is obsolete.
       if (savedId > 0) changes.push([savedId, undefined])
 
       // An eviction has moved the horizon, which is on page 0.
-      const isEvicted = this.clients.get(client.id) !== client
-      changes.push(isEvicted ? [0, String(this.horizon)] : [client.latest, textOf(client)])
+      const isEvicted = this.records.get(record.id) !== record
+      changes.push(isEvicted ? [0, String(this.horizon)] : [record.latest, textOf(record)])
     }
 
     this.unsaved?.clear()
@@ -262,17 +272,17 @@ export class Clients implements Paged {
  * Whether the call must be refused: its client has stopped waiting for it, it may have been in an evicted record, or it
  * claims to have seen more commands than the cluster has applied.
  */
-function hasExpired({ sequence, since }: ClientCall, client: Client, commands: number): boolean {
-  return sequence < client.lowest || since < client.floor || since > commands
+function hasExpired({ sequence, since }: ClientCall, record: ClientRecord, appliedCount: number): boolean {
+  return sequence < record.lowest || since < record.floor || since > appliedCount
 }
 
-function newClient(id: string, floor: number): Client {
+function newRecord(id: string, floor: number): ClientRecord {
   return { id, floor, latest: 0, lowest: 0, outcomes: new Map(), text: undefined }
 }
 
-function textOf(client: Client): string {
-  client.text ??= [client.id, client.floor, client.lowest, ...[...client.outcomes].flat()].join('\t')
-  return client.text
+function textOf(record: ClientRecord): string {
+  record.text ??= [record.id, record.floor, record.lowest, ...[...record.outcomes].flat()].join('\t')
+  return record.text
 }
 
 function parseCount(text: string | undefined): number {

@@ -23,7 +23,10 @@ export interface CommandKey {
   readonly name: string
   /** A hash of the request, by which a key that is reused for another command is noticed. */
   readonly fingerprint: number
-  /** The proposer's clock. The key carries it, because the commands of a machine without a version have no time. */
+  /**
+   * The proposer's clock, against which the expiry of stored keys is judged. The key carries it, because the log has no
+   * time for the commands of a machine without a version.
+   */
   readonly time: number
   /** The proposer's setting, in milliseconds. It has no effect under the rule `sharedKeyRetention`. */
   readonly retention: number
@@ -39,6 +42,7 @@ export interface KeyRetention {
 
 /** What a command's key needs to know of the cluster. */
 interface Cluster {
+  /** The replicated clock, in milliseconds. */
   readonly clock: number
   readonly rules: Rules
 }
@@ -54,16 +58,18 @@ const expiredPerCommandIfShared = 32
  * Remembers the first outcome for each idempotency key. A rejection is remembered too. The caller was told that the
  * command will never be applied, so another attempt that is still in flight must not succeed.
  *
- * Each key is a row in one of two tables, which are ordered by the rows' `time`. A row's `value` identifies the
- * command. Its outcome is in `unchecked`, a field that members leave out when they compare their states, because new
- * code may change an outcome without a new version of the machine.
+ * Each key is a row in one of two tables, which are ordered by the rows' `time`. A row has two more fields:
+ *
+ * - `value` is the _identity_ of the command, a hash by which a reuse of the key for another command is noticed.
+ * - `unchecked` is the command's outcome. Members leave this field out when they compare their states, because new code
+ *   may change an outcome without a new version of the machine.
  */
 export class Keys {
   /** The keys stored under `sharedKeyRetention`. A row's time is the key's first use. */
   readonly byUse: TimedTable
   /** The keys from before that rule. A row's time is the key's expiry. */
   readonly byExpiry: TimedTable
-  /** Until it is set, no key in `byUse` expires. */
+  /** Undefined until the cluster has set a shared retention. Until then, no key in `byUse` expires. */
   retention: KeyRetention | undefined
   private readonly lengthMax: number
   private readonly isByzantine: boolean
@@ -100,26 +106,26 @@ export class Keys {
   }
 
   /**
-   * Returns the key's first outcome, or else applies the command and stores its outcome. Nothing changes if that
-   * throws. `attempt.apply` runs the command. `attempt.conclude` reports an outcome without running it.
+   * If the key is known, returns its first outcome. Otherwise runs the command with `attempt.apply`, and stores the
+   * outcome under the key. `attempt.conclude` ends a command with a given outcome, without running it. Nothing changes
+   * if `attempt` throws.
    */
   once(key: CommandKey, command: string, { clock, rules }: Cluster, attempt: Attempt): Outcome {
-    const { name, fingerprint, time } = key
+    const { name, fingerprint, time: proposerTime } = key
     const known = this.rowOf(key)
     if (known !== undefined) {
-      // A key may be repeated only with the same command. A stored identity has one of two forms (see `identityOf`), so
-      // this command's identity is computed in the same form.
-      const isHashedByMembers = known.value.startsWith('#')
-      const isSame = known.value === identityOf(fingerprint, command, isHashedByMembers)
+      // A key may be repeated only with the same command.
+      const isSame = matchesIdentity(known.value, fingerprint, command)
       return attempt.conclude(isSame ? parseOutcome(known.unchecked) : { type: 'refused', code: 'key-reused' })
     }
 
-    if (!this.hasSpaceAt(time)) return attempt.conclude({ type: 'refused', code: 'too-many-keys' })
+    if (!this.hasSpaceAt(proposerTime)) return attempt.conclude({ type: 'refused', code: 'too-many-keys' })
 
     const outcome = attempt.apply()
-    this.removeExpired(time, rules.sharedKeyRetention ? expiredPerCommandIfShared : expiredPerCommand)
+    this.removeExpired(proposerTime, rules.sharedKeyRetention ? expiredPerCommandIfShared : expiredPerCommand)
 
-    const usedAt = Math.max(time, clock)
+    // The retention counts from the later of the two clocks, so a proposer whose clock is behind does not shorten it.
+    const usedAt = Math.max(proposerTime, clock)
     const value = identityOf(fingerprint, command, this.isByzantine)
     const unchecked = outcomeText(outcome)
     if (rules.sharedKeyRetention) {
@@ -137,8 +143,8 @@ export class Keys {
   }
 
   /** Full tables still have space if a key in them has expired, since that key can be removed. */
-  private hasSpaceAt(time: number): boolean {
-    return !this.isFull || this.firstTableWithExpiredKey(time) !== undefined
+  private hasSpaceAt(now: number): boolean {
+    return !this.isFull || this.firstTableWithExpiredKey(now) !== undefined
   }
 
   private get isFull(): boolean {
@@ -155,24 +161,24 @@ export class Keys {
     return Math.min(rowTime, (this.retention?.since ?? 0) + duration)
   }
 
-  private unexpired(table: TimedTable, name: string, time: number): TimedRow | undefined {
+  private unexpired(table: TimedTable, name: string, now: number): TimedRow | undefined {
     const row = table.get(name)
-    return row !== undefined && this.expiryIn(table, row.time) > time ? row : undefined
+    return row !== undefined && this.expiryIn(table, row.time) > now ? row : undefined
   }
 
-  private hasExpiredKey(table: TimedTable, time: number): boolean {
-    return table.size > 0 && this.expiryIn(table, table.firstTime) <= time
+  private hasExpiredKey(table: TimedTable, now: number): boolean {
+    return table.size > 0 && this.expiryIn(table, table.firstTime) <= now
   }
 
-  private firstTableWithExpiredKey(time: number): TimedTable | undefined {
-    if (this.hasExpiredKey(this.byExpiry, time)) return this.byExpiry
-    return this.hasExpiredKey(this.byUse, time) ? this.byUse : undefined
+  private firstTableWithExpiredKey(now: number): TimedTable | undefined {
+    if (this.hasExpiredKey(this.byExpiry, now)) return this.byExpiry
+    return this.hasExpiredKey(this.byUse, now) ? this.byUse : undefined
   }
 
   /** Removes up to `usualMax` expired keys, and more while the tables are full. */
-  private removeExpired(time: number, usualMax: number): void {
+  private removeExpired(now: number, usualMax: number): void {
     for (let count = 0; count < usualMax || this.isFull; count++) {
-      const table = this.firstTableWithExpiredKey(time)
+      const table = this.firstTableWithExpiredKey(now)
       if (table === undefined) return
       table.deleteFirst()
     }
@@ -198,6 +204,12 @@ export function fingerprintOf(text: string): number {
 function identityOf(fingerprint: number, command: string, isHashedByMembers: boolean): string {
   if (!isHashedByMembers) return fingerprint.toString(32)
 
-  // The hash is stored, so all releases must compute the same one. They all ignore white space around the command.
+  // White space around the command does not count. The hash is stored, so this rule must never change.
   return `#${sha256(encodeUtf8(command.trim())).slice(0, 32)}`
+}
+
+/** Whether the command has the stored identity. The command's own is computed in the same one of the two forms. */
+function matchesIdentity(stored: string, fingerprint: number, command: string): boolean {
+  const isHashedByMembers = stored.startsWith('#')
+  return stored === identityOf(fingerprint, command, isHashedByMembers)
 }

@@ -11,15 +11,22 @@ import type { Signals } from '../signals.ts'
 import { membersWithout } from '../upgrade/features.ts'
 import type { Report } from './tally.ts'
 
-/** The state keeps a member's reports for two indexes, and a member that restarts may send both of them again. */
+/**
+ * The replicated state keeps two digests of each member, and each digest may have a note. A member that restarts may
+ * send both notes again, so twice as many are kept.
+ */
 const notesPerMember = 4
 
 /**
- * Collects the reports with which the members compare their states.
+ * Members compare their states by writing checksums into the log. This class collects those checksums, as one `Report`
+ * for each member and log index. A report has up to three kinds:
  *
- * A report has a main checksum (`sum`), and may have further ones (`content` and `extra`). In a fully upgraded cluster,
- * all of them arrive in one `Digest`, the further ones as its `details`. Until then, the digest has only `sum`, and the
- * member sends the others in a separate `ContentNote`. This class returns both forms as a `Report`.
+ * - `sum` is the checksum of the state's snapshot. Every report has it.
+ * - `content` is a checksum of the state itself, for a machine that can write different snapshots of equal states.
+ * - `extra` has checksums of the parts of the state that `sum` omits.
+ *
+ * In a fully upgraded cluster, a member writes all of them in one `Digest`, with `content` and `extra` in its
+ * `details`. Until then, the digest has only `sum`, and the member writes the other two in a separate `ContentNote`.
  */
 export class LoggedReports {
   private readonly member: Pick<LocalMember, 'status' | 'peersRespondTo'>
@@ -47,14 +54,17 @@ export class LoggedReports {
   private reportOf({ member, index, sum, details }: Digest): Report {
     if (details !== undefined) return { member, index, sum, ...details }
 
+    // Only `details` can say that the member's state is copied from a peer, or disputed by one.
     const report = { member, index, sum, isCopy: false, isDisputed: false }
     const note = this.notes.get(member)?.find((candidate) => candidate.index === index && candidate.sum === sum)
     if (note !== undefined) return { ...report, content: note.content, extra: note.extra }
 
-    // There is no note. If the member should have sent one, its content checksum is unknown (undefined): this member
-    // may have skipped the note by installing a snapshot, or the report may date from before its author's upgrade.
-    // Otherwise, the member has no content checksum at all (null).
-    return { ...report, content: this.expectsNoteFrom(member) ? undefined : null }
+    // There is no note. If the member sends none, its state has no content checksum, which a report expresses as null.
+    if (!this.expectsNoteFrom(member)) return { ...report, content: null }
+
+    // Otherwise the checksum is unknown, which is undefined. This member may have skipped the note by installing a
+    // snapshot, or the digest may date from before its author's upgrade.
+    return { ...report, content: undefined }
   }
 
   /**
@@ -64,11 +74,13 @@ export class LoggedReports {
     const { member } = this
     const { storage } = this.machine
 
-    // For a storage that keeps extra checksums, the notes came with the release that introduced `compare` notes.
-    if (extraSumsKeeperOf(storage) !== undefined) return member.peersRespondTo('compare')
+    // For a storage with `extra` checksums, notes are sent by the releases that have the feature `compare`.
+    const hasExtraSums = extraSumsKeeperOf(storage) !== undefined
+    if (hasExtraSums) return member.peersRespondTo('compare')
 
-    // A plain state has a content checksum only if its machine defines its own snapshot format.
-    const sendsNotes = !membersWithout('notes', member.status.membership).includes(author)
-    return sendsNotes && storage instanceof PlainStorage && storage.hasSnapshotFormat
+    // Otherwise a note would carry only `content`. A state has that checksum if it is a plain value, and its machine
+    // defines its own snapshot format.
+    const releaseHasNotes = !membersWithout('notes', member.status.membership).includes(author)
+    return releaseHasNotes && storage instanceof PlainStorage && storage.hasSnapshotFormat
   }
 }

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { anyValue, checkOptions, oneOf, type Advice, type Rule, type Rules } from '../../core/index.ts'
+import { anyValue, checkOptions, oneOf, type Rule, type Rules } from '../../core/index.ts'
 import type { SubscribeOptions } from '../streams/subscriptions.ts'
 
 /** Options for a call that can be cancelled. */
@@ -42,8 +42,9 @@ export const subscribeRules: Rules<SubscribeOptions> = { after: anyValue, signal
 
 /**
  * Throws a `TypeError` if `options` breaks the `rules`. `name` is the name of the call, for the message. A caller may
- * pass an `AbortController` as the options, since it has a `signal`. Its other members are then not held against it.
+ * pass an `AbortController` as the options, since it has a `signal`. That is not checked, so that its method `abort`
+ * does not count as an unknown option.
  */
-export function checkCall(name: string, options: object | undefined, rules: Rules<Advice>): void {
+export function checkCall(name: string, options: object | undefined, rules: Readonly<Record<string, Rule>>): void {
   if (options !== undefined && !(options instanceof AbortController)) checkOptions(name, options, rules)
 }

@@ -10,12 +10,12 @@ export class IncomingCall implements Caller, Claim {
   readonly client: string
   /** The encoded input. */
   readonly input: string
-  /** The length of the whole message. */
+  /** The length of the whole message: its head, which encodes `request`, and the input. */
   readonly length: number
   /** The estimated bytes of heap that the input takes once it is decoded. */
   readonly inputSize: number
   readonly isCommand: boolean
-  /** Whether the budget already counts `inputSize`. */
+  /** Set once the budget has admitted the decoding of the input. From then on, it counts `inputSize`. */
   isDecoded = false
   /** The size that the budget has reserved for the response. */
   reserved = 0

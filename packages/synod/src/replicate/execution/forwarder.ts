@@ -23,7 +23,7 @@ import { beginRequests, writeRequest, type Refusal } from './messages.ts'
 interface ForwarderParts {
   readonly member: Pick<
     LocalMember,
-    'self' | 'status' | 'now' | 'electionTimeout' | 'alarm' | 'enter' | 'memberRefusal' | 'requestTick' | 'sendToPeer'
+    'self' | 'status' | 'now' | 'electionTimeout' | 'alarm' | 'enter' | 'closingRefusal' | 'requestTick' | 'sendToPeer'
   >
   readonly machine: Pick<MachineState, 'rules'>
   readonly handlers: Handlers
@@ -110,8 +110,8 @@ export class Forwarder {
   /** Takes a new command. Must be called within `member.enter`. */
   send(command: CommandOperation, sent: SentCommand): void {
     // A member that is closing or has stopped takes no new commands.
-    const { memberRefusal } = this.member
-    if (memberRefusal !== undefined) return sent.failed(memberRefusal)
+    const { closingRefusal } = this.member
+    if (closingRefusal !== undefined) return sent.failed(closingRefusal)
 
     const call = {
       command,

@@ -1,6 +1,7 @@
 /**
  * With `execution: 'leader'`, a member forwards each command to the leader, which validates the input again with its
- * own schema. These functions make the altered copies of the input that the leader gives to that schema.
+ * own schema. The leader gives that schema altered copies of the input, for two purposes: to find out whether the
+ * schema knows a field, and to restore the `Buffer`s that forwarding has lost.
  *
  * @module
  */

@@ -48,7 +48,7 @@ class Process {
       now: time.now,
       alarm: time.alarm,
       electionTimeout,
-      memberRefusal: undefined,
+      closingRefusal: undefined,
       enter: (call: () => void) => call(),
       requestTick: () => queueMicrotask(() => this.forwarder.sendWaiting()),
       sendToPeer: (_: string, bytes: Uint8Array) => this.outbox.push(bytes.slice()) > 0,

@@ -34,7 +34,7 @@ export interface EffectsParts<Effect> {
 /** A call of `perform` that is in progress. */
 interface Call {
   readonly began: number
-  readonly abort: AbortController
+  readonly controller: AbortController
   /** Rejects the promise that waits for the call, although `perform` itself may still be running. */
   readonly fail: (error: unknown) => void
 }
@@ -55,8 +55,16 @@ const sliceMs = 10
  * work on the leader. For each effect, in order, it calls the user's `perform`, and then _records_ in the log that the
  * effect is done. The next leader continues with the unrecorded effects, so it may repeat some that were performed.
  *
- * `advance` begins effects until `concurrency` calls of `perform` are in progress. `begin` performs and records one
- * effect. If either step fails, the effect is paused, for longer after each failure.
+ * The work is driven by `advance`, which runs whenever the alarm goes off. It begins effects until `concurrency` calls
+ * of `perform` are in progress. An effect goes through these stages:
+ *
+ * 1. It waits in `machine.effects`, until the `scan` over that map reaches it.
+ * 2. `perform` is called. The effect is now in `begun` and in `calls`.
+ * 3. The call succeeds. The effect moves from `calls` to `performed`, and its record is proposed.
+ * 4. The record is applied. The effect leaves `machine.effects`, `begun` and `performed`.
+ *
+ * If the call or the record fails, the effect leaves `begun`, and waits in one of the `pauseQueues` until its retry.
+ * Each further failure makes the pause longer.
  */
 export class Effects<Effect> {
   private readonly parts: EffectsParts<Effect>
@@ -68,8 +76,8 @@ export class Effects<Effect> {
    * recorded. Each period has a new object, so code that has waited compares the objects to detect a change.
    */
   private leadership: { readonly term: number; ready: boolean } | undefined
-  /** The position in the current pass over the machine's effects. It also reaches effects that are added meanwhile. */
-  private pass: Iterator<number> | undefined
+  /** Iterates over the IDs in `machine.effects`, including those added meanwhile. Undefined once it has seen all. */
+  private scan: Iterator<number> | undefined
 
   /** The IDs of the effects that are being performed or recorded. */
   private readonly begun = new Set<number>()
@@ -85,10 +93,13 @@ export class Effects<Effect> {
    * queue wait equally long, so its first entry is always the next one that is due.
    */
   private readonly pauseQueues = pausesMs.map((pause) => ({ pause, retryTimes: new Map<number, number>() }))
-  /** A failed call keeps occupying its place in `concurrency` for a moment, which slows retries during an outage. */
-  private recentFailures = 0
-  /** When `recentFailures` is reset to 0. */
-  private recentFailuresExpireAt = 0
+  /**
+   * A failed call of `perform` keeps its place in `concurrency` for a moment. Otherwise, an outage in which every call
+   * fails at once would have all waiting effects tried in a burst. This is the number of places that are held so.
+   */
+  private heldPlaces = 0
+  /** When the held places become free again. */
+  private placesHeldUntil = 0
 
   /** If no new call begins by this time, the calls in progress count as blocking the other effects. */
   private blockedAt = Infinity
@@ -112,7 +123,8 @@ export class Effects<Effect> {
       if (member.status.leading) this.alarm.soon()
     })
     state.changed.on(() => {
-      // The listeners of an abort are the user's code, which must not run inside the member.
+      // While this member's state may be wrong, or once it has stopped, its calls of `perform` are aborted. That runs
+      // the user's abort listeners, which must not run inside the member, so it is left to a microtask.
       if (state.isDoubted || state.name === 'stopped') queueMicrotask(() => this.endLeadership())
       else this.alarm.soon()
     })
@@ -133,8 +145,8 @@ export class Effects<Effect> {
       void this.catchUp(this.leadership)
     }
 
-    if (member.now() >= this.recentFailuresExpireAt) this.recentFailures = 0
-    this.pass ??= machine.effects.keys()
+    if (member.now() >= this.placesHeldUntil) this.heldPlaces = 0
+    this.scan ??= machine.effects.keys()
     this.sliceEnd = member.now() + sliceMs
     this.reportIfBlocked()
     this.beginMore()
@@ -147,7 +159,7 @@ export class Effects<Effect> {
     const nextTimeout = (oldestCall?.began ?? Infinity) + timeout
     const nextRetries = this.pauseQueues.map(({ retryTimes }) => retryTimes.values().next().value ?? Infinity)
 
-    const deadlines = [nextTimeout, this.blockedAt, this.recentFailuresExpireAt, ...nextRetries]
+    const deadlines = [nextTimeout, this.blockedAt, this.placesHeldUntil, ...nextRetries]
     this.alarm.at(Math.min(...deadlines.filter((time) => time > this.advancedAt)))
   }
 
@@ -163,7 +175,7 @@ export class Effects<Effect> {
         'TimeoutError',
       )
       call.fail(error)
-      call.abort.abort(error)
+      call.controller.abort(error)
     }
   }
 
@@ -210,8 +222,10 @@ export class Effects<Effect> {
       const now = member.now()
       if (now >= this.sliceEnd) return this.alarm.after(0)
 
-      const id = this.nextRetry(now) ?? this.nextInPass()
+      const id = this.nextRetry(now) ?? this.nextInScan()
       if (id === undefined) break
+
+      // An effect that is missing from the map has been recorded during its pause.
       if (machine.effects.has(id)) void this.begin(id, machine.effects.get(id) as Effect)
       else this.forget(id)
     }
@@ -220,7 +234,7 @@ export class Effects<Effect> {
 
   private get mayBegin(): boolean {
     const { state, concurrency } = this.parts
-    const hasCapacity = this.calls.size + this.recentFailures < concurrency && this.begun.size < unrecordedMax
+    const hasCapacity = this.calls.size + this.heldPlaces < concurrency && this.begun.size < unrecordedMax
     return hasCapacity && state.allows.leaderWork && this.leadership?.ready === true && this.isStillLeading
   }
 
@@ -238,14 +252,14 @@ export class Effects<Effect> {
     return undefined
   }
 
-  /** Continues the pass to the next effect that is neither in progress nor paused. */
-  private nextInPass(): number | undefined {
-    for (let next = this.pass?.next(); next?.done === false; next = this.pass?.next()) {
+  /** Continues the scan to the next effect that is neither in progress nor paused. */
+  private nextInScan(): number | undefined {
+    for (let next = this.scan?.next(); next?.done === false; next = this.scan?.next()) {
       const id = next.value
       if (!this.begun.has(id) && !this.failureCounts.has(id)) return id
     }
 
-    this.pass = undefined
+    this.scan = undefined
     return undefined
   }
 
@@ -266,8 +280,8 @@ export class Effects<Effect> {
     }
     this.begun.delete(id)
 
-    // If a new leadership has begun meanwhile, its pass has skipped this effect as being in progress. The alarm starts
-    // another pass, which finds the effect if it is still not done.
+    // If a new leadership has begun meanwhile, its scan has skipped this effect as being in progress. The alarm starts
+    // another scan, which finds the effect if it is still not done.
     if (this.leadership !== leadership) this.alarm.soon()
     this.beginMore()
   }
@@ -292,18 +306,18 @@ export class Effects<Effect> {
   /** Waits until `perform` has finished or timed out. Then begins the next effect, without waiting for the record. */
   private async performOne(id: number, effect: Effect): Promise<void> {
     const began = this.parts.member.now()
-    const abort = new AbortController()
+    const controller = new AbortController()
     this.blockedAt = began + blockedMs
 
     try {
       await new Promise<void>((resolve, fail) => {
-        this.calls.set(id, { began, abort, fail })
-        this.callPerform(id, effect, abort).then(resolve, fail)
+        this.calls.set(id, { began, controller, fail })
+        this.callPerform(id, effect, controller).then(resolve, fail)
       })
     } catch (error) {
-      // An aborted call, as after a timeout, does not count. Its place is thus free at once, and a waiting effect takes
-      // it before the retry of this slow one can.
-      if (!abort.signal.aborted) this.countFailure()
+      // A call that was aborted, as after a timeout, frees its place at once. A waiting effect then takes the place
+      // before the slow effect is retried.
+      if (!controller.signal.aborted) this.holdPlace()
       throw error
     } finally {
       this.calls.delete(id)
@@ -312,21 +326,21 @@ export class Effects<Effect> {
     this.beginMore()
   }
 
-  private countFailure(): void {
-    if (this.recentFailures === 0) this.recentFailuresExpireAt = this.parts.member.now() + retryMs
-    this.recentFailures++
+  private holdPlace(): void {
+    if (this.heldPlaces === 0) this.placesHeldUntil = this.parts.member.now() + retryMs
+    this.heldPlaces++
   }
 
   /**
    * Calls the user's `perform`, and notes its success. A success counts even if it comes after the timeout, because an
    * effect that is always slow would otherwise be repeated forever.
    */
-  private async callPerform(id: number, effect: Effect, abort: AbortController): Promise<void> {
+  private async callPerform(id: number, effect: Effect, controller: AbortController): Promise<void> {
     const details = {
       id,
       // A getter, because Node.js creates the signal on first use, and that costs more than the rest of an effect.
       get signal() {
-        return abort.signal
+        return controller.signal
       },
     }
     // A copy, because the original is replicated state, which snapshots and later attempts use.
@@ -354,11 +368,11 @@ export class Effects<Effect> {
   private endLeadership(): void {
     if (this.leadership === undefined) return
 
-    for (const { abort } of this.calls.values()) abort.abort()
+    for (const { controller } of this.calls.values()) controller.abort()
     for (const { retryTimes } of this.pauseQueues) retryTimes.clear()
     this.failureCounts.clear()
     this.leadership = undefined
-    this.pass = undefined
+    this.scan = undefined
   }
 }
 

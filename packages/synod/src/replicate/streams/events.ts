@@ -23,7 +23,7 @@ interface EventsParts {
 }
 
 /** Whether this member can serve calls, as an event: `ready`, `quorum-lost` or `unhealthy`. */
-type Condition = Exclude<ReplicatedEvent, { type: 'leader' }>
+type Readiness = Exclude<ReplicatedEvent, { type: 'leader' }>
 
 /**
  * Implements `Replicated.events` and `Replicated.ready`. Whenever something may have changed, `update` looks at the
@@ -32,15 +32,15 @@ type Condition = Exclude<ReplicatedEvent, { type: 'leader' }>
 export class Events {
   private readonly parts: EventsParts
   private readonly alarm: Alarm
-  /** For ordinary readers, who get only the leader and the condition. */
+  /** For ordinary readers, who get only the leader and this member's readiness. */
   private readonly feed = new Feed<ReplicatedEvent>()
   /** For the readers that have asked for all events. */
   private readonly fullFeed = new Feed<ClusterEvent>()
   /** The last reported events about the cluster's health and version. The keys are their JSON texts, for comparison. */
   private clusterFacts = new Map<string, ClusterEvent>()
   private leader: NodeId | undefined
-  /** Undefined while the member starts, and once it has stopped. */
-  private condition: Condition | undefined
+  /** The last reported readiness. Undefined while the member starts, and once it has stopped. */
+  private readiness: Readiness | undefined
   /**
    * After a loss of the quorum, the member must apply the log up to this index before it is ready again. The value is:
    *
@@ -49,7 +49,7 @@ export class Events {
    * - afterwards, the first commit index that a quorum has confirmed again
    */
   private readyAtIndex: Index | undefined = 0
-  private hasEnded = false
+  private isStopped = false
 
   constructor(parts: EventsParts) {
     this.parts = parts
@@ -61,22 +61,22 @@ export class Events {
 
     // No signal announces that the member has caught up after a lost quorum, so check after each of its steps.
     signals.ticked.on(() => {
-      if (this.condition?.type === 'quorum-lost') this.alarm.soon()
+      if (this.readiness?.type === 'quorum-lost') this.alarm.soon()
     })
   }
 
   get isReady(): boolean {
-    return this.condition?.type === 'ready'
+    return this.readiness?.type === 'ready'
   }
 
   /** Why this member is not ready. Undefined if it is. */
   get problem(): string | undefined {
-    const { condition } = this
-    if (this.hasEnded) return 'it is stopping'
+    const { readiness } = this
+    if (this.isStopped) return 'it is stopping'
     if (this.awaitsMigration) return this.parts.transitions.obstacle
-    if (condition === undefined) return 'it waits for a quorum, or is catching up'
-    if (condition.type === 'ready') return undefined
-    return condition.type === 'unhealthy' ? condition.reason : 'it reaches no quorum'
+    if (readiness === undefined) return 'it waits for a quorum, or is catching up'
+    if (readiness.type === 'ready') return undefined
+    return readiness.type === 'unhealthy' ? readiness.reason : 'it reaches no quorum'
   }
 
   /** Whether the member has caught up, and cannot become ready before its state is migrated. */
@@ -88,27 +88,27 @@ export class Events {
   private update(): void {
     const { watched, versionSwitch } = this.parts
     const { status, reads, health } = watched
-    if (this.hasEnded) return
+    if (this.isStopped) return
 
     if (status.leader !== this.leader) {
       this.leader = status.leader
-      this.add(this.leaderEvent())
+      this.addToBothFeeds(this.leaderEvent())
     }
 
+    // `confirmations.index` is the highest commit index that a quorum has confirmed for a read.
     if (health.own.isQuorumLost) this.readyAtIndex = undefined
     else this.readyAtIndex ??= reads.confirmations.index
 
-    const condition = this.currentCondition()
-    if (condition !== undefined && condition.type !== this.condition?.type) this.add(condition)
-    this.condition = condition ?? this.condition
+    const readiness = this.currentReadiness()
+    if (readiness !== undefined && readiness.type !== this.readiness?.type) this.addToBothFeeds(readiness)
+    this.readiness = readiness ?? this.readiness
 
     // A member that is still catching up passes through old versions of the machine, which must not be reported.
-    const hasCaughtUp = this.condition !== undefined || this.awaitsMigration
+    const hasCaughtUp = this.readiness !== undefined || this.awaitsMigration
     this.reportChangedFacts([this.toleranceEvent(), ...(hasCaughtUp ? versionSwitch.events : [])])
   }
 
-  /** Passes an event to all readers. */
-  private add(event: ReplicatedEvent): void {
+  private addToBothFeeds(event: ReplicatedEvent): void {
     this.feed.add(event)
     this.fullFeed.add(event)
   }
@@ -120,11 +120,12 @@ export class Events {
     for (const [text, event] of this.clusterFacts) if (!before.has(text)) this.report(event)
   }
 
-  /** Passes an event to the readers that have asked for all. */
+  /** Passes an event only to the readers that have asked for all events. */
   report(event: ClusterEvent): void {
     this.fullFeed.add(event)
   }
 
+  /** Says how many more failures the cluster can tolerate, and which members are unhealthy. */
   private toleranceEvent(): ClusterEvent {
     const { tolerance: failures, members } = this.parts.watched.health.view()
     const unhealthy = members
@@ -133,14 +134,14 @@ export class Events {
     return { type: 'tolerance', failures, unhealthy: Object.fromEntries(unhealthy) }
   }
 
-  /** Returns undefined if the last condition still stands, as while the member waits for a quorum or catches up. */
-  private currentCondition(): Condition | undefined {
+  /** Returns undefined if the last readiness still stands, as while the member waits for a quorum or catches up. */
+  private currentReadiness(): Readiness | undefined {
     const { watched, state, transitions } = this.parts
     const { applied, health } = watched
     if (health.own.isQuorumLost) return { type: 'quorum-lost' }
     if (health.own.problem !== undefined) return { type: 'unhealthy', reason: health.own.problem }
 
-    const inDoubt = (): Condition => ({ type: 'unhealthy', reason: transitions.obstacle ?? state.name })
+    const inDoubt = (): Readiness => ({ type: 'unhealthy', reason: transitions.obstacle ?? state.name })
     switch (state.name) {
       // This member's data differs from that of other members.
       case 'disputed':
@@ -149,7 +150,7 @@ export class Events {
 
       // The member waits for others to confirm its data. Directly after a start, that is just a part of catching up.
       case 'comparing':
-        return this.condition === undefined ? undefined : inDoubt()
+        return this.readiness === undefined ? undefined : inDoubt()
 
       // In a rolling restart, the operator stops the next member as soon as this one is `ready`. The cluster then
       // depends on this member's vote, so serving is not enough: the member must also be healthy and up to date.
@@ -160,6 +161,8 @@ export class Events {
 
       // All members await an upgrade at the same moment. Reporting that would take them all out of service at once.
       case 'awaitingUpgrade':
+        return undefined
+
       case 'catchingUp':
       case 'closing':
       case 'stopped':
@@ -171,36 +174,36 @@ export class Events {
     return { type: 'leader', leader: this.leader === undefined ? undefined : nameIn(this.leader) }
   }
 
-  /** Called when the member no longer accepts calls. */
+  /** Stops looking for changes, but leaves the streams open. Called when the member no longer accepts calls. */
   stop(): void {
-    this.hasEnded = true
-    this.condition = undefined
+    this.isStopped = true
+    this.readiness = undefined
     this.leader = undefined
     this.clusterFacts.clear()
   }
 
-  /** Ends the streams. If `why` is set, they end with an error. */
+  /** Like `stop`, but also ends the readers' streams. If `why` is set, they end with an error. */
   end(why: string | undefined): void {
     this.stop()
     this.feed.end(why)
     this.fullFeed.end(why)
   }
 
-  /** Opens a stream of the events about the leader and this member's condition. */
-  from(signal: AbortSignal | undefined): AsyncGenerator<ReplicatedEvent, void, void> {
+  /** Opens a stream of the events about the leader and this member's readiness. */
+  openStream(signal: AbortSignal | undefined): AsyncGenerator<ReplicatedEvent, void, void> {
     return this.feed.from(() => this.initialEvents(), signal)
   }
 
   /** Opens a stream of all events. */
-  all(signal: AbortSignal | undefined): AsyncGenerator<ClusterEvent, void, void> {
+  openFullStream(signal: AbortSignal | undefined): AsyncGenerator<ClusterEvent, void, void> {
     return this.fullFeed.from(() => [...this.initialEvents(), ...this.clusterFacts.values()], signal)
   }
 
-  /** What a new reader gets first: the current leader and condition, if they are known. */
+  /** What a new reader gets first: the current leader and readiness, if they are known. */
   private initialEvents(): ReplicatedEvent[] {
     const events: ReplicatedEvent[] = []
     if (this.leader !== undefined) events.push(this.leaderEvent())
-    if (this.condition !== undefined) events.push(this.condition)
+    if (this.readiness !== undefined) events.push(this.readiness)
     return events
   }
 }

@@ -18,7 +18,7 @@ import { kindFeatures, migrationFeatures, versionsFeature } from './versions.ts'
  * Early builds of Synod gained these abilities one at a time, so each has a feature of its own:
  *
  * - `notes`: it reads and writes notes, a kind of message between members.
- * - `strict`: it knows strict commands.
+ * - `strict`: it knows strict commands, which are checked for common mistakes such as modifying the state.
  * - `compare` and `clock`: it responds to the notes with those names.
  *
  * The list is complete. Later abilities are announced together, by one number, the _cluster level_. Every release that
@@ -31,7 +31,7 @@ type ReleaseFeature = (typeof releaseFeatures)[number]
 interface Offer {
   /** The versions of the machine to which the member would switch. */
   readonly versions: readonly number[]
-  /** The level to which the member would raise the cluster. It is 0 if the operator holds the upgrade. */
+  /** The level to which the member would raise the cluster. It is 0 if the operator has set `holdUpgrade`. */
   readonly consentedLevel: number
   /** The JavaScript runtime that the member runs on. */
   readonly runtime: string

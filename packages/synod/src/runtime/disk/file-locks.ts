@@ -3,8 +3,13 @@ import fs from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import { systemFailure } from '../system-error.ts'
 
-// Node.js has no call that locks a file. These are the ways to get a lock from the kernel without native code.
-// `lockDirectory` combines them to keep a second process out of a data directory.
+// Node.js has no call that locks a file. There are three ways to get a lock from the kernel without native code:
+//
+// - `lockWithSqlite`, on any system whose runtime includes SQLite
+// - `lockWithFlock`, on Linux
+// - `lockByOpening`, on macOS, the BSDs and Windows
+//
+// `lockDirectory`, in another file, combines them to keep a second process out of a data directory.
 
 /** A lock that is held until it is released, or until this process ends. */
 export interface FileLock {
@@ -15,8 +20,9 @@ export interface FileLock {
 export type LockAttempt = FileLock | 'busy' | 'unavailable'
 
 /**
- * SQLite, which Node.js includes since 22.13, locks its files with fcntl. The lock is an empty database with an
- * exclusive transaction that never ends. Closing any other descriptor of the file in this process drops the lock.
+ * Opens the file as an empty database, and begins an exclusive transaction that never ends. SQLite, which Node.js
+ * includes since 22.13, then locks the file with fcntl. Beware that the kernel drops such a lock as soon as this
+ * process closes any other descriptor of the same file.
  */
 export function lockWithSqlite(path: string): LockAttempt {
   const Database = loadDatabase()

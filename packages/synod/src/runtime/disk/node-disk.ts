@@ -256,8 +256,9 @@ export class NodeDisk implements Disk {
 
     this.closeFile(name)
     fs.rename(path, this.pathOf(name), (error) => {
-      const isOpen = ['EPERM', 'EACCES', 'EBUSY'].includes(error?.code ?? '')
-      if (isOpen && retries > 0) setTimeout(() => this.renameWithRetries(path, name, done, retries - 1), replaceRetryMs)
+      const isInUse = ['EPERM', 'EACCES', 'EBUSY'].includes(error?.code ?? '')
+      if (isInUse && retries > 0)
+        setTimeout(() => this.renameWithRetries(path, name, done, retries - 1), replaceRetryMs)
       else done(error)
     })
   }

@@ -27,9 +27,9 @@ export class ProposerChoice {
   private readonly lateness = new Map<string, Lateness>()
 
   /**
-   * Prefers the primary, PBFT's leader, which saves a message delay. A member counts as the primary if more members
-   * name it than can be faulty. The second choice is any ready member, and the last is the one that was late longest
-   * ago.
+   * The first choice is the primary, PBFT's leader, which saves a message delay. A member counts as the primary if at
+   * least one correct member names it, so it takes f + 1 members (`witnessesOf`) if f can be faulty. The second choice
+   * is any ready member. The last is the member that was late longest ago.
    */
   choose(links: readonly Link[], voters: Voters, now: number): Link | undefined {
     const isPrimary = ({ status }: Link): boolean =>
@@ -66,6 +66,8 @@ export class ProposerChoice {
 
 /** A long batch gets one more millisecond for this many characters. */
 const lengthPerMs = 4000
+/** A batch may take as long as this many handshakes, on top of `batchTimeoutMinMs`. */
+const handshakesPerBatch = 3
 const batchTimeoutMinMs = 300
 
 /**
@@ -75,5 +77,5 @@ const batchTimeoutMinMs = 300
 export function batchTimeoutMs(links: readonly Link[], batchLength: number): number {
   const handshakes = links.map(({ handshakeMs }) => handshakeMs).toSorted((a, b) => a - b)
   const median = handshakes[Math.floor((handshakes.length - 1) / 2)] ?? 0
-  return batchTimeoutMinMs + 3 * median + batchLength / lengthPerMs
+  return batchTimeoutMinMs + handshakesPerBatch * median + batchLength / lengthPerMs
 }
