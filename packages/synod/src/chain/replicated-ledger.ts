@@ -53,7 +53,7 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
    */
   apply(_index: Index, operations: Uint8Array, contexts: readonly LedgerContext[] | undefined): void {
     // The ledger accepts a block only as a whole, so first pick out the valid payments. A pool does that: it accepts
-    // each payment that is valid after those before it. This one has no size limit, and so never answers 'full'.
+    // each payment that is valid after those before it.
     const accepted = emptyPool()
     const pool = new Pool(() => accepted, this.ledger, Infinity)
     const payments = decodePayments(operations)
@@ -62,6 +62,7 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
       const sound = payment !== undefined && isSound(payment, this.verifier)
       const refusal = sound ? pool.take(payment) : 'malformed'
       if (refusal === undefined) contexts?.[i]?.paid()
+      // This pool has no size limit and is never 'full'. The test only narrows the type.
       else if (refusal !== 'full') contexts?.[i]?.refused(refusal)
     }
 
@@ -107,7 +108,7 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
           out.u53(balance)
           out.u53(sequence)
         }
-        return out.control.slice(0, out.length)
+        return writtenBytes(out)
       },
       close: () => undefined,
     }
@@ -129,6 +130,11 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
 export function paymentOperation(payment: Payment): Uint8Array {
   const out = new Writer(256)
   writePayment(payment, out)
+  return writtenBytes(out)
+}
+
+/** A copy of what has been written. `control` is the writer's buffer, which may be longer than that. */
+function writtenBytes(out: Writer): Uint8Array {
   return out.control.slice(0, out.length)
 }
 

@@ -23,7 +23,7 @@ export class Fingerprints {
   private low = 0
   /**
    * `addAll` reads memory only to bring it into the CPU cache. It stores what it has read here, because the JIT
-   * compiler would otherwise remove those reads.
+   * compiler would otherwise remove those reads. Nothing reads this field, which TypeScript forbids for a private one.
    */
   protected prefetched = 0
 
@@ -63,8 +63,11 @@ export class Fingerprints {
   }
 
   /**
-   * Does what `add` does for each state of a batch, and writes the results to `batch.numbers`. Nearly every lookup
-   * misses the CPU cache. So this method first reads the slots of all states, which lets the memory accesses overlap.
+   * Does what `add` does for each state of a batch, and writes the results to `batch.numbers`. The batch holds its
+   * states back to back in `words`, and `ends` says where each one ends.
+   *
+   * Nearly every lookup misses the CPU cache. So this method first reads the slots of all states, which lets the memory
+   * accesses overlap.
    */
   addAll(batch: Batch): void {
     this.reserve(batch.count)

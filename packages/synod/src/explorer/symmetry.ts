@@ -11,10 +11,10 @@ import { PairMap } from './pair-map.ts'
 export interface Renaming {
   /** Returns the slot to which this slot's component moves. */
   slot(slot: number): number
-  /** Returns the ID of a slot's value after renaming. */
-  component(number: number, slot: number): number
-  /** Returns the ID of an item in the bit set, such as a message, after renaming. */
-  item(number: number): number
+  /** Returns the new ID of the component with this ID, which is in this slot. */
+  component(id: number, slot: number): number
+  /** Returns the new ID of the item with this ID. */
+  item(id: number): number
 }
 
 /**
@@ -80,14 +80,14 @@ export class Symmetry {
   }
 
   /** Returns the renamed ID of a slot's value. The cache returns -1 if it has no entry yet. */
-  private renamedComponent(renaming: Renaming, renamingIndex: number, slot: number, number: number): number {
+  private renamedComponent(renaming: Renaming, renamingIndex: number, slot: number, id: number): number {
     // The cache takes two integers as its key, so the renaming and the slot are combined into one.
     const key = renamingIndex * this.slots + slot
-    const known = this.componentCache.get(key, number)
+    const known = this.componentCache.get(key, id)
     if (known >= 0) return known
 
-    const renamed = renaming.component(number, slot)
-    this.componentCache.set(key, number, renamed)
+    const renamed = renaming.component(id, slot)
+    this.componentCache.set(key, id, renamed)
     return renamed
   }
 

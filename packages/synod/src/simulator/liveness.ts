@@ -6,12 +6,13 @@ import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
 /** What the liveness check needs from its run. */
-export interface ProgressCheck<Simulated extends SimulatedNode, Node> {
+export interface LivenessContext<Simulated extends SimulatedNode, Node> {
   readonly world: World<Simulated>
   /** The system under test. */
   readonly subjectRun: SubjectRun<Simulated, Node>
   /** The time limit for making progress. The check's shorter waits are fractions of it. */
   readonly patience: Milliseconds
+  /** Receives the verdict. */
   readonly check: Check
   /** Whether an admin operation is still waiting for its response. */
   isAdminPending(): boolean
@@ -19,6 +20,11 @@ export interface ProgressCheck<Simulated extends SimulatedNode, Node> {
   advance(duration: Milliseconds, done: () => boolean): boolean
   /** Registers a function that removes a fault which the check has left in place. */
   onHeal(remove: () => void): void
+}
+
+/** The time that nodes which have just started get to read their disks. */
+function startupTime(patience: Milliseconds): Milliseconds {
+  return patience / 10
 }
 
 /**
@@ -33,14 +39,14 @@ export interface ProgressCheck<Simulated extends SimulatedNode, Node> {
  * Returns the core and the time that it took, or undefined if the check failed or there is no core.
  */
 export function checkProgress<Simulated extends SimulatedNode, Node>(
-  context: ProgressCheck<Simulated, Node>,
+  context: LivenessContext<Simulated, Node>,
 ): { readonly core: readonly NodeId[]; readonly took: Milliseconds } | undefined {
   const { world, subjectRun, patience } = context
-  repairForCheck(context)
+  removeObstacles(context)
 
   const partition = new TotalPartition(world)
-  // Nodes that have just started must read their disks before we know what they hold.
-  context.advance(patience / 10, () => false)
+  // The choice of the core depends on what the nodes hold, which is known only once they have read their disks.
+  context.advance(startupTime(patience), () => false)
   if (!awaitAdminOperations(context)) return undefined
   const core = chooseCore(context)
   if (core === undefined) return undefined
@@ -69,7 +75,7 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
 }
 
 /** Restarts the processes that a disk fault has halted, and speeds up the links that are too slow for any progress. */
-function repairForCheck<Simulated extends SimulatedNode, Node>(context: ProgressCheck<Simulated, Node>): void {
+function removeObstacles<Simulated extends SimulatedNode, Node>(context: LivenessContext<Simulated, Node>): void {
   const { world, subjectRun } = context
   for (const node of world.nodes.values()) {
     if (node.halted?.code === 'disk') world.start(node.id)
@@ -81,41 +87,51 @@ function repairForCheck<Simulated extends SimulatedNode, Node>(context: Progress
  * Waits until no admin operation is pending, because the core cannot be chosen while the membership may still change.
  * Returns true once none is. If one gets no response, it fails the check and returns false.
  */
-function awaitAdminOperations<Simulated extends SimulatedNode, Node>(context: ProgressCheck<Simulated, Node>): boolean {
+function awaitAdminOperations<Simulated extends SimulatedNode, Node>(
+  context: LivenessContext<Simulated, Node>,
+): boolean {
   const { patience } = context
   if (!context.isAdminPending()) return true
 
-  const haveEnded = context.advance(patience, () => !context.isAdminPending())
-  if (!haveEnded) {
+  const gotResponses = context.advance(patience, () => !context.isAdminPending())
+  if (!gotResponses) {
     context.check.fail(`a running node did not respond to an admin operation within ${patience} ms`)
     return false
   }
 
-  // Let the messages in flight arrive.
+  // Let the messages arrive that are still in flight from before the partition.
   context.advance(patience / 40, () => false)
   return true
 }
 
 /** Lets the system under test choose the core among the running nodes. Returns undefined if too few can take part. */
 function chooseCore<Simulated extends SimulatedNode, Node>(
-  context: ProgressCheck<Simulated, Node>,
+  context: LivenessContext<Simulated, Node>,
 ): readonly NodeId[] | undefined {
-  const { world, subjectRun, patience } = context
+  const { world, subjectRun } = context
   // A disk that was wiped never holds its old data again.
   const unwiped = [...world.nodes.values()].filter(({ disk }) => !disk.suffered.has('wipe'))
   // `member` is a node's process, and `halted` is set if that has stopped by itself.
   const candidates = unwiped.filter(({ member, halted }) => member !== undefined && halted === undefined)
-  const core = subjectRun.core(candidates.map(({ id }) => id))
-  if (core !== undefined) return core
 
-  // There is no core. That is a failure if a node is missing which the plan itself has not removed for good.
-  const missing = unwiped.filter(({ id, life }) => life > 0 && !subjectRun.takesPart(id))
-  const waits = missing
-    .filter(({ id }) => !subjectRun.mayBeMissing(id))
-    .map(({ id }) => `${id} ${subjectRun.waitsFor(id)}`)
+  const core = subjectRun.core(candidates.map(({ id }) => id))
+  if (core === undefined) failIfNodesAreStuck(context, unwiped)
+  return core
+}
+
+/**
+ * Called if too few nodes take part to form a core. That is no failure if the plan has removed the missing nodes for
+ * good. Any other node that has been started should be taking part by now, so its absence fails the check.
+ */
+function failIfNodesAreStuck<Simulated extends SimulatedNode, Node>(
+  { subjectRun, patience, check }: LivenessContext<Simulated, Node>,
+  nodes: readonly { readonly id: NodeId; readonly life: number }[],
+): void {
+  const missing = nodes.filter(({ id, life }) => life > 0 && !subjectRun.takesPart(id))
+  const stuck = missing.filter(({ id }) => !subjectRun.mayBeMissing(id))
+  const waits = stuck.map(({ id }) => `${id} ${subjectRun.waitsFor(id)}`)
   if (waits.length > 0)
-    context.check.fail(`no quorum can make progress ${patience / 10} ms after all faults ended: ${waits.join('; ')}`)
-  return undefined
+    check.fail(`no quorum can make progress ${startupTime(patience)} ms after all faults ended: ${waits.join('; ')}`)
 }
 
 /** Cuts every link in both directions, until it is ended. */
@@ -141,7 +157,7 @@ class TotalPartition<Simulated extends SimulatedNode> {
  * `from>to`.
  */
 function imposeLastingFault<Simulated extends SimulatedNode, Node>(
-  context: ProgressCheck<Simulated, Node>,
+  context: LivenessContext<Simulated, Node>,
   id: NodeId,
   core: readonly NodeId[],
 ): string {

@@ -29,7 +29,7 @@ export class LogProgress {
   private readonly parts: LogProgressParts
   /** The indexes that were decided before the check began. */
   private readonly oldIndexes: ReadonlySet<Index>
-  /** The JSON texts of the inputs that came only before the check. */
+  /** The JSON texts of the inputs that were given before the check began, and have not been given again since. */
   private readonly oldInputs: Set<string>
   /** The nodes that have not decided a new request, each with the number of its decisions that were examined. */
   private readonly lagging: Map<Node, number>

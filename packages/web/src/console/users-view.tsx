@@ -53,15 +53,15 @@ function roleColumns(users: readonly User[]): Column<Role>[] {
 function Grant({ permission }: { readonly permission: Permission }): JSX.Element {
   const { permType = 'READ', key = '', range_end: end = '' } = permission
   const scope = scopeOf(permission)
-  const first = shownKey(bytesOf(key))
-  const last = shownKey(bytesOf(end))
+  const startKey = shownKey(bytesOf(key))
+  const endKey = shownKey(bytesOf(end))
   // A permission covers all keys, one key, a prefix, all keys from one on, or a range.
   const wordingByScope = {
     all: 'all keys',
     key: ['key ', <KeyLink name={key} />],
     prefix: ['prefix ', <KeyLink name={key} isPrefix />],
-    from: `keys from ${first}`,
-    range: `keys from ${first} to ${last} (exclusive)`,
+    from: `keys from ${startKey}`,
+    range: `keys from ${startKey} to ${endKey} (exclusive)`,
   }
 
   return (

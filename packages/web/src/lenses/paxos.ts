@@ -117,7 +117,7 @@ function lookOf({ state, durable }: ParticipantNode<PaxosState>, members: readon
   const accepted = valueText(durable.accepted?.value)
   const decided = valueText(state.chosen?.value)
 
-  // The picture reads these from the look itself. The student sees them as `fields` when inspecting the member.
+  // These appear in the look twice: as properties for the picture, and as the `fields` that the student can inspect.
   const fields = { input, ballot, proposes, promised, acceptedIn, accepted, decided }
   return {
     ...fields,

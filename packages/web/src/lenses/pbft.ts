@@ -30,7 +30,7 @@ export interface SlotLook {
   readonly sequence: number
   /** The request of the accepted pre-prepare. */
   readonly accepted: { readonly digest: string; readonly text: string } | undefined
-  /** The signers of the pre-prepare and of the matching prepares. */
+  /** The signers of the pre-prepare and of the matching prepares. The primary comes first. */
   readonly prepares: readonly NodeId[]
   /** The signers of the matching commits. */
   readonly commits: readonly NodeId[]
@@ -106,12 +106,12 @@ export const record: Record = storeRecorder(pbftJudgedBy, pbftLens)
 
 function lookOf({ id, state }: PbftNode): PbftLook {
   const { view } = state
-  const executed = decidedOf(state)
+  const lastExecuted = decidedOf(state)
   const primary = primaryOf(state, view)
   const isChanging = state.changing !== undefined
 
   // Show the latest sequence numbers that the replica knows of. `firstCell` counts those before them.
-  const lastSequence = Math.max(executed, ...Object.keys(state.slots).map(Number))
+  const lastSequence = Math.max(lastExecuted, ...Object.keys(state.slots).map(Number))
   const firstCell = Math.max(0, lastSequence - cellsMax)
   const slots = Array.from({ length: lastSequence - firstCell }, (_, i) => slotLook(state, firstCell + i + 1))
 
@@ -120,11 +120,11 @@ function lookOf({ id, state }: PbftNode): PbftLook {
     number: `view ${view}`,
     cells: slots.map(cellOf),
     firstCell,
-    fields: { 'view (v)': view, primary, 'last executed': executed, 'low watermark (h)': state.stable.sequence },
+    fields: { 'view (v)': view, primary, 'last executed': lastExecuted, 'low watermark (h)': state.stable.sequence },
     facts: [`view ${view}`, ...slots.flatMap((slot) => factsOf(state, slot))],
     view,
     isChanging,
-    executed,
+    executed: lastExecuted,
     slots,
   }
 }
@@ -214,7 +214,7 @@ function meaningOf(message: Message): PbftMeaning {
     case 'request':
       return { kind: 'client', text: requestText(message) }
     case 'prePrepare':
-      // `about` is a tag for `equivocationEvents`, which compares the pre-prepares.
+      // `about` is a hidden tag, from which `equivocationEvents` later reads these three fields.
       return { ...voteMeaning('pre-prepare', message), about: `${message.view} ${message.sequence} ${message.digest}` }
     case 'prepare':
     case 'commit':
@@ -283,12 +283,12 @@ function equivocationEvents(past: Past): readonly Event[] {
 
 /** Reports that a replica asks for a view change, or that it is the first to enter a new view. */
 function viewEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): readonly Event[] {
-  // `now.number` is text such as `view 2`.
   const asksForNewView = now.isChanging && (!before.isChanging || now.view !== before.view)
+  const viewText = `view ${now.view}`
   if (asksForNewView)
     return [
       {
-        phrase: phrase`${[id]} gives up on the primary and asks for ${now.number}`,
+        phrase: phrase`${[id]} gives up on the primary and asks for ${viewText}`,
         why: phrase`A request was not executed in time, or f + 1 other replicas have already asked (§4.4).`,
         tone: 'asks',
         isKeyEvent: past.isNew(`change to ${now.view}`),
@@ -302,7 +302,7 @@ function viewEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): re
   const primary = past.nodes.toSorted()[now.view % past.nodes.length] ?? ''
   return [
     {
-      phrase: phrase`${[primary]} is the primary of ${now.number}`,
+      phrase: phrase`${[primary]} is the primary of ${viewText}`,
       why: phrase`A quorum has asked for this view. Every request that they report as prepared keeps its number (§4.4).`,
       tone: 'leads',
       isKeyEvent: true,
@@ -313,7 +313,9 @@ function viewEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): re
 /** Reports, once each, that a request has been numbered, prepared by this replica, and executed by it. */
 function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past): readonly Event[] {
   const quorum = quorumOf({ replicas: past.nodes })
-  return now.slots.flatMap(({ sequence, accepted, prepares, executed }) => {
+  const executedBefore = before.executed
+
+  return now.slots.flatMap(({ sequence, accepted, prepares, executed: executedText }) => {
     const events: Event[] = []
 
     // Whether this stage is reached for the first time by this proposal. A proposal is identified by its sequence
@@ -332,9 +334,9 @@ function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past):
     if (accepted !== undefined && prepares.length >= quorum && isFirstTime(`prepared ${id}`))
       events.push({ phrase: phrase`${[id]} has prepared “${accepted.text}” as number ${sequence}`, tone: 'calm' })
 
-    if (executed !== undefined && sequence > before.executed && past.isNew(`executed ${id} ${sequence}`))
+    if (executedText !== undefined && sequence > executedBefore && past.isNew(`executed ${id} ${sequence}`))
       events.push({
-        phrase: phrase`${[id]} executes “${executed}” as number ${sequence}`,
+        phrase: phrase`${[id]} executes “${executedText}” as number ${sequence}`,
         tone: 'leads',
         isKeyEvent: past.isNew(`executed ${sequence}`),
       })

@@ -1,6 +1,6 @@
 import type { Picture } from '../pictures/picture.ts'
 import type { MessageKind } from '../recording/message.ts'
-import type { Record } from '../recording/recorder.ts'
+import type { Record as StartRecording } from '../recording/recorder.ts'
 import type { Recorded } from '../recording/recording.ts'
 import type { SwitchedPlan } from '../recording/rule-switch.ts'
 import { timeOf } from '../recording/sorted.ts'
@@ -39,7 +39,9 @@ type FindGoal = (record: Recorded) => number | undefined
  * short slices, so the page stays responsive, and the student may ask for another moment meanwhile. The request in
  * progress is held in `seek`. A newer request replaces it there, and the older one then gives up.
  *
- * A run's plan is its script of faults and requests, and its story is the list of sentences that describe it.
+ * The recording (`record`) includes the run's `plan`, which is its script of faults and requests, and its `story`,
+ * which is the list of events that the page narrates. When the student makes a move, the plan changes, and a new
+ * recording replaces the old one.
  */
 export class Player {
   /** What has been simulated so far. It may extend beyond the moment that is shown. */
@@ -55,8 +57,8 @@ export class Player {
   scale: Scale
   /** Whether the whole run has been simulated. Its long quiet periods are then drawn short on the timeline (folded). */
   isComplete: boolean
-  /** A function that starts recording another plan of this protocol. Undefined if the run cannot be changed. */
-  readonly begin: Record | undefined
+  /** Starts a new recording from a changed plan. Undefined if the run cannot be changed. */
+  readonly begin: StartRecording | undefined
   /** Set while the latest request is being simulated. Until then, the page shows the previous moment. */
   seek: Seek | undefined
   /** An index into `zoomFactors`. */
@@ -82,7 +84,10 @@ export class Player {
     return new Scale(pixelsPerMs, moments)
   }
 
-  /** Where the slider ends. While a run is incomplete, it covers what is simulated, and at least 4 seconds. */
+  /**
+   * The time at which the slider ends. While a run is incomplete, the slider grows with the part that is simulated. It
+   * starts at 4 seconds, and never exceeds the run's duration.
+   */
   get end(): number {
     return this.isComplete ? this.record.now : Math.min(this.duration, Math.max(4000, this.record.now))
   }
@@ -165,7 +170,10 @@ export class Player {
     return this.findGoal?.(this.record)
   }
 
-  /** Playback without animation: like a step forward, but it pauses wherever playback would. */
+  /**
+   * Takes the place of `tick` for a student who prefers reduced motion. It jumps to the next visible moment, but pauses
+   * wherever animated playback would.
+   */
   async skip(): Promise<void> {
     const { at } = this
     await this.step(1)

@@ -68,13 +68,18 @@ export function Banners({ record, at, omitted }: BannersProps): JSX.Element {
 /** Names a rule that is off. Switching a rule off changes one line of source code, which is shown as a diff. */
 function RuleOff({ text, line }: ShownRule): JSX.Element {
   // `before` and `after` are the unchanged ends of the line.
-  const { module, number, before, on: original, off: replacement, after } = line
+  const { module, number: lineNumber, before, on: original, off: replacement, after } = line
   const onlyAppends = replacement.startsWith(original)
 
   return (
     <p class="rule-off">
       <b>Rule off:</b> “{text}”{' '}
-      <a href={sourceLink(`${module}#L${number}`)} target="_blank" rel="noreferrer" title={`${module}, line ${number}`}>
+      <a
+        href={sourceLink(`${module}#L${lineNumber}`)}
+        target="_blank"
+        rel="noreferrer"
+        title={`${module}, line ${lineNumber}`}
+      >
         Source
       </a>
       <code>

@@ -99,7 +99,7 @@ export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.El
 function LaneName({ player: { record, at }, id }: { readonly player: Player; readonly id: string }): JSX.Element {
   // A look is a member's visible state. It is undefined while the member is down.
   const look = lookAt(record, id, at)
-  const role = isFrozen(record.plan, id, at) ? 'frozen' : (look?.words ?? statusText(record, id, at))
+  const status = isFrozen(record.plan, id, at) ? 'frozen' : (look?.words ?? statusText(record, id, at))
 
   // The style sheet draws a leader in the color `--gives`. If the member proposes a value, use that value's color.
   const value = look?.value ?? ''
@@ -110,7 +110,7 @@ function LaneName({ player: { record, at }, id }: { readonly player: Player; rea
       <div>
         <b>{id}</b> {look?.number}
       </div>
-      <span>{role}</span>
+      <span>{status}</span>
     </div>
   )
 }

@@ -36,8 +36,9 @@ export function LessonPage({ reading, change }: LessonProps): JSX.Element {
   const isQuestion = page === lesson.steps.length
   const isEnding = page === reading.lastPage
 
-  // A scene says what the picture shows for a step. Its highlights (`focus`) appear only when the animation has ended.
-  // The rules that the lesson's plan switches off are passed as `omitted`, because the student did not switch them off.
+  // Draws one run. Its `scene` says what the picture shows in this step, and the scene's highlights (`focus`) appear
+  // only when the animation has ended. `omitted` names the rules that the lesson itself has switched off, so that the
+  // picture can tell them from those that a student switches off.
   const renderStage = ({ run: { picture, record }, scene, at, since }: Shown): JSX.Element => (
     <Stage
       omitted={rulesOff(lesson.plan)}

@@ -42,6 +42,7 @@ export async function endpointHealth(options: TargetOptions): Promise<number> {
     }))
     printJson({ endpoints })
   } else {
+    // The wording is etcdctl's, which speaks of a proposal although the check is a read.
     for (const { endpoint, ms, error } of healths) {
       if (error === undefined)
         printLine(`${endpoint} is healthy: successfully committed proposal: took = ${durationText(ms)}`)

@@ -12,7 +12,7 @@ type Status = Pick<StatusResponse, 'leader' | 'engine' | 'conditions' | 'leaderP
 type ListedMember = Pick<Member, 'id' | 'name' | 'isLearner'>
 
 /** A voter that could lead: the current leader, or any healthy voter. */
-interface Voter {
+interface Candidate {
   readonly id: bigint
   readonly name: string
   /** Its `--leader-priority`. */
@@ -68,7 +68,7 @@ function roundTripMs(a: ListedMember, b: ListedMember, statusById: StatusById): 
 }
 
 /** Returns the leader, and the voters that the leader does not know to be unhealthy. */
-function leaderCandidates(leaderStatus: Status, members: readonly ListedMember[], statusById: StatusById): Voter[] {
+function leaderCandidates(leaderStatus: Status, members: readonly ListedMember[], statusById: StatusById): Candidate[] {
   const voters = members.filter(({ isLearner }) => !isLearner)
   const isUnhealthy = (voter: ListedMember): boolean =>
     leaderStatus.conditions.some(({ id, condition }) => id === voter.id && !['healthy', 'unknown'].includes(condition))
@@ -82,10 +82,10 @@ function leaderCandidates(leaderStatus: Status, members: readonly ListedMember[]
   })
 }
 
-/** Compares the leader with the other voters: first by priority, and then by the distance to a quorum. */
-function judgeLeader(leader: Voter, voters: readonly Voter[]): Finding {
+/** Compares the leader with the other candidates: first by priority, and then by the distance to a quorum. */
+function judgeLeader(leader: Candidate, candidates: readonly Candidate[]): Finding {
   // Both searches start from the leader, so the leader wins a tie.
-  const preferred = voters.reduce((a, b) => (b.priority > a.priority ? b : a), leader)
+  const preferred = candidates.reduce((a, b) => (b.priority > a.priority ? b : a), leader)
   if (preferred !== leader)
     return warning(
       checkName,
@@ -94,7 +94,7 @@ function judgeLeader(leader: Voter, voters: readonly Voter[]): Finding {
     )
 
   if (leader.quorumMs === Infinity) return unknown(checkName, 'the round trips to a healthy quorum are not known')
-  const nearest = voters.reduce((a, b) => (b.quorumMs < a.quorumMs ? b : a), leader)
+  const nearest = candidates.reduce((a, b) => (b.quorumMs < a.quorumMs ? b : a), leader)
   const found = `the leader ${leader.name} reaches a quorum in ${formatMs(leader.quorumMs)}`
   // Moving the leader is worth a warning only if it would more than halve the time.
   if (leader.quorumMs <= 2 * nearest.quorumMs + noiseMs) return ok(checkName, found)

@@ -53,6 +53,7 @@ export async function finishRestore(pod: Pod, volume: Volume, restore: Restore, 
  */
 async function checkOldClusterHasStopped(pod: Pod): Promise<void> {
   const others = pod.others(await pod.replicas())
+  // The other pods can report their membership only while they have a quorum.
   const membership = await attempt(pod.membership(others))
   const hasQuorum = !(membership instanceof CommandError)
   if (hasQuorum)

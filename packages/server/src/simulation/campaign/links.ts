@@ -17,6 +17,8 @@ const burstBytes = 2_000_000
 const copiesMax = 1.25
 /** How long a member may take to serve reads again. The slowest state machine catches up in about half of this. */
 const catchUpMs = 30_000
+/** The members count as distant if a round trip between them takes longer than this. */
+const distantRoundTripMs = 100
 
 /** Writes `burstBytes` in values of the given size, all at once and through one member. */
 export async function writeLargeValues(trial: Trial, valueBytes: number): Promise<void> {
@@ -67,9 +69,10 @@ export async function checkCatchUp(trial: Trial): Promise<void> {
   const restart = world.inject('crash', pick(world.site.draws.for('catch-up'), followers))
 
   // A leader has only a limited number of appends in flight to a follower, which matters if round trips are long. So in
-  // that case, let the follower miss more writes than that limit.
-  const areMembersDistant = world.site.bottlenecks.longestRoundTrip > 100
-  await writeBurst(trial, areMembersDistant ? 300 : 1)
+  // that case, let the follower miss 300 writes, which is more than that limit.
+  const areMembersDistant = world.site.bottlenecks.longestRoundTrip > distantRoundTripMs
+  const missedWrites = areMembersDistant ? 300 : 1
+  await writeBurst(trial, missedWrites)
   await sleep(1000)
 
   restart()

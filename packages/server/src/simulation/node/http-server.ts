@@ -9,11 +9,12 @@ import { redirectMethod } from './redirect.ts'
  * on the real clock or on memory addresses, so a run could not be replayed. This function replaces those parts.
  */
 export function redirectHttpServer(): void {
-  observeServerEvents()
+  patchServersAndConnections()
   simulateDateHeader()
 }
 
-function observeServerEvents(): void {
+/** Patches each server when it starts to listen, and each connection when it arrives. */
+function patchServersAndConnections(): void {
   redirectMethod(http.Server.prototype, 'emit', ({ process, self, original }, event: string, ...values: object[]) => {
     const [socket] = values
     if (event === 'connection' && socket !== undefined) freeParsersAtExit(process, socket)

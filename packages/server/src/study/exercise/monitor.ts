@@ -6,6 +6,10 @@
 // - A _rule_ comes from the protocol's paper, such as "vote at most once per term". It catches a mistake immediately.
 // - An _invariant_ is a property of the whole cluster, such as agreement. It catches the damage that a mistake causes,
 //   which may be many steps later.
+//
+// A run ends in one of three ways. It _passes_ if no check objects. It _fails_ with a `finding`, which describes the
+// first problem. Or it is _void_ and does not count, because it has happened to break a rule that only a later stage
+// teaches, for which the student cannot be blamed yet.
 
 import { isError } from 'synod/internal/core'
 import type { Command, NodeId, Watch } from 'synod/internal/core'
@@ -44,7 +48,7 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
   finding: Finding | undefined
   /** The first violated invariant. If `finding` is an earlier mistake, this shows the damage that the mistake did. */
   violation: Finding | undefined
-  /** True if the run neither passes nor fails, because the first rule that it broke was `postponedRule`. */
+  /** True if the run has broken `postponedRule` before any finding. Nothing is checked after that. */
   isVoid = false
   /** Each node after its latest step, in the form that the invariants read. */
   readonly nodes: Map<NodeId, ParticipantNode<State>> = new Map()
@@ -53,7 +57,7 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
   private readonly attempt: Attempt<State, Message>
   /** Detects endless loops in the student's code. */
   private readonly watchdog: Watchdog
-  /** A rule that only a later stage teaches. A run may happen to break it, and the student is not blamed for that. */
+  /** The rule of a later stage that makes a run void. */
   private readonly postponedRule: Rule<State, Message> | undefined
   private readonly rules: readonly Rule<State, Message>[]
   private readonly invariants: readonly InvariantCheck<State>[]
@@ -115,7 +119,10 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
     decided.push({ index, term, command, incarnation })
   }
 
-  /** Called after each step. `durable` is the state with which the node would restart if it crashed now. */
+  /**
+   * Called after each step. `state` is the node's state now, and `durable` the state with which it would restart if it
+   * crashed.
+   */
   stepped(step: Step<State, Message>, state: State, durable: State): void {
     const { id, handler, argument } = step
     const record = this.recordOf(id)
@@ -128,7 +135,10 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
     if (!this.isVoid) this.checkStep(step, node)
   }
 
-  /** Creates a finding, and adds its context: the latest steps, and the current state of each node. */
+  /**
+   * Creates a finding from the `name` of the failed check, a sentence on what `happened`, and `advice` for the student.
+   * It adds the context: the latest steps, and the current state of each node.
+   */
   describe(name: string, happened: string, advice: string): Finding {
     const { exercise } = this.attempt
     const states = [...this.latestStates()].map(([id, state]) => `${id}: ${exercise.stateText(state)}`).toSorted()
@@ -138,9 +148,12 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
 
   private checkStep(step: Step<State, Message>, node: ParticipantNode<State>): void {
     this.finding ??= this.findBrokenRule(step)
-    // Check the invariants even after a broken rule, so that the report can show what the mistake leads to.
+
+    // Check the invariants even after a broken rule, so that the report can show what the mistake leads to. If no rule
+    // was broken, the violation itself is the finding.
     this.violation ??= this.findViolatedInvariant(node)
-    this.finding ??= this.violation ?? this.findMessageStorm()
+    this.finding ??= this.violation
+    this.finding ??= this.findMessageStorm()
 
     if (this.finding === undefined) this.isVoid = this.breaksPostponedRule(step)
   }

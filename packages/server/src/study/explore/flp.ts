@@ -51,8 +51,7 @@ export function exploreFlp(
 const stepsShown = 40
 
 function printProof(proof: Exhibit, seconds: number, artefact: string): void {
-  const { initial, inputs, run, path } = proof
-  const { witnesses: schedulesByDecision, kept: bivalentSteps } = proof
+  const { initial, inputs, run, path, witnesses: schedulesByDecision, kept: bivalentSteps } = proof
 
   printLine("Lemma 2. The initial configurations, by the participants' input bits:")
   for (const configuration of initial) printLine(`  ${configuration.inputs}  ${configuration.valence}`)

@@ -12,8 +12,8 @@ export function serve(protocol: Protocol, data: ThreadData): void {
 }
 
 function execute(protocol: Protocol, { scenario, beats }: ThreadData, task: Task): Reply {
-  // The simulator calls `beat` for each event. It increments a counter in shared memory. If that counter stops
-  // changing, the parent thread concludes that this thread hangs.
+  // The simulator calls `beat` for each event that it simulates. Each call increments a counter in shared memory. If
+  // that counter stops changing, the parent thread concludes that this thread hangs.
   const beat = (): void => void Atomics.add(beats, 0, 1)
   switch (task.type) {
     case 'run':
@@ -52,24 +52,27 @@ function runPlan(protocol: Protocol, plan: Plan, withTimeline: boolean, beat: ()
 }
 
 /**
- * Shrinks a failing plan: removes events for as long as it still fails. It stops early after `task.work` simulated
- * events, or when Ctrl-C has made the parent set `task.enough`. Returns undefined if the plan does not fail again.
+ * Shrinks a failing plan: removes its faults and requests for as long as the run still fails. Returns undefined if the
+ * plan does not fail again in the first place.
+ *
+ * Shrinking takes many runs, and stops early in two cases: when these runs together have simulated more events than
+ * the task allows, or when the user has pressed Ctrl-C. The parent thread signals the latter through shared memory.
  */
 export function shrinkRun(
   protocol: Protocol,
   task: Extract<Task, { type: 'shrink' }>,
   beat: () => void,
 ): ShrunkRun | undefined {
+  const { work: eventsMax, enough: stopSignal } = task
   let eventsSimulated = 0
+
   const shrunk = protocol.shrink(task.plan, task.invariant, {
     beat: () => {
       eventsSimulated++
       beat()
     },
-    enough: () => {
-      const isOverLimit = eventsSimulated > task.work
-      return isOverLimit || Atomics.load(task.enough, 0) !== 0
-    },
+    enough: () => eventsSimulated > eventsMax || Atomics.load(stopSignal, 0) !== 0,
+    // Tell the parent thread about each smaller plan. Here, `events` is the size of the plan.
     progress: (plan, runs) => {
       parentPort?.postMessage({ type: 'smaller', events: sizeOf(plan), runs } satisfies Reply, [])
     },

@@ -45,17 +45,24 @@ interface WaitingBlock {
 interface FilePosition {
   readonly name: string
   /** The number of the entry in its file, from 1. */
-  readonly count: number
+  readonly entryNumber: number
   readonly offset: number
 }
 
-/** Where a header is in a header file. */
+/** Where a header is in a header file. Such a file is an array of slots, one for each height, and some may be empty. */
 interface HeaderSlot {
   /** The header's height, if its position in the file reveals that. */
   readonly height: number | undefined
   readonly position: FilePosition
   /** Whether empty slots precede the header. */
   readonly isAfterGap: boolean
+}
+
+/** A header that has been read from a header file, and added to `segment`. */
+interface AddedHeader {
+  readonly offset: number
+  readonly segment: HeaderTree
+  readonly height: number
 }
 
 /** The length of the coinbase prefix that is kept. It is enough for the encoded height. */
@@ -71,17 +78,19 @@ const networksByGenesis = new Map(networks.map((network) => [headerHash(writeHea
  * Blocks may be in any order, as in Bitcoin Core's files, and header files may have empty slots, as Electrum's do. The
  * files may therefore hold several unconnected segments of the chain. Each segment is checked separately.
  *
- * A segment is a `HeaderTree`, and is of one of two kinds:
+ * A segment may contain forks, so it is held in a `HeaderTree`. The public fields therefore call it a `tree`. There are
+ * two kinds of segments:
  *
- * - An _anchored_ segment starts at the genesis block or comes from a header file. Only the latest one grows. A block
- *   whose parent is not in it waits, and is linked when the parent arrives.
+ * - An _anchored_ segment has a start that no later file can change: the genesis block, or a header from a header file.
+ *   New headers and blocks are added only to the latest anchored segment, the _growing_ one. A block whose parent is
+ *   not in that segment _waits_, and is linked when the parent arrives.
  * - A _loose_ segment is built by `finish` from blocks that are still waiting. A later file may supply their missing
  *   parent, so each `finish` builds the loose segments anew.
  */
 export class ChainReader {
   /**
-   * The main segment: the last run of headers, or the blocks connected to the genesis block, or else the segment with
-   * the most work. Undefined until a header or block has been read.
+   * The main segment. It is the growing segment if there is one, and otherwise the loose segment with the most work.
+   * Undefined until a header or block has been read.
    */
   tree: HeaderTree | undefined
   /** All segments, including `tree`. */
@@ -96,11 +105,11 @@ export class ChainReader {
   waitingBlocks = 0
   private readonly options: ReaderOptions
   private readonly wantedTransactions: ReadonlySet<string>
-  /** Segments whose start no later file can change: from genesis or from header files. Only the last one grows. */
+  /** The anchored segments, oldest first. The last is the growing one. */
   private readonly anchored: HeaderTree[] = []
   /** Blocks that are not in an anchored segment, by parent hash. */
   private waitingByParent = new Map<string, WaitingBlock[]>()
-  /** Segments that lost to another segment with the same missing parent. */
+  /** The loose segments that count as forks, because another one with the same missing parent has more work. */
   private readonly losingSegments = new Set<HeaderTree>()
   /** The hashes of the blocks that contain each wanted transaction. */
   private readonly blocksByTransaction = new Map<string, string[]>()
@@ -132,15 +141,15 @@ export class ChainReader {
   }
 
   /**
-   * Checks the blocks that still have no parent, starting from their oldest known ancestors, and updates the results.
+   * Builds and checks the loose segments, and updates the results: `tree`, `segments` and `waitingBlocks`.
    */
   finish(): void {
     const loose = this.buildLooseSegments()
 
     this.segments = [...this.anchored, ...loose]
     this.tree = this.anchored.at(-1) ?? loose.toSorted(mostWorkFirst)[0]
-    const unconnected = loose.filter((tree) => tree !== this.tree)
-    this.waitingBlocks = unconnected.reduce((sum, tree) => sum + tree.size, 0)
+    const unconnected = loose.filter((segment) => segment !== this.tree)
+    this.waitingBlocks = unconnected.reduce((sum, segment) => sum + segment.size, 0)
   }
 
   /** Builds a segment for each waiting block whose parent is in no file, and records which of them lose to a rival. */
@@ -156,14 +165,14 @@ export class ChainReader {
 
       const height = parent === knownStart?.parent ? knownStart.height : undefined
       const rivals = children.map((root) => {
-        const tree = this.newTree(root.header, height, root.position)
-        this.addWithDescendants(tree, root)
-        return tree
+        const segment = this.newSegment(root.header, height, root.position)
+        this.addWithDescendants(segment, root)
+        return segment
       })
 
       // Segments with the same missing parent are forks of one chain, and the one with the most work wins.
       const losers = rivals.toSorted(mostWorkFirst).slice(1)
-      for (const tree of losers) this.losingSegments.add(tree)
+      for (const segment of losers) this.losingSegments.add(segment)
       loose.push(...rivals)
     }
     return loose
@@ -208,43 +217,44 @@ export class ChainReader {
 
   /** Adds a file's headers to the anchored segments, and links its blocks or leaves them waiting. */
   private addEntries({ height: firstHeight, entries }: BlockFile, name: string): void {
-    let count = 0
-    // The header that was read last from this file, if any.
-    let last: { readonly offset: number; readonly tree: HeaderTree; readonly height: number } | undefined
+    let entryNumber = 0
+    let lastHeader: AddedHeader | undefined
 
     for (const { offset, header, block } of entries) {
-      count++
-      const position = { name, count, offset }
+      entryNumber++
+      const position = { name, entryNumber, offset }
       if (block !== undefined) {
         this.addBlock(block, position)
         continue
       }
 
-      let tree: HeaderTree
-      if (last === undefined) {
-        // The file's height is known only if it begins with empty slots.
-        tree = this.segmentFor(header, { height: firstHeight, position, isAfterGap: firstHeight !== undefined })
-      } else if (offset > last.offset + headerBytes) {
-        // Empty slots were skipped. Each stands for one header, so the height follows from the distance.
-        const slots = (offset - last.offset) / headerBytes
-        const height = last.tree.heightsKnown ? last.height + slots : undefined
-        tree = this.segmentFor(header, { height, position, isAfterGap: true })
-      } else {
-        tree = last.tree
-      }
-
-      const added = withPosition(position, () => tree.add(header))
-      last = { offset, tree, height: added.height }
+      // A file reveals the height of its first header only if it begins with empty slots.
+      const segment =
+        lastHeader === undefined
+          ? this.segmentFor(header, { height: firstHeight, position, isAfterGap: firstHeight !== undefined })
+          : this.segmentAfter(lastHeader, header, position)
+      const { height } = withPosition(position, () => segment.add(header))
+      lastHeader = { offset, segment, height }
     }
 
-    // A file of blocks has no bare headers, and so leaves `last` unset.
-    if (last === undefined) return
+    const isHeaderFile = lastHeader !== undefined
+    if (!isHeaderFile) return
     this.hasHeaders = true
 
     // The new headers may include the parents of blocks from earlier files, so try to link those again.
     const blocks = [...this.waitingByParent.values()].flat()
     this.waitingByParent = new Map()
     for (const block of blocks) this.linkOrWait(block)
+  }
+
+  /** Returns the segment for the header that comes next after `last` in the same file. */
+  private segmentAfter(last: AddedHeader, header: Uint8Array, position: FilePosition): HeaderTree {
+    const slotsAhead = (position.offset - last.offset) / headerBytes
+    if (slotsAhead <= 1) return last.segment
+
+    // Empty slots were skipped. Each stands for one header, so the height follows from the distance.
+    const height = last.segment.heightsKnown ? last.height + slotsAhead : undefined
+    return this.segmentFor(header, { height, position, isAfterGap: true })
   }
 
   /**
@@ -260,16 +270,16 @@ export class ChainReader {
       throw new Malformed(`its first header is in the slot of height ${height}, not ${givenHeight}`)
 
     this.noteHeader(hash, previous)
-    const current = this.anchored.at(-1)
-    if (current !== undefined) {
-      if (!isAfterGap) return current
-      const isConnected = current.find(previous) !== undefined || current.find(hash) !== undefined
-      if (isConnected) return current
+    const growing = this.anchored.at(-1)
+    if (growing !== undefined) {
+      if (!isAfterGap) return growing
+      const isConnected = growing.find(previous) !== undefined || growing.find(hash) !== undefined
+      if (isConnected) return growing
     }
 
-    const tree = this.newTree(header, height ?? givenHeight, position)
-    this.anchored.push(tree)
-    return tree
+    const segment = this.newSegment(header, height ?? givenHeight, position)
+    this.anchored.push(segment)
+    return segment
   }
 
   /**
@@ -285,7 +295,7 @@ export class ChainReader {
       this.anchored.push(new HeaderTree({ network, now: this.options.now }))
   }
 
-  private newTree(header: Uint8Array, height: number | undefined, position: FilePosition): HeaderTree {
+  private newSegment(header: Uint8Array, height: number | undefined, position: FilePosition): HeaderTree {
     const start = height === undefined ? { header } : { header, height }
     return withPosition(
       position,
@@ -313,9 +323,10 @@ export class ChainReader {
   private linkOrWait(block: WaitingBlock): void {
     const { hash, previous } = block
     this.noteHeader(hash, previous)
-    const tree = this.anchored.at(-1)
-    if (tree !== undefined && tryToAdd(tree, block)) {
-      for (const linkedHash of this.addWithDescendants(tree, block)) this.waitingByParent.delete(linkedHash)
+    const growing = this.anchored.at(-1)
+    if (growing !== undefined && tryToAdd(growing, block)) {
+      // This adds the block's header a second time, which has no effect, and goes on to its height and its descendants.
+      for (const linkedHash of this.addWithDescendants(growing, block)) this.waitingByParent.delete(linkedHash)
       return
     }
 
@@ -324,22 +335,24 @@ export class ChainReader {
     if (!isDuplicate) addTo(this.waitingByParent, previous, block)
   }
 
-  /** Adds a block and its waiting descendants to a tree, and returns their hashes. */
-  private addWithDescendants(tree: HeaderTree, first: WaitingBlock): string[] {
+  /** Adds a block and its waiting descendants to a segment, checks the heights in them, and returns their hashes. */
+  private addWithDescendants(segment: HeaderTree, first: WaitingBlock): string[] {
     // The list grows while the loop runs over it.
     const ready = [first]
     for (const { hash, header, coinbase, position } of ready) {
-      const { height } = withPosition(position, () => tree.add(header))
-      if (tree.heightsKnown) withPosition(position, () => checkHeight(coinbase, height, tree.network))
+      const { height } = withPosition(position, () => segment.add(header))
+      if (segment.heightsKnown) withPosition(position, () => checkHeight(coinbase, height, segment.network))
       ready.push(...(this.waitingByParent.get(hash) ?? []))
     }
     return ready.map(({ hash }) => hash)
   }
 
   /**
-   * `options.height` is the height of the first block that was read, but a loose segment starts at that block's oldest
-   * known ancestor. Returns the ancestor's height and the hash of its missing parent. Returns undefined if no height
-   * was given, or if the first block is not among the waiting `blocks`.
+   * Works out the height at which the loose segment of the very first block begins. `options.height` is the height of
+   * that block, but its ancestors may have been read after it, and the segment begins at the oldest of them.
+   *
+   * Returns that ancestor's height and the hash of its missing parent. Returns undefined if no height was given, or if
+   * the first block is not among the waiting `blocks`.
    */
   private findStartOfFirstBlock(
     blocks: ReadonlyMap<string, WaitingBlock>,
@@ -361,10 +374,13 @@ export class ChainReader {
   }
 }
 
-/** Adds the block's header, or returns false if its parent is missing. Asking `find` first would scan the chain. */
-function tryToAdd(tree: HeaderTree, { header, position }: WaitingBlock): boolean {
+/**
+ * Adds the block's header, or returns false if its parent is missing. It catches the error instead of looking for the
+ * parent first, because `find` would scan the chain for every block.
+ */
+function tryToAdd(segment: HeaderTree, { header, position }: WaitingBlock): boolean {
   try {
-    withPosition(position, () => tree.add(header))
+    withPosition(position, () => segment.add(header))
     return true
   } catch (error) {
     if (error instanceof InvalidHeader && error.detail.code === 'unknown-parent') return false
@@ -383,11 +399,11 @@ function addTo<T>(lists: Map<string, T[]>, name: string, item: T): void {
 }
 
 /** Runs a check, and adds the header's or block's location to any error message. */
-function withPosition<T>({ name, count, offset }: FilePosition, check: () => T): T {
+function withPosition<T>({ name, entryNumber, offset }: FilePosition, check: () => T): T {
   try {
     return check()
   } catch (error) {
-    const where = `${name}: block ${count}, at offset ${offset}`
+    const where = `${name}: block ${entryNumber}, at offset ${offset}`
     if (error instanceof InvalidHeader) throw new InvalidHeader(`${where}: ${error.message}`, error.detail, error)
     if (error instanceof InvalidBlock) throw new InvalidBlock(`${where}: ${error.message}`, error.detail, error)
     throw error

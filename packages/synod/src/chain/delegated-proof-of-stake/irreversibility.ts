@@ -23,7 +23,7 @@ export interface ProducedBlock {
 /** The confirmation state of a branch, as of its last block. */
 export interface Agreement {
   readonly height: number
-  /** The greatest height confirmed by ⌊2k/3⌋ + 1 of the k producers. Other producers may not know this yet. */
+  /** The greatest height that a quorum has confirmed. A producer may not have seen these confirmations yet. */
   readonly proposed: number
   /**
    * The greatest height on which a quorum is locked. These producers cannot make a conflicting block irreversible.
@@ -45,7 +45,10 @@ export interface Agreement {
         readonly height: number
         /** The proposed height as of that block. */
         readonly proposed: number
-        /** The greatest height that the producer left unconfirmed here. It may have reached it on another branch. */
+        /**
+         * The greatest height that the producer has passed over: its confirmations in this branch left that height
+         * out. A producer does this after it has used the height on another branch. Default: 0, for none.
+         */
         readonly skipped?: number
       }
     >
@@ -56,8 +59,8 @@ export interface Agreement {
 export const firstAgreement: Agreement = { height: 0, proposed: 0, irreversible: 0, confirmations: [], last: {} }
 
 /**
- * The agreement with which a new schedule begins at `height`. `electedAt` is the height of the block that elected it.
- * The former producers' confirmations of later blocks do not count.
+ * The agreement with which a new schedule takes over at `height`. It was elected by the block at `electedAt`, which is
+ * irreversible by now. The new producers must confirm all later blocks themselves, so each starts with an empty list.
  */
 export function freshAgreement(height: number, electedAt: number): Agreement {
   const confirmedHeights = Array.from({ length: height - electedAt }, (_, i) => electedAt + 1 + i)
@@ -72,7 +75,10 @@ export function producersNeeded(producers: number): number {
 
 /**
  * Applies the next block to the two-stage confirmation state (EOSIO/eos#2718). Returns undefined if the block is
- * invalid because its producer confirms a height twice. Blocks above `upTo` do not become proposed.
+ * invalid because its producer confirms a height twice.
+ *
+ * Blocks above the height `upTo` do not become proposed. This serves chains that follow the rules of earlier releases,
+ * under which a schedule proposes nothing beyond the block that elects its successor.
  */
 export function agreementAfter(
   before: Agreement,
@@ -84,7 +90,8 @@ export function agreementAfter(
   const previous = before.last[producer] ?? { height: 0, skipped: 0 }
   if (confirmsFrom <= previous.height) return undefined
 
-  // The first stage. A quorum for a block also covers its ancestors, even those that some producers did not confirm.
+  // The first stage: find the highest block that a quorum has confirmed. Its ancestors are proposed along with it, even
+  // those that have too few confirmations themselves.
   const height = before.height + 1
   const tallies = talliesAfter(before, block)
   const needed = producersNeeded(producers.length)
@@ -125,14 +132,18 @@ function talliesAfter(before: Agreement, { producer, confirmsFrom }: ProducedBlo
 }
 
 /** Shorter lists of tallies are not worth compacting. */
-const talliesKept = 32
+const compactionThreshold = 32
 
 /**
- * Every block has a copy of the tallies, so they must not grow while the chain lacks a quorum. A tally is redundant if
- * a later block has all of its producers: whoever confirms the earlier block from now on confirms the later one too.
+ * Drops redundant tallies. Every block has a copy of the list, so the list must not grow while the chain lacks a
+ * quorum.
+ *
+ * Suppose that a and b have confirmed block 5, and also block 7. A producer confirms a range that ends at its own new
+ * block, so whoever confirms 5 from now on confirms 7 too. Block 5 thus cannot reach a quorum before 7 does, and is
+ * proposed along with 7. In general, a tally is redundant if a later tally has all of its producers.
  */
-function compact(tallies: readonly Tally[], producers: number): readonly Tally[] {
-  if (tallies.length <= Math.max(talliesKept, 2 * producers)) return tallies
+function compact(tallies: readonly Tally[], producerCount: number): readonly Tally[] {
+  if (tallies.length <= Math.max(compactionThreshold, 2 * producerCount)) return tallies
 
   const kept: Tally[] = []
   for (const tally of tallies.toReversed()) {
@@ -143,9 +154,11 @@ function compact(tallies: readonly Tally[], producers: number): readonly Tally[]
 }
 
 /**
- * The greatest height on which a quorum is locked. A producer is locked on a height if it knows that height to be
- * proposed, and has skipped only lower heights. If it has skipped that height or a higher one, it may have been there
- * on another branch, and may already have helped to propose a rival block.
+ * The greatest height on which a quorum is locked. A producer is locked on a height if both of these hold:
+ *
+ * - Its last block shows that it knows the height to be proposed.
+ * - It has not skipped that height or a higher one. Otherwise it may have used that height on another branch, and may
+ *   already have helped to propose a rival block there.
  */
 function highestLocked(last: Agreement['last'], producers: readonly NodeId[]): number {
   const locks = producers.flatMap((id) => last[id] ?? [])

@@ -33,8 +33,8 @@ export function ticketOf(seed: string, slot: number, total: number): number {
   // Unless `total` divides the range, `% total` would favor the first validators. So a number from the incomplete last
   // round of tickets is rejected, and another is drawn.
   for (let attempt = 0; ; attempt++) {
-    const ticket = numberBelow(range, sha256(encodeUtf8(`${seed} ${slot} ${attempt}`)))
-    if (ticket < range - (range % total)) return ticket % total
+    const drawn = numberBelow(range, sha256(encodeUtf8(`${seed} ${slot} ${attempt}`)))
+    if (drawn < range - (range % total)) return drawn % total
   }
 }
 

@@ -1,7 +1,10 @@
 import type { BlockId } from '../block-tree.ts'
 import type { NodeId } from '../../core/index.ts'
 
-/** The fields of a finality vote that decide whether its validator is slashed, which means that it loses stake. */
+/**
+ * A finality vote spans the epochs from its source to its target. These fields decide whether its validator is slashed,
+ * which means that it loses stake.
+ */
 export interface Span {
   /** The epoch from which the vote leads. */
   readonly source: number

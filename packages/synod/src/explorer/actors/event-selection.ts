@@ -6,7 +6,7 @@ import { present } from '../../core/index.ts'
 import type { Space } from '../space.ts'
 import type { RepeatedEvents } from './system.ts'
 
-/** Selects the events whose text contains all of these strings. */
+/** Selects the events whose text contains all of these strings. Spaces at the ends of a string must match too. */
 type Words = readonly string[]
 
 /** A step of `before`. A list of words takes one matching event. `RepeatedEvents` takes them until none is left. */

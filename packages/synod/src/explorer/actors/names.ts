@@ -42,7 +42,8 @@ export class Names {
   }
 
   /**
-   * Like `rename`, for an image (a node's memory, timers and disk). It also sorts the timers and held messages again.
+   * Like `rename`, for an image (a node's memory, timers and disk). An image keeps its timers and the messages that it
+   * has yet to send (`held`) in sorted order. New names can change that order, so both are sorted again.
    */
   image<State, Message, Durable>(image: Image<State, Message, Durable>): Image<State, Message, Durable> {
     const renamed = this.rename(image)

@@ -23,6 +23,14 @@ import type {
 
 type ImageOf<P extends Participant> = Image<StateOf<P>, MessageOf<P>, DurableOf<P>>
 
+// This file refers to values by integers, because the search stores them in arrays of integers:
+//
+// - A _slot_ is a node's index in `System.nodes`.
+// - A _component_ is the ID of a slot together with an _image_, which is that node's memory, timers and disk.
+// - An _envelope_ is the ID of a message with its sender and recipient.
+// - Any event at a node other than the delivery of an envelope is a _local event_, and has an ID too. Examples are a
+//   timeout and a crash.
+
 /** The messages that can no longer affect a node after a transition, as a sparse bit set of envelope IDs. */
 export interface NewlyIrrelevant {
   /** How many envelopes were known when the set was computed. It is out of date once there are more. */
@@ -31,11 +39,11 @@ export interface NewlyIrrelevant {
   readonly words: readonly number[]
 }
 
-/** One outcome of an event at a node. Values appear as their IDs, which `Transitions` explains. */
+/** One outcome of an event at a node. */
 export interface Transition {
-  /** The ID of the node's next state. */
+  /** The node's next state. */
   readonly component: number
-  /** The IDs of the messages that the node sends. */
+  /** The envelopes that the node sends. */
   readonly sends: readonly number[]
   /** The ID of the list of the node's outputs, such as a decision, or -1 if there are none. */
   readonly outputs: number
@@ -47,12 +55,12 @@ export interface Transition {
   newlyIrrelevant: NewlyIrrelevant | undefined
 }
 
-/** A local event: any event on one node other than the delivery of a message in flight. */
+/** What the ID of a local event stands for. */
 export interface LocalEvent<Message> {
   /** The node's index in `System.nodes`. */
   readonly slot: number
   readonly event: NodeEvent<Message>
-  /** The counter that limits the event, or undefined if it may happen any number of times. */
+  /** Counts events of this kind against a limit, such as "two crashes". Undefined if there is no such limit. */
   readonly counter: Counter | undefined
 }
 
@@ -66,8 +74,8 @@ export interface PossibleEvent {
   transitions: readonly Transition[] | undefined
 }
 
-/** One node in one of its states. */
-interface Component<P extends Participant> {
+/** What a component stands for. */
+interface NodeInState<P extends Participant> {
   readonly slot: number
   readonly image: ImageOf<P>
 }
@@ -76,13 +84,6 @@ interface Component<P extends Participant> {
  * Tells `ActorSpace` which events are possible at a node, and what each of them does. The results are cached: a handler
  * runs once for each pair of a node's state and an event, however many system states contain that node state. Millions
  * of transitions therefore need only a few thousand handler runs.
- *
- * The methods take and return integers:
- *
- * - A _slot_ is a node's index in `System.nodes`.
- * - A _component_ is the ID of a slot together with an _image_, which is that node's memory, timers and disk.
- * - An _envelope_ is the ID of a message with its sender and recipient.
- * - A _local event_ is the ID of any other event at a node, such as a timeout or a crash.
  */
 export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, History> {
   readonly envelopes: Directory<MessageOf<P>>
@@ -96,7 +97,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   readonly renamings: readonly Names[]
   private readonly system: System<P, Env, History>
   private readonly runners: readonly HandlerRunner<P, Env, History>[]
-  private readonly components = new Interner<Component<P>>()
+  private readonly components = new Interner<NodeInState<P>>()
   /** Lets equal parts of different images share their memory. */
   private readonly images = new Pool()
   private readonly localEventIds = new Interner<LocalEvent<MessageOf<P>>>()
@@ -105,8 +106,10 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   /** Caches the results of `possibleEvents`, by component. */
   private readonly possibleEventsByComponent: (readonly PossibleEvent[])[] = []
   /**
-   * Caches the transitions: maps a component and an event's key to an index in `results`, or to -1 if there is no
-   * entry. The key of a delivery is its envelope. The key of a local event is the complement (`~`) of its ID, which is
+   * The cache of transitions. `results` has one list of transitions for each handler run, and `resultIndexes` maps a
+   * component and an event's key to the position of that list, or to -1 if the handler has not run yet.
+   *
+   * The key of a delivery is its envelope. The key of a local event is the complement (`~`) of its ID, which is
    * negative and so never equals an envelope.
    */
   private readonly resultIndexes = new PairMap()
@@ -234,7 +237,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     this.checkSymmetry(slot, image, event, outcomes)
 
     const transitions = outcomes.map(({ image: nextImage, sends: allSends, outputs }): Transition => {
-      // Messages to a Byzantine node are dropped. It runs no protocol, and may send any of its messages regardless.
+      // Messages to a Byzantine node are dropped. It runs no protocol, so what it sends does not depend on them.
       const sends = allSends.filter(({ to }) => !Object.hasOwn(byzantine, to))
       const nextComponent = this.component(slot, nextImage)
       if (nextImage.phase === 'failed') this.anyFailed = true
@@ -323,12 +326,13 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     for (const input of inputs.keys()) add({ type: 'input', input }, budget.input(input))
 
     if (budget.crash !== undefined) add({ type: 'crash' }, budget.crash)
-    // Only a node whose disk may still be damaged keeps a journal.
+    // A search may damage one node's disk, once. Only that node has a journal, and only until then, so this event needs
+    // no counter.
     if (image.journal !== undefined) {
       for (const lost of possibleLosses(image.journal.length, damage?.gaps === true)) add({ type: 'damage', ...lost })
     }
 
-    // A Byzantine node's messages are never in flight: each of them can arrive at any time.
+    // A Byzantine node's messages are never in flight as envelopes. Each can arrive at any time, as a local event.
     for (const [from, messages] of Object.entries(byzantine)) {
       for (const message of messages) add({ type: 'deliver', from, message })
     }
@@ -346,7 +350,10 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   }
 }
 
-/** Lists the ways in which a journal of this length can lose records: at its end, and with `gaps` also before it. */
+/**
+ * Lists the ways in which a journal of this length can lose records. A loss is `count` consecutive records, after which
+ * `later` records survive. Without `gaps`, only the end of the journal can be lost.
+ */
 function possibleLosses(length: number, gaps: boolean): LostRecords[] {
   const losses: LostRecords[] = []
   for (let count = 1; count <= length; count++) losses.push({ count, later: 0 })

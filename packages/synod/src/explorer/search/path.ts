@@ -1,5 +1,7 @@
-// Reconstructs, describes and replays paths through a model checker's state space. A state is an array of integers, and
-// an event is a number. Both are valid only within one search, so a recorded path identifies its events by their texts.
+// Reconstructs, describes and replays paths through a model checker's state space (`Space`).
+//
+// During a search, a state is an array of integers, and an event is an integer ID. Both are valid only within that
+// search. A path must outlive the search, so it records the texts of its states and events instead.
 
 import { assert, present } from '../../core/index.ts'
 import type { Fingerprints } from '../fingerprints.ts'
@@ -8,7 +10,7 @@ import type { Numbers } from '../numbers.ts'
 
 /** One transition of a path. */
 export interface Step {
-  /** Describes the event. */
+  /** The event as text, such as "a crashes". */
   readonly event: string
   /**
    * A handler that makes random choices has several transitions with the same text. This is the position of the step's
@@ -52,22 +54,24 @@ export interface Path {
 /**
  * Reconstructs the path to the state with this index. To save memory, a search stores no states or events. It has only
  * `known`, which finds a state's index by its fingerprint, and `parents`, the index of the state from which each was
- * first reached. So this follows the parents back to the start, and then goes forward again, looking among each state's
- * successors for the one with the next index.
+ * first reached. So this function works in two passes. It follows the parents back to the start, which gives the
+ * indexes along the path. It then goes forward, and looks among each state's successors for the one with the next
+ * index.
  */
 export function pathTo(space: Space, index: number, parents: Numbers, known: Fingerprints): Path {
   // An initial state has the parent -1.
   const indexes = [index]
-  for (let at = parents.at(index); at >= 0; at = parents.at(at)) indexes.push(at)
+  for (let parent = parents.at(index); parent >= 0; parent = parents.at(parent)) indexes.push(parent)
   indexes.reverse()
 
-  // With symmetry reduction, states that differ only in node names share the index of their representative. The path
-  // itself consists of the real successors, so that its node names stay consistent.
+  // With symmetry reduction, states that differ only in node names count as one, and `known` holds just one of them,
+  // their representative. It serves only for the lookup. The path continues with the real successor, so that a node
+  // keeps its name from one step to the next.
   const { representative = (state) => state } = space
   const hasIndex = (state: Int32Array, wanted: number): boolean => known.find(representative(state)) === wanted
-  const first = initials(space).findIndex((start) => hasIndex(start, indexes[0] ?? 0))
+  const startNumber = initials(space).findIndex((start) => hasIndex(start, indexes[0] ?? 0))
 
-  const initial = startAt(space, first)
+  const initial = startAt(space, startNumber)
   let { state } = initial
   const steps: Step[] = []
   for (const wanted of indexes.slice(1)) {
@@ -95,17 +99,17 @@ export function startAt(space: Space, number: number): { readonly described: Sta
 export function stepTo(
   space: Space,
   state: Int32Array,
-  isWanted: (next: Int32Array, event: number) => boolean,
+  isWanted: (next: Int32Array, eventId: number) => boolean,
 ): { described: Step; next: Int32Array } {
   let found: { described: Step; next: Int32Array } | undefined
   // How many transitions with each text have come so far.
   const timesSeen: Record<string, number> = {}
-  space.successors(widened(space, state), (next, event) => {
+  space.successors(widened(space, state), (next, eventId) => {
     if (found !== undefined) return
-    const text = space.eventText(event)
+    const text = space.eventText(eventId)
     const alternative = timesSeen[text] ?? 0
     timesSeen[text] = alternative + 1
-    if (!isWanted(next, event)) return
+    if (!isWanted(next, eventId)) return
     found = { described: { event: text, alternative, state: space.stateText(next) }, next: next.slice() }
   })
 
@@ -114,29 +118,29 @@ export function stepTo(
 }
 
 /**
- * Replays a path from initial state number `start`, and returns the last state reached. `passed` is called after each
- * step. The result's `at` tells where the replay failed:
+ * Replays a path from initial state number `start`. `onStep` is called after each step. Returns the last `state` that
+ * was reached, and in `at` the place where the replay failed:
  *
- * - undefined: nowhere, because all steps were taken.
- * - A number: at the step with this index, which is not possible.
- * - `'start'`: at once, because that initial state does not exist.
+ * - undefined if all steps were taken.
+ * - The index of the first step that is not possible.
+ * - `'start'` if that initial state does not exist.
  */
 export function replay(
   space: Space,
   start: number,
   path: readonly Pick<Step, 'event' | 'alternative'>[],
-  passed?: (state: Int32Array, event: number) => void,
+  onStep?: (state: Int32Array, eventId: number) => void,
 ):
   | { readonly state: Int32Array; readonly at: number | undefined }
   | { readonly state: undefined; readonly at: 'start' } {
   let state = initials(space)[start]
   if (state === undefined) return { state, at: 'start' }
 
-  for (const [at, step] of path.entries()) {
+  for (const [stepIndex, step] of path.entries()) {
     const found = findStep(space, state, step)
-    if (found === undefined) return { state, at }
+    if (found === undefined) return { state, at: stepIndex }
     state = found.next
-    passed?.(state, found.event)
+    onStep?.(state, found.eventId)
   }
   return { state, at: undefined }
 }
@@ -146,13 +150,13 @@ function findStep(
   space: Space,
   state: Int32Array,
   { event: text, alternative }: Pick<Step, 'event' | 'alternative'>,
-): { readonly next: Int32Array; readonly event: number } | undefined {
-  let found: { readonly next: Int32Array; readonly event: number } | undefined
-  let count = 0
-  space.successors(widened(space, state), (next, event) => {
-    if (space.eventText(event) !== text) return
-    if (count === alternative) found = { next: next.slice(), event }
-    count++
+): { readonly next: Int32Array; readonly eventId: number } | undefined {
+  let found: { readonly next: Int32Array; readonly eventId: number } | undefined
+  let timesSeen = 0
+  space.successors(widened(space, state), (next, eventId) => {
+    if (space.eventText(eventId) !== text) return
+    if (timesSeen === alternative) found = { next: next.slice(), eventId }
+    timesSeen++
   })
   return found
 }

@@ -30,18 +30,20 @@ import { oralAttacks } from './oral-attacks.ts'
 /** Signatures cover the name of the algorithm's instance, so that they cannot be reused in another. */
 const instance = 'simulated'
 /**
- * `orders` are to retreat and to attack. Only traitors give the third order. With three orders, a vote can end without
- * a majority, and the median of the orders that a general has seen need not be the first of them.
+ * `orders` are to retreat and to attack. Only traitors give the third order, which tests more cases. In OM(m), a vote
+ * can then end without a majority. In SM(m), a general obeys the median of the orders that it has seen, and with only
+ * two orders that would always be the lowest.
  */
 const allOrders = [...orders, 'wait']
-const faultTypes = ['crash', 'powerCut', 'stall'] as const
+/** What the simulator may do to a node, besides making it a traitor. */
+const injectedFaults = ['crash', 'powerCut', 'stall'] as const
 
 /** The system under test for OM(m). Fewer than a third of the generals are traitors. */
 export const oralMessagesSubject: LockStepSubject<OralState, OralMessage> = lockStepSubject({
   name: 'byzantine-generals',
   codec: oralMessagesCodec,
   sizes: [4, 4, 5, 6, 7, 7, 7, 8],
-  // The highest m for this number of generals.
+  // The highest m for this number of generals. A run's own m is `settings.faults`.
   faultsOf: (generals) => Math.floor((generals - 1) / 3),
   values: orders,
   make: (env, nodes, settings) =>
@@ -49,7 +51,7 @@ export const oralMessagesSubject: LockStepSubject<OralState, OralMessage> = lock
   // Simple traitors only replace the order in a message. The `attacks` are coordinated strategies.
   lie: (_env, message, order) => ({ ...message, order }),
   attacks: oralAttacks(allOrders),
-  faults: faultTypes,
+  faults: injectedFaults,
   properties: [],
   situations: [
     whenever(
@@ -77,7 +79,7 @@ export const signedMessagesSubject: LockStepSubject<SignedState, SignedMessage> 
   lie: (env, _, value) =>
     countersigned(env, { protocol: 'signed-messages', instance, sender: env.self }, { value, signatures: [] }),
   attacks: signedAttacks({ protocol: 'signed-messages', instance, values: allOrders, hasOnlyTheseValues: true }),
-  faults: faultTypes,
+  faults: injectedFaults,
   // `state.orders` lists the validly signed orders that a general has seen. It may hold all of them.
   rules: signedRules((state: SignedState) => state.orders, allOrders.length),
   properties: [sameOrders],
@@ -102,7 +104,7 @@ function orderInLastRound(name: string, traitorsMin: number): Situation<Simulate
     name,
     ({ state }) => state.place?.orders.length ?? 0,
     (countBefore, countAfter, { state, decided }) => {
-      // The algorithm has m + 1 rounds, so a node that has just decided is in round m + 2.
+      // The algorithm has m + 1 rounds, so a node that has just decided is in round m + 2. That reveals this run's m.
       const toleratesEnough = state.round >= traitorsMin + 2
       return countAfter > countBefore && decided.length > 0 && toleratesEnough
     },

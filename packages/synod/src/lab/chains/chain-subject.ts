@@ -5,8 +5,8 @@
 //
 // - A _subject_ is a system under test. It can draw random plans, and `play` one of them.
 // - A _plan_ holds the nodes, settings and faults of one run. The _stage_ gives access to that run while it is played.
-// - The _core_ is the set of nodes that must make progress once the faults have ended. When they have, the run is
-//   _settled_.
+// - The _core_ is the set of nodes that must make progress once the faults have ended. The run is _settled_ when they
+//   have made it.
 // - A _situation_ is a coverage goal: something that should happen in at least some runs.
 //
 // In a node's state, `applied` lists the blocks of its current chain, and `decided` those that it regards as final.
@@ -164,7 +164,7 @@ export function chainSubject<
       const options = { ...description.options(settings, plan.nodes), ...responseLimits }
       const invariants = description.invariants(options, description.liars?.(settings) ?? [])
 
-      // Register the checks that `watchedNode` makes. False means that the run has not exercised a check yet.
+      // List the checks of `watchedNode` in the run's report. Each starts as false: the run has not exercised it yet.
       for (const check of watchedChecks) stage.checks?.set(check, false)
 
       const run = subjectFor(description, options, { plan, stage }, invariants).play(plan, stage)
@@ -197,14 +197,15 @@ function subjectFor<
     name: description.name,
     make: (env: ParticipantEnvironment<Message, Durable>, nodes: readonly NodeId[], settings: Json) => {
       // A node's time of day is the genesis time plus the simulated time, a small fixed offset, and the error that the
-      // plan's clock faults cause.
+      // plan's clock faults cause at the moment.
       const { clocks } = sharedSettingsOf(settings)
       const errorAt = clocks === undefined ? () => 0 : clockErrorOf(env.self, plan, clocks)
       const clockOffset = clockDifference * options.blockInterval * nodes.indexOf(env.self)
       const date = (): Milliseconds => options.genesis.time * 1000 + stage.now() + clockOffset + errorAt(stage.now())
 
-      // Add what a blockchain needs to the environment. The node calls `adopt` to report a change of its chain.
-      // `watchedNode` checks those reports, and nothing else needs them.
+      // A blockchain needs more from its environment than other protocols do: signatures, the time of day, and `adopt`,
+      // with which a node reports each change of its chain. `watchedNode` wraps the node, and intercepts those reports
+      // to check them. Nothing else needs them, so `adopt` itself does nothing.
       const abilities = { ...signatures.port(env.self), date, adopt: () => undefined }
       const make = (watchedEnv: ChainEnvironment<Message, Durable>): P =>
         description.make(watchedEnv, nodes, options, settings, signatures)
@@ -239,7 +240,10 @@ function sharedSettingsOf(settings: Json): SharedSettings {
   return (settings ?? {}) as SharedSettings
 }
 
-/** Draws a payment. Half of them never expire within a run, because an expiry would hide that a payment is stuck. */
+/**
+ * Draws a payment. `to` is the receiver's position among the nodes, and wraps around. The payment expires after
+ * `blocksToWait` blocks. Half of the payments outlast the run, because an expiry would hide that a payment is stuck.
+ */
 function drawGive(stream: RandomState): Json {
   const blocksToWait = pick(stream, [2, 20, 100_000, 100_000])
   return { to: choose(stream, 5), amount: 1 + choose(stream, 100), blocksToWait }
@@ -250,20 +254,20 @@ function drawResponseLimits(stream: RandomState): Json {
 }
 
 /**
- * Returns a check that the core has made progress. All of its nodes must have the same newest block, and each must have
- * settled a block above the longest chain that existed when the faults ended.
+ * Returns a check that the core has made progress. All of its nodes must have the same newest block. In addition, each
+ * node's `progressHeight` must exceed the length of the core's longest chain at the time when the faults ended.
  */
 function createProgressCheck<State extends AnyState>(
-  settledHeight: (state: State) => number,
+  progressHeight: (state: State) => number,
 ): (core: readonly ParticipantNode<State>[]) => boolean {
   let heightAfterFaults: number | undefined
 
   return (core) => {
-    // The simulator first calls this check at the moment when the faults end.
+    // The simulator first calls this check when the faults have just ended, so the first call sets the mark to beat.
     heightAfterFaults ??= Math.max(...core.map(({ state }) => state.applied.length))
-    const settled = Math.min(...core.map(({ state }) => settledHeight(state)))
+    const lowestHeight = Math.min(...core.map(({ state }) => progressHeight(state)))
     const heads = new Set(core.map(({ state }) => state.applied.at(-1)?.id))
-    return settled > heightAfterFaults && heads.size === 1
+    return lowestHeight > heightAfterFaults && heads.size === 1
   }
 }
 

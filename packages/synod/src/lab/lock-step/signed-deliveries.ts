@@ -1,6 +1,7 @@
 // Tells the model checker which messages an honest node can receive in the signed broadcasts, Dolev-Strong and SM(m).
-// A valid message in round r is a value with a chain of at least r signatures, of which the first is the sender's. The
-// traitors (Byzantine nodes) can make their own signatures, and reuse those that they have seen in honest messages.
+// A valid message in round r is a value with a chain of at least r signatures. The first is that of the "sender", the
+// node whose value is being broadcast. The traitors (Byzantine nodes) can sign anything in their own names, but can use
+// an honest node's signature only if they have seen it in a message.
 //
 // A `TraitorView` is what the traitors know when they choose their messages to one node (`to`). It includes the honest
 // messages that reach that node in this round (`timely`), and the signatures that they have seen so far (`memory`).
@@ -73,7 +74,7 @@ function* deliveries(
     for (const order of groupOrders) yield order.flat()
   }
 
-  // An honest node must ignore invalid messages, so it is enough to try one at a time.
+  // Then try each invalid message ahead of the honest ones. The node must ignore it, so one at a time is enough.
   const honest = values.flatMap((value) => view.timely.filter(({ message }) => message.value === value))
   for (const value of values) {
     for (const invalid of invalidChains(view, scope, value)) yield [invalid, ...honest]
@@ -103,7 +104,7 @@ function invalidChains(
   value: Value,
 ): Incoming<SignedValue>[] {
   const { round, traitors } = view
-  // It makes no difference which traitor sends a message, so the first one sends them all.
+  // The node judges a message by its chain, whoever delivers it. So the first traitor delivers them all.
   const [from] = traitors
   if (from === undefined) return []
 
@@ -111,7 +112,8 @@ function invalidChains(
   const ofSender = ofTraitors.filter(({ signer }) => signer === scope.sender)
   const ofOthers = ofTraitors.filter(({ signer }) => signer !== scope.sender)
 
-  // The sender's signature, as often as the round needs signatures, and at least twice.
+  // The sender's signature, as often as the round needs signatures, and at least twice. If the sender is no traitor,
+  // this chain is empty, which is invalid too.
   const repeated = Array.from({ length: Math.max(2, round) }, () => ofSender).flat()
   const forged = [{ signer: scope.sender, signature: new Uint8Array(4) }, ...ofOthers]
   return [repeated, ofOthers, forged].map((chain) => ({ from, message: { value, signatures: chain } }))
@@ -119,12 +121,13 @@ function invalidChains(
 
 /** Each traitor's signature on the value. */
 function traitorSignatures(
-  { traitors, signatures }: TraitorView<SignedValue, ReadSignatures>,
+  { traitors, signatures: keys }: TraitorView<SignedValue, ReadSignatures>,
   scope: Scope,
   value: Value,
 ): SignatureOf[] {
   const unsigned = { value, signatures: [] }
-  return traitors.flatMap((self) => countersigned({ self, ...signatures.port(self) }, scope, unsigned).signatures)
+  // `keys.port` gives the functions with which one node signs.
+  return traitors.flatMap((self) => countersigned({ self, ...keys.port(self) }, scope, unsigned).signatures)
 }
 
 /** For each item, the list rotated so that it comes first. */
@@ -136,8 +139,9 @@ function rotations<T>(items: readonly T[]): T[][] {
  * Returns the messages that the traitors can build for a value from genuine signatures. There are none unless they
  * have the sender's.
  *
- * A node only counts the signatures, and forwards the value to the nodes that have not signed it. So two messages cover
- * all that makes a difference: one with every available signature, and one with a signature too few.
+ * A chain is the sender's signature and a "tail" of others. The tail has two effects: its length decides whether the
+ * node accepts the value, and the node forwards the value only to those that have not signed. By default, the traitors
+ * try just two tails: the longest, with every available signature, and one that is a signature too short.
  */
 function traitorMessages(
   view: TraitorView<SignedValue, ReadSignatures>,
@@ -150,12 +154,10 @@ function traitorMessages(
   const [from] = traitors
   if (ofSender === undefined || from === undefined) return []
 
-  // A chain is the sender's signature and a "tail" of others. In round r, a valid tail has at least r - 1 signatures.
-  // If all the others together make a valid tail, also try one that is just too short. In round 1, no tail is too
-  // short.
-  const others = available.filter(({ signer }) => signer !== scope.sender && signer !== to)
-  const hasEnough = round > 1 && others.length >= round - 1
-  const tooFew = hasEnough ? [others.slice(0, round - 2)] : []
-  const tails = triesAllSubsets ? subsets(others) : [others, ...tooFew]
+  const longestTail = available.filter(({ signer }) => signer !== scope.sender && signer !== to)
+  // The short tail is left out if no tail is too short, as in round 1, or if even the longest one is.
+  const tailMin = round - 1
+  const shortTails = tailMin > 0 && longestTail.length >= tailMin ? [longestTail.slice(0, tailMin - 1)] : []
+  const tails = triesAllSubsets ? subsets(longestTail) : [longestTail, ...shortTails]
   return tails.map((tail) => ({ from, message: { value, signatures: [ofSender, ...tail] } }))
 }

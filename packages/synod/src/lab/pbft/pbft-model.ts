@@ -41,10 +41,16 @@ import {
 // A replica does nothing visible until it has a quorum of votes. Delivering votes one by one would only multiply the
 // states, so one step delivers a whole quorum.
 //
-// `Deliverable` works out which messages are available in a state. `Steps` delivers them to the production class.
+// `Deliverable` works out which messages are available in a state. `Steps` delivers them to `Pbft`, the class that runs
+// in production.
 //
-// In a replica's summary, `changing` means that it has asked for `view`, and is waiting for that view to begin.
-// `accepted`, `prepared` and `decided` say how far the value has got, and are null until then.
+// Between steps, the model keeps only a few fields of each replica (`ExploredReplica`):
+//
+// - `view` is its view. If `changing` is set, it has only asked for that view, and is waiting for it to begin.
+// - `accepted` and `prepared` are each a `Claim`, which is a value with the view in which it was accepted or prepared.
+//   `decided` is just a value. Each of the three is null until the replica gets that far.
+//
+// The string 'null' is a value: it stands for PBFT's null request. A real null means that there is no value.
 
 const group = { replicas }
 const quorum = quorumOf(group)
@@ -60,10 +66,11 @@ export interface PbftBounds {
 
 /** A state of the search: each honest replica (`processes`), no shared state, and all messages sent so far. */
 type State = ModelState<ExploredReplica, null, SentMessage>
-type TakeStep = Take<ExploredReplica, null, SentMessage>
+/** The model checker's callback, which is told of each possible step: its description, and what it changes. */
+type DeclareStep = Take<ExploredReplica, null, SentMessage>
 
-/** Runs `act` on the current replica, as the step that `text` describes. */
-type Step = (text: string, act: (pbft: Pbft) => void) => Outcome
+/** Runs `act` on the current replica, and declares it as a possible step with this description if it has an effect. */
+type TryStep = (text: string, act: (pbft: Pbft) => void) => Outcome
 
 /** `action` is the step's description, and `changed` says whether it changed the replica. */
 type CachedOutcome = Outcome & { readonly action: string; readonly changed: boolean }
@@ -88,8 +95,8 @@ export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Sent
     names: honest,
     liars: faulty,
     actions: (state, take) => steps.all(state, take),
-    // The two requests are interchangeable, so states that differ only by swapping x and y count as one. The replicas
-    // keep their numbers.
+    // The two requests are interchangeable, so states that differ only by swapping x and y count as one. The swap
+    // applies to the contents of each replica and message. It moves no replica, so `number` returns the same index.
     symmetry: [
       {
         number: (process) => process,
@@ -110,6 +117,7 @@ export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Sent
       {
         kind: 'sometimes',
         name: 'a request is decided',
+        // By symmetry, it is enough to look for x.
         seen: ({ processes }) => processes.some(({ decided }) => decided === 'x'),
       },
       {
@@ -158,7 +166,7 @@ interface Turn {
   readonly id: NodeId
   readonly replica: ExploredReplica
   readonly deliverable: Deliverable
-  readonly step: Step
+  readonly step: TryStep
 }
 
 /** The lowest view that a replica can still enter: the one that it is waiting for, or else the next. */
@@ -171,23 +179,23 @@ class Steps {
   private readonly honest: readonly NodeId[]
   private readonly faulty: readonly NodeId[]
   /** The highest view that a replica may enter. */
-  private readonly views: View
+  private readonly lastView: View
   private readonly cache = new WeakMap<ExploredReplica, Map<string, CachedOutcome>>()
 
-  constructor(honest: readonly NodeId[], faulty: readonly NodeId[], views: View) {
+  constructor(honest: readonly NodeId[], faulty: readonly NodeId[], lastView: View) {
     this.honest = honest
     this.faulty = faulty
-    this.views = views
+    this.lastView = lastView
   }
 
   /** Passes every step that changes something to `take`. */
-  all(state: State, take: TakeStep): void {
+  all(state: State, take: DeclareStep): void {
     const deliverable = new Deliverable(state.messages, this.faulty)
     for (const [i, replica] of state.processes.entries()) {
       const id = present(this.honest[i], 'each process is an honest replica')
       const step = (text: string, act: (pbft: Pbft) => void): Outcome => {
         const outcome = this.outcomeOf(id, replica, text, act)
-        const hasEffect = outcome.changed || outcome.sent.some((summary) => !deliverable.has(summary))
+        const hasEffect = outcome.changed || outcome.sent.some((sent) => !deliverable.has(sent))
         if (hasEffect) take(outcome.action, { process: [i, outcome.replica], sends: outcome.sent })
         return outcome
       }
@@ -226,6 +234,7 @@ class Steps {
 
     const primary = primaryOf(group, view)
     for (const value of values) {
+      // The null request has no request message, so `request` is undefined for it.
       const request = requests[value]
       if (id === primary) {
         if (request !== undefined) step(`orders ${value}`, (pbft) => pbft.receive(request, id))
@@ -255,7 +264,7 @@ class Steps {
   private deliverCommits({ id, replica, deliverable, step }: Turn): void {
     if (replica.decided !== null) return
 
-    for (let commitView = 0; commitView <= this.views; commitView++) {
+    for (let commitView = 0; commitView <= this.lastView; commitView++) {
       for (const value of values) {
         const claim = { view: commitView, value }
         const signers = deliverable.signers('commit', claim).slice(0, quorum)
@@ -274,39 +283,38 @@ class Steps {
   /** A replica leaves its view because its timer fires (it "loses patience"), or because others ask for a later one. */
   private leaveView(turn: Turn): void {
     const { view, changing } = turn.replica
-    if (!changing && view < this.views) turn.step(`loses patience in view ${view}`, (pbft) => pbft.resign())
+    if (!changing && view < this.lastView) turn.step(`loses patience in view ${view}`, (pbft) => pbft.resign())
 
-    for (let target = lowestEnterableView(turn.replica); target <= this.views; target++)
+    for (let target = lowestEnterableView(turn.replica); target <= this.lastView; target++)
       this.deliverViewChanges(turn, target)
   }
 
-  /** A replica receives the others' requests for the view `target`. It may then give up on that view too. */
-  private deliverViewChanges({ id, replica: { view, changing }, deliverable, step }: Turn, target: View): void {
+  /**
+   * Tries two steps in which a replica receives the others' view-change messages for `target`. In the first, it only
+   * receives them. In the second, it was already waiting for `target`, and gives up because that view does not begin.
+   */
+  private deliverViewChanges(turn: Turn, target: View): void {
+    const { id, replica, deliverable, step } = turn
     const viewChanges = deliverable.viewChangesFrom(target).filter(({ signer }) => signer !== id)
     if (viewChanges.length === 0) return
-    const text = viewChanges.map(describeViewChange).join(', ')
+    const text = `hears view-changes of ${viewChanges.map(describeViewChange).join(', ')}`
 
-    // A replica that would lead `target` and is already changing views does not get the messages here, because
-    // `beginView` gives it every possible quorum of them. Its timer is assumed to be running.
-    const isNewPrimary = changing && primaryOf(group, target) === id
-    let awaitsNewView = true
-    if (!isNewPrimary) {
-      const outcome = step(`hears view-changes of ${text}`, (pbft) => {
-        // The summary does not keep received messages, so the replica must also get its own view-change again.
-        if (pbft.state.changing !== undefined) pbft.receive(pbft.state.changing, id)
-        for (const viewChange of viewChanges) pbft.receive(viewChange, viewChange.signer)
-      })
-      awaitsNewView = outcome.armed && outcome.replica.view === target
-    }
+    // The first step is left out for a replica that is changing views and would lead `target`, because `beginView`
+    // gives it every possible quorum of these messages. Its timer is assumed to be running.
+    const isNewPrimary = replica.changing && primaryOf(group, target) === id
+    const isTimerRunning = isNewPrimary || hasStartedTimer(step(text, receiveViewChanges(id, viewChanges)), target)
 
-    // Once a quorum has asked for the view that the replica is waiting for, its timer for the new-view message may
-    // fire. The replica then asks for the next view, which must be within the bounds.
-    const isChangingToTarget = changing && target === view
-    if (awaitsNewView && isChangingToTarget && view < this.views && deliverable.countAskingFor(target) >= quorum)
-      step(`hears view-changes of ${text}, and loses patience`, (pbft) => {
-        pbft.state.awaited = 'newView'
-        pbft.timeout('viewChange')
-      })
+    // The timer may fire once a quorum has asked for the view that the replica is waiting for. The replica then asks
+    // for the next view, which must be within the bounds.
+    const isWaitingForTarget = replica.changing && replica.view === target
+    if (!isTimerRunning || !isWaitingForTarget || target >= this.lastView) return
+    if (deliverable.countAskingFor(target) < quorum) return
+
+    step(`${text}, and loses patience`, (pbft) => {
+      // The model does not keep what a timer is for, so tell the replica before firing it.
+      pbft.state.awaited = 'newView'
+      pbft.timeout('viewChange')
+    })
   }
 
   /**
@@ -314,13 +322,16 @@ class Steps {
    */
   private enterViews(turn: Turn): void {
     const { id, replica } = turn
-    for (let next = lowestEnterableView(replica); next <= this.views; next++) {
+    for (let next = lowestEnterableView(replica); next <= this.lastView; next++) {
       if (primaryOf(group, next) !== id) this.deliverNewViews(turn, next)
       else if (replica.changing && next === replica.view) this.beginView(turn, next)
     }
   }
 
-  /** A backup receives any new-view message that the view's primary has sent or, if it is faulty, could send. */
+  /**
+   * A backup receives any new-view message that the view's primary has sent or, if it is faulty, could send. Such
+   * messages differ only in the value that the view inherits from earlier views, if any.
+   */
   private deliverNewViews({ deliverable, step }: Turn, view: View): void {
     const primary = primaryOf(group, view)
     const isFaulty = this.faulty.includes(primary)
@@ -354,6 +365,20 @@ class Steps {
   }
 }
 
+/** Returns the action in which the replica `id` receives these messages from the others. */
+function receiveViewChanges(id: NodeId, viewChanges: readonly ViewChange[]): (pbft: Pbft) => void {
+  return (pbft) => {
+    // The model does not keep received messages, so the replica must also get its own view-change again.
+    if (pbft.state.changing !== undefined) pbft.receive(pbft.state.changing, id)
+    for (const viewChange of viewChanges) pbft.receive(viewChange, viewChange.signer)
+  }
+}
+
+/** Whether a step has started the timer with which the replica waits for this view to begin. */
+function hasStartedTimer({ armed, replica }: Outcome, view: View): boolean {
+  return armed && replica.view === view
+}
+
 /** Describes a view-change message: its sender, and the part that determines its effect. */
 function describeViewChange({ signer, view, prepared: [first] }: ViewChange): string {
   const claim = first === undefined ? '' : ` with ${valueOf(first.digest)} of view ${first.view}`
@@ -372,9 +397,9 @@ class Deliverable {
     this.faulty = faulty
   }
 
-  has(summary: SentMessage): boolean {
+  has(wanted: SentMessage): boolean {
     return this.sent.some(
-      (message) => message.type === summary.type && message.view === summary.view && keyOf(message) === keyOf(summary),
+      (message) => message.type === wanted.type && message.view === wanted.view && keyOf(message) === keyOf(wanted),
     )
   }
 
@@ -437,7 +462,7 @@ class Deliverable {
   /** All quorums of view-changes for exactly this view. */
   quorums(view: View): readonly (readonly ViewChange[])[] {
     // Each replica gets a list of the messages that it can contribute. An honest one has only the message that it sent.
-    const honest = this.sent.flatMap((message) =>
+    const ofHonest = this.sent.flatMap((message) =>
       message.type === 'viewChange' && message.view === view
         ? [[viewChangeOf(message.by, view, message.prepared)]]
         : [],
@@ -450,9 +475,9 @@ class Deliverable {
         if (this.isProvable({ view: earlier, value })) claims.push({ view: earlier, value })
       }
     }
-    const forged = this.faulty.map((by) => claims.map((claim) => viewChangeOf(by, view, claim)))
+    const ofFaulty = this.faulty.map((by) => claims.map((claim) => viewChangeOf(by, view, claim)))
 
-    return choices([...honest, ...forged], quorum)
+    return choices([...ofHonest, ...ofFaulty], quorum)
   }
 }
 

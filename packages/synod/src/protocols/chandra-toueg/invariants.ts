@@ -35,10 +35,10 @@ const oneProposalPerRound: Invariant<ChandraTouegNode> = {
 }
 
 /**
- * The basis of agreement (lemma 6.2.1): once a majority of `members` has durably adopted the proposal of a round, the
+ * The basis of agreement (lemma 6.2.1): once a majority of the nodes has durably adopted the proposal of a round, the
  * value is locked, and every later round proposes it.
  */
-function lockedValue(members: number): Invariant<ChandraTouegNode> {
+function lockedValue(nodeCount: number): Invariant<ChandraTouegNode> {
   return {
     name: 'locked value',
     watch: () => {
@@ -55,7 +55,7 @@ function lockedValue(members: number): Invariant<ChandraTouegNode> {
           const adopters = adoptersByRound.get(timestamp) ?? new Set<NodeId>()
           adoptersByRound.set(timestamp, adopters.add(id))
           const isEarliest = locked === undefined || timestamp < locked.round
-          if (isEarliest && adopters.size >= majority(members)) locked = { round: timestamp, value: nameOf(estimate) }
+          if (isEarliest && adopters.size >= majority(nodeCount)) locked = { round: timestamp, value: nameOf(estimate) }
         }
 
         for (const [round, proposed] of proposals) {
@@ -105,9 +105,9 @@ const monotonicity: Invariant<ChandraTouegNode> = {
   },
 }
 
-/** The invariants for a group of `members` nodes. */
-export function chandraTouegInvariants(members: number): readonly Invariant<ChandraTouegNode>[] {
-  return [oneProposalPerRound, durableBeforeCounted, lockedValue(members), monotonicity]
+/** The invariants for a group of this many nodes. */
+export function chandraTouegInvariants(nodeCount: number): readonly Invariant<ChandraTouegNode>[] {
+  return [oneProposalPerRound, durableBeforeCounted, lockedValue(nodeCount), monotonicity]
 }
 
 function nameOf({ origin, sequence, checksum }: Command): string {

@@ -20,6 +20,7 @@ export function onPropose(paxos: Replica, value: Command): void {
   if (distinguished === env.self) {
     beginBallot(paxos)
   } else {
+    // A wish promises nothing, so it is sent ahead, without waiting for the disk.
     env.sendAhead(distinguished, { type: 'wish', value })
     armRetry(paxos)
   }
@@ -105,6 +106,7 @@ export function onRefused(paxos: Replica, { ballot, promised }: Refused): void {
   env.setTimer('retry', options.backOff, options.backOff * 2 ** Math.min(state.refusals, 4))
 }
 
+/** Ends the ballot in progress, without a retry. */
 function giveUp({ state, env }: Replica): void {
   state.attempt = undefined
   env.clearTimer('retry')

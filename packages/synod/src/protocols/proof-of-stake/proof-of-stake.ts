@@ -41,6 +41,7 @@ const partsPerSlot = 3
  * finalize checkpoints (`branch.ts`). A block is reported as decided once it is final.
  *
  * The head is the last block of the branch that the node follows. A checkpoint is the block at which an epoch begins.
+ * `this.chain` manages the tree of all known blocks, whereas `state.ledger.chain` is an ID: that of the genesis block.
  *
  * A node that was offline for long cannot tell the true chain from a forged one. It then does nothing but wait
  * (`state.awaitsCheckpoint`) until its operator passes a recent checkpoint to `trust`.
@@ -74,14 +75,15 @@ export class ProofOfStake
   /** Whether the block's signatures are valid and it can still join the chain. The ledger checks its payments later. */
   private isValid({ payments, votes, proofs, equivocations }: Block, parent: TreeEntry<Block, Branch>): boolean {
     const { state, options, env } = this
-    // Signatures cover the ID of the genesis block, which names the chain.
+    // Signatures cover the chain's ID, so that they are valid on no other chain.
     const { chain: chainId } = state.ledger
     return (
       // A block that forks off below the last decided one can never be part of the chain.
       parent.height >= state.decided.length &&
       payments.length <= options.paymentsMax &&
       payments.every((payment) => isSound(payment, env)) &&
-      // A proof is a pair of conflicting votes, so both need a signature. A known vote has been verified before.
+      // A proof is a pair of conflicting votes, which gets their validator slashed. All votes need a valid signature,
+      // but one that the node already knows has been verified before.
       [...votes, ...proofs.flat()].every((cast) => isKnown(this, cast) || isSigned(chainId, cast, env)) &&
       // An equivocation is evidence that a producer has signed two blocks for one slot.
       equivocations.every((equivocation) => isEquivocation(chainId, equivocation, env))
@@ -146,10 +148,11 @@ export class ProofOfStake
 
     this.checkClock()
 
-    // Choosing the head reports the blocks that are newly decided. The host has forgotten those that were decided
-    // before a restart, so they are reported again afterward.
+    // The host has forgotten the decisions from before a restart, so report them again. `updateHead` may decide further
+    // blocks. Those are reported only later, once they are durable, so the host still gets all decisions in order.
     updateHead(this)
     for (let height = 1; height <= decidedBefore; height++) reportDecided(this, height)
+
     this.onSlot()
   }
 
@@ -184,14 +187,14 @@ export class ProofOfStake
     return this.hasCurrentChain && onPayment(this, payment)
   }
 
-  /** The timer `slot` fires when a slot begins, and `vote` a third of a slot later. */
+  /** The timer `slot` fires when a slot begins. The only other timer, `vote`, fires a third of a slot later. */
   timeout(timer: TimerName): void {
-    if (timer === 'slot') {
-      if (this.state.awaitsCheckpoint) this.onSlotWhileWaiting()
-      else this.onSlot()
-      return
-    }
+    if (timer !== 'slot') this.onVotingTime()
+    else if (this.state.awaitsCheckpoint) this.onSlotWhileWaiting()
+    else this.onSlot()
+  }
 
+  private onVotingTime(): void {
     if (this.hasCurrentChain && !this.abstains) vote(this)
 
     // Messages may be lost, so every node repeats its head and its pending payments once per slot.
@@ -205,8 +208,8 @@ export class ProofOfStake
   }
 
   /**
-   * Runs in each slot while the node awaits a checkpoint. It may only seem to have been away, because its clock was
-   * ahead when it started. If the clock has been set back far enough since, it needs no checkpoint.
+   * Runs in each slot while the node awaits a checkpoint. If the node's clock was ahead when it started, the node only
+   * seemed to have been offline for long. So whenever the clock has been set back, check again.
    */
   private onSlotWhileWaiting(): void {
     const { state, env, options } = this
@@ -251,7 +254,8 @@ export class ProofOfStake
     confirmBySignatures(this)
     dropFutureBlocks(this)
 
-    // `timely` is the block that has extra weight for arriving on time. It loses that if its slot is now in the future.
+    // `timely` is the block that has extra weight for arriving on time, and loses it if its slot is now in the future.
+    // A block may arrive slightly before its slot, so the next slot does not count as the future.
     const { state } = this
     if (state.timely !== undefined && state.timely.slot > state.slot + 1) state.timely = undefined
   }
@@ -283,8 +287,8 @@ export class ProofOfStake
     if (leaderAt(block.slot, chainId, options) !== block.producer || !isMadeByProducer(chainId, block, env))
       return false
 
-    // The block is authentic. Its slot is evidence of the current time, and its votes count even if it cannot be
-    // placed.
+    // The block is authentic, so its slot is evidence of the current time. Its votes count too, even if `placeBlock`
+    // then cannot add it to the tree.
     noteBlockTime(this, block)
     for (const included of block.votes) acceptVote(this, included)
     if (!placeBlock(this, block)) return false
@@ -295,12 +299,13 @@ export class ProofOfStake
   }
 
   /**
-   * The first block of the current slot gets the proposer boost, extra weight in the choice of the head, if it arrives
-   * before the validators vote.
+   * A block that arrives before the validators of its slot vote gets the "proposer boost": extra weight in the choice
+   * of the head. `state.timely` records that block. Only the first such block of a slot is boosted.
    */
   private boostIfTimely({ slot, id }: Block): void {
     const { state, env, options } = this
     const isTimely = env.date() < beginningOf(slot, options) + options.blockInterval / partsPerSlot
-    if (isTimely && (state.timely?.slot ?? 0) < slot) state.timely = { slot, root: id }
+    const isFirstOfSlot = (state.timely?.slot ?? 0) < slot
+    if (isTimely && isFirstOfSlot) state.timely = { slot, root: id }
   }
 }

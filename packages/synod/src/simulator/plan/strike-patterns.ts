@@ -7,9 +7,18 @@ import type { Moment, Role, Step } from './strikes.ts'
  * `drawStrikes` builds each from one of the patterns in this file.
  *
  * A step first waits for the cluster event `on`, if it has one, and then for `after` milliseconds. So
- * `{ on: 'elected', after: 5, type: 'crash', target: 'actor' }` crashes the next leader 5 ms after its election. Steps
- * name members by role: `actor` is the member at which the awaited event happened, `firstLeader` led when the strike
- * began, `leaving` is a voter that is being removed, and `frail` is the member whose disk may be damaged.
+ * `{ on: 'elected', after: 5, type: 'crash', target: 'actor', for: 100 }` crashes the next leader 5 ms after its
+ * election, and keeps it down for 100 ms. The next step begins meanwhile. With `of`, the event counts only at that
+ * member.
+ *
+ * Steps name members by role:
+ *
+ * - `actor` is the member at which the awaited event happened.
+ * - `leader` is the latest leader, and `firstLeader` the one that led when the strike began.
+ * - `follower` is one other voter, and the same one throughout the strike.
+ * - `learner` is a member without a vote, and `leaving` a voter that is being removed. If the cluster has no such
+ *   member, the role means `follower`.
+ * - `frail` is the member whose disk may be damaged.
  *
  * These actions need a word of explanation (strikes.ts defines all events, roles and actions):
  *
@@ -18,6 +27,7 @@ import type { Moment, Role, Step } from './strikes.ts'
  * - `hold` delays the messages that are sent on such links within `window`, until a `release` step. With `copies`, they
  *   also arrive on time.
  * - `truncation` crashes the frail member, and its journal loses its last writes. The member must then be repaired.
+ * - `requests` sends client operations to one member. `reads` makes a client read from all members after each event.
  *
  * The generator's times are random: `instant()` is within a round trip, `brief()` is too short for a timeout, `long()`
  * suffices for an election, and `time(min, max)` is between these multiples of the election timeout (`pace`).
@@ -130,6 +140,7 @@ const messagesFromThePast: Pattern = (generator) => {
     generator.requests(pick<Role>(stream, ['leader', 'follower'])),
     { type: 'hold', group: ['leader'], direction, window, copies: chance(stream, 0.5), for: 4 * pace },
     { after: window, ...interruption },
+    // Give the leadership back to the first leader, and then let the old messages arrive.
     { on: 'elected', after: generator.time(0.3, 0.6), type: 'transfer', target: 'firstLeader' },
     { after: generator.time(0.01, 0.5), type: 'release' },
     generator.requests('leader'),
@@ -155,11 +166,14 @@ const responsesAcrossRestarts: Pattern = (generator) => {
 
   return [
     { type: 'reads', for: 3 * pace },
+    // The first new process sends requests. Copies of its messages, and of the responses, are held back.
     generator.restart('follower', 1),
     { type: 'hold', group: ['follower'], direction: 'both', window: uptime, copies: true, for: 3 * pace },
     { on: 'started', of: 'follower', ...generator.requests('follower') },
+    // The second new process sends requests too.
     { after: uptime, ...generator.restart('follower', 1) },
     { on: 'started', of: 'follower', after: generator.time(0.1, 0.5), ...generator.requests('follower') },
+    // It receives no fresh responses for a while, and the held ones are released.
     { type: 'partition', group: ['follower'], direction: 'in', resets: false, for: generator.time(0.3, 0.6) },
     { after: generator.time(0.05, 0.3), type: 'release' },
   ]
@@ -184,8 +198,10 @@ function voteLossSteps(generator: StepGenerator): Step[] {
       copies: false,
       for: holdTime,
     },
+    // The frail member votes, and loses the record of its vote.
     { on: 'vote', of: 'frail', ...generator.truncation() },
     { type: 'heal' },
+    // The candidate, which alone knows of that vote, is cut off during the repair.
     { type: 'partition', group: ['candidate'], direction: 'both', resets: false, for: generator.briefOrLong() },
     generator.requests('firstLeader'),
     { on: 'repaired', ...generator.requests('firstLeader') },
@@ -226,8 +242,10 @@ const lateWitness: Pattern = (generator) => {
 
   return [
     { type: 'partition', group: ['frail'], direction: 'both', except: 'follower', resets: false, for: lostPeriod },
+    // Take a copy of the disk now, and restart the member on that copy at the end of the period.
     { type: 'copy', for: 1 },
     { after: lostPeriod, type: 'revert', for: 1 },
+    // From now on, the member reaches everyone except the witness.
     { type: 'partition', group: ['frail'], direction: 'both', only: 'follower', resets: false, for: generator.long() },
     generator.requests('leader'),
   ]

@@ -64,7 +64,10 @@ export interface AimedLinks {
   readonly except?: Role
 }
 
-/** What a step does. An action that names a role which no member has is skipped. */
+/**
+ * What a step does. `for` is how long its effect lasts, such as the time until a crashed member starts again. An action
+ * that names a role which no member has is skipped.
+ */
 export type Action =
   /**
    * The member is killed, loses power, is paused, or has a disk that hangs. A member whose disk may be damaged crashes

@@ -15,7 +15,7 @@ export interface Reorganization {
   readonly member: NodeId
   /** The heights of the blocks that were undone, from the top down. */
   readonly undone: readonly number[]
-  /** The heights of the blocks that were applied, from the bottom up. */
+  /** The heights of the blocks that were applied in their place, from the bottom up. */
   readonly redone: readonly number[]
 }
 
@@ -46,7 +46,7 @@ export class ChainMember {
   /** The block IDs of the chain as of the last report. */
   private readonly reportedChain: BlockId[] = []
   private readonly events: MemberEvents
-  /** The protocol's instance, for reading its state. Undefined until the node starts. */
+  /** The protocol's instance, which `node` returns for reading its state. Undefined until the node starts. */
   private protocol: ChainNode | undefined
   /** The runtime around the protocol. Anything that changes the protocol's state must go through its `call`. */
   private participant: RunningParticipant<ChainNode> | undefined
@@ -68,6 +68,7 @@ export class ChainMember {
     settings: Omit<MemberSettings, 'node' | 'observer'>,
   ): Promise<void> {
     const observer = {
+      // The protocol has been created, and has restored these records from its disk.
       begin: (protocol: ChainNode, records: readonly unknown[]) => {
         this.protocol = protocol
         // A new node has no records. It may get blocks from its peers at once, and those must not count as restored.
@@ -75,7 +76,9 @@ export class ChainMember {
         // Some protocols select their chain only when they start, just after this call, so look in a microtask.
         if (hasStoredChain) queueMicrotask(() => this.noteRestoredChain(protocol))
       },
+      // The chain has changed above the height `kept`.
       adopts: (kept: number) => this.noteChange(kept),
+      // The block at this height has become final.
       decides: (height: number) => {
         this.decidedHeight = Math.max(this.decidedHeight, height)
       },
@@ -182,22 +185,23 @@ export class ChainMember {
 
     let kept = Math.min(this.unchangedHeight ?? Infinity, this.reportedChain.length)
     this.unchangedHeight = undefined
-    // More blocks may be the same than the protocol has said. At startup, it declares its whole chain as changed.
+    // The protocol may understate how much it has kept: at startup, it declares its whole chain as changed. So skip any
+    // further blocks that match our copy.
     while (kept < applied.length && applied[kept]?.id === this.reportedChain[kept]) kept++
 
     // Replace everything above `kept` in our copy. The first such block has the height `kept + 1`.
     const undone = this.reportedChain.splice(kept).map((_, i) => kept + 1 + i)
-    const redone = applied.slice(kept).map(({ id }, i) => ({ id, height: kept + 1 + i, block: this.block(id) }))
-    for (const { id } of redone) this.reportedChain.push(id)
+    const added = applied.slice(kept).map(({ id }, i) => ({ id, height: kept + 1 + i, block: this.block(id) }))
+    for (const { id } of added) this.reportedChain.push(id)
 
     if (undone.length > 0)
       this.events.reorganized({
         member: this.id,
         undone: undone.toReversed(),
-        redone: redone.map(({ height }) => height),
+        redone: added.map(({ height }) => height),
       })
 
-    for (const { height, block } of redone) {
+    for (const { height, block } of added) {
       if (block !== undefined) this.events.found(this.id, height, block)
     }
   }

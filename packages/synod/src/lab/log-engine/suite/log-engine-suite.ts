@@ -31,8 +31,9 @@ export type { Claim, LogEngineSuiteOptions } from './suite-world.ts'
 // - `world.until(condition)` runs the world until the condition holds, and returns false on timeout.
 // - `world.answered` has the reads that completed, and `world.dropped` those that failed. The world itself checks that
 //   no read is stale, and that the engine's invariants hold after every event.
-// - "News" is a message that may be deferred: it tells a follower of a decision for which no client is waiting there.
-//   `world.news` lists the receivers of such messages.
+// - When the leader has decided a command, it notifies the followers. An engine may mark such a notification as
+//   deferrable if no client is waiting at that follower, and a real member then delays it. The names of the claims call
+//   a deferrable message "news", and `world.news` lists the receivers of those sent so far.
 
 /** Returns the conformance tests for a log engine. Register each `Claim` as a test with any test runner. */
 export function logEngineClaims<State, Message, Durable, Node>(
@@ -127,6 +128,9 @@ function claimsOfEveryMember(startWorld: () => World): readonly Claim[] {
 
 // The proofs
 
+/** "At once" means within this time, which is too short to wait for the next heartbeat. */
+const promptly = electionTimeout / 20
+
 function proveOneOrder(world: World): void {
   for (const sequence of range(1, 20)) commit(world, sequence)
   for (const id of world.members.keys())
@@ -194,7 +198,8 @@ function proveDeferredNotifications(world: World): void {
   const waiting = present(followers[0], 'a follower')
   const other = present(followers[1], 'a second follower')
 
-  // A client waits at the follower that forwarded this command.
+  // The leader proposes a command that the follower `waiting` has forwarded, so the client waits at that follower.
+  // Forget the news so far, to see only what this command causes.
   world.news.length = 0
   const asked = world.now
   const commandBytes = 1
@@ -203,7 +208,7 @@ function proveDeferredNotifications(world: World): void {
     world.until(() => hasApplied(world, waiting, 2)),
     'the forwarding member must learn the decision',
   )
-  assert(world.now - asked < electionTimeout / 20, 'the decision must not wait for a heartbeat')
+  assert(world.now - asked < promptly, 'the decision must not wait for a heartbeat')
   assert(!world.news.includes(waiting) && world.news.includes(other), 'only the other follower may be notified late')
 
   // No client waits at any follower for the leader's own command.
@@ -227,7 +232,7 @@ function* unannouncedDecisions(world: World): Generator<number> {
     commit(world, 100 * round)
     world.run(electionTimeout + (round * electionTimeout) / 50)
     const leader = awaitLeader(world)
-    // The numbers are 101, 202, 303 and so on, so they increase, and are odd and even in turn.
+    // The numbers are 101, 202, 303 and so on.
     const unannounced = 100 * round + round
     assert(world.propose(leader, unannounced), 'the leader must accept the command')
     assert(
@@ -239,12 +244,14 @@ function* unannouncedDecisions(world: World): Generator<number> {
 }
 
 function proveTransferIsNotDeferred(world: World): void {
+  let round = 0
   for (const unannounced of unannouncedDecisions(world)) {
+    round++
     const leader = awaitLeader(world)
     const successor = present(others(world, leader)[0], 'a follower')
 
     // In every other round, a further command is in flight during the transfer.
-    if (unannounced % 2 === 0) assert(world.propose(leader, unannounced + 1), 'the leader must accept a second command')
+    if (round % 2 === 0) assert(world.propose(leader, unannounced + 1), 'the leader must accept a second command')
     assert(world.engine(leader).transfer(successor), 'the leader must accept the transfer')
     assert(
       world.until(() => world.leader() === successor && hasApplied(world, successor, unannounced), electionTimeout / 8),
@@ -272,7 +279,7 @@ function proveReadsAreNotDeferred(world: World): void {
       world.until(() => world.answered.has(unannounced) && all.every((id) => hasApplied(world, id, unannounced))),
       'every member must reach the read index',
     )
-    assert(world.now - asked < electionTimeout / 20, 'the read must not wait for a heartbeat')
+    assert(world.now - asked < promptly, 'the read must not wait for a heartbeat')
   }
 }
 
@@ -384,10 +391,13 @@ function proveCrashSafety(startWorld: (options: Partial<EngineWorldOptions>) => 
     // A follower's crash is tried at only a third as many points.
     const step = victim === 'leader' ? stride : 3 * stride
 
-    // Continue until all members have applied the accepted commands, however many messages the engine needs.
+    // Each disk sync and each message takes a random number of milliseconds in these ranges.
+    const unevenTimes = { sync: [1, 3], delay: [1, 4] } as const
+
+    // Move the crash on until it comes after the end of the scenario, however many events the engine needs for that.
     let wasAllApplied = false
     for (let events = 1; events < crashPointsMin || !wasAllApplied; events += step)
-      wasAllApplied = crashAfter(startWorld({ sync: [1, 3], delay: [1, 4] }), events, victim)
+      wasAllApplied = crashAfter(startWorld(unevenTimes), events, victim)
   }
 }
 
@@ -404,9 +414,12 @@ function crashAfter(world: World, events: number, victim: 'leader' | 'follower')
   // With no time limit, each step runs exactly one event.
   for (let i = 0; i < events; i++) world.step(Infinity)
   const wasAllApplied = running(world).every((id) => accepted.every((sequence) => hasApplied(world, id, sequence)))
-  // The caller goes on until all is applied. This deadline ends its loop if the engine never gets there.
-  assert(wasAllApplied || events < crashPointsMin || world.now < deadline, 'accepted commands must be decided')
+  // The caller tries later and later crashes until all is applied. With an engine that never applies the commands, its
+  // loop would not end, so fail once both the number of events and the time should have been enough.
+  const isOverdue = events >= crashPointsMin && world.now >= deadline
+  assert(wasAllApplied || !isOverdue, 'accepted commands must be decided')
 
+  // Whatever any member has applied is decided, and must survive the crash.
   const logs = [...world.members.values()].map(({ machine }) => machine.commands)
   const [longestLog] = logs.toSorted((a, b) => b.length - a.length)
   const id = victim === 'leader' ? leader : present(others(world, leader)[0], 'a follower')
@@ -507,6 +520,7 @@ function proveRepair(world: World): void {
 
   world.start(other)
   const isRepaired = (): boolean => !world.engine(id).status.repairing
+  // A repair may need new decisions to complete, so keep the cluster busy while it lasts.
   for (const sequence of range(11, 40)) if (!isRepaired()) commit(world, sequence)
   assert(world.until(isRepaired), 'the repair must complete')
   for (const sequence of range(1, 10)) assert(hasApplied(world, id, sequence), 'the repair must restore all commands')
