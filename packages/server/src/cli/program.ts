@@ -107,10 +107,12 @@ command's help lists. Flags override them.
 A key that begins with - goes after --, as in: synod get -- -key`
 
 /**
- * Defines only as many commands as this command line needs, because defining all would take a fifth of the time of
- * `synod get`. It first tries a small program with only `start`, or only the commands on keys. The full program is
- * needed if the command is another one, or if the environment has a SYNOD_* variable that the small program does not
- * know: only the full program can tell whether that variable is valid.
+ * Defining all commands would take a fifth of the time of `synod get`. So this first tries a small program, with only
+ * `start` or only the commands on keys. It falls back to the full program in two cases:
+ *
+ * - The small program lacks the command.
+ * - The environment has a SYNOD_* variable that the small program does not know. Only the full program can tell whether
+ *   that variable is valid.
  */
 function smallestProgramFor(argv: readonly string[], environment: Environment, done: Done): Command {
   const program = emptyProgram(environment)
@@ -151,9 +153,7 @@ export function createProgram(argv: readonly string[], environment: Environment,
   const program = emptyProgram(environment)
   program.commandsGroup('Run a server:')
   addStart(program, environment, done)
-  // The hook normally warns that the ETCD_* variables are ignored. `synod etcd` does apply them, so its hook is given
-  // an empty environment.
-  addEtcd(program, environment, memberSettingsHook({}), done)
+  addEtcd(program, environment, etcdSettingsHook(), done)
   addDevCluster(program, environment, done)
   addKubernetes(program, done)
 
@@ -169,10 +169,10 @@ export function createProgram(argv: readonly string[], environment: Environment,
   addDoctor(
     addCommand(program, 'doctor', doctorDescription, []),
     memberSettingsHook(environment),
-    async (options, asked) => {
+    async (options, checkGroups) => {
       const { doctor } = await import('./doctor/command.ts')
-      // This second hook is for --etcd, which reads the settings as `synod etcd` does.
-      done(await doctor(options, asked, memberSettingsHook({})))
+      // With --etcd, the doctor also reads an etcd member's settings, as `synod etcd` would.
+      done(await doctor(options, checkGroups, etcdSettingsHook()))
     },
   )
 
@@ -239,6 +239,14 @@ function memberSettingsHook(environment: Environment): (command: Command) => Pro
     command.setOptionValue('ignored', [...warnings, ...variables.warnings])
     command.setOptionValue('unread', variables.errors)
   }
+}
+
+/**
+ * `memberSettingsHook` for `synod etcd`. That hook normally reports the ETCD_* variables as ignored. `synod etcd` does
+ * apply them, so here the hook gets an empty environment, in which it finds none to report.
+ */
+function etcdSettingsHook(): (command: Command) => Promise<void> {
+  return memberSettingsHook({})
 }
 
 function addStart(program: Command, environment: Environment, done: Done): void {

@@ -3,21 +3,23 @@ import type { Machine } from './os/machine.ts'
 import type { Route } from './os/network.ts'
 import type { Call, CallMoment } from './timeline/timeline.ts'
 
-/** For how long after the first reset further responses are lost too. A client that retries after that gets through. */
+/** The fault lasts at most this long after the first reset, so that a client that keeps retrying gets through. */
 const resetPeriodMs = 1000
 
 /**
  * The `lost-response` fault: a write takes effect, but its caller does not learn that. The fault waits until the
  * response to a write of the `target` machine arrives there, and resets the connection instead of delivering it.
  *
- * `aimedAt`, if given, is a write that has already begun. `onLost` is called when the first write that lost its
- * response has ended, and again `resetPeriodMs` after the first reset. Returns the function that ends the fault.
+ * `aimedAt`, if given, is a write that has already begun. Returns the function that removes the fault.
+ *
+ * The fault is over when the first write that lost its response has ended, or `resetPeriodMs` after the first reset.
+ * It calls `requestEnd` on both occasions, and the caller ignores the second call.
  */
 export function loseResponse(
   target: Machine,
   operator: Operator,
   aimedAt: Call | undefined,
-  onLost: () => void,
+  requestEnd: () => void,
 ): () => void {
   const { timeline, network, loop } = target.site
 
@@ -32,7 +34,7 @@ export function loseResponse(
 
     if (moment === 'ended') {
       const wasTracked = isAppliedByWrite.delete(call)
-      if (wasTracked && call === firstVictim) onLost()
+      if (wasTracked && call === firstVictim) requestEnd()
     } else {
       isAppliedByWrite.set(call, moment === 'applied')
     }
@@ -42,11 +44,11 @@ export function loseResponse(
   // The network knows only bytes, so this has to infer which write, if any, the data on a route is the response to.
   const findWriteAnsweredOn = (route: Route): Call | undefined => {
     for (const [call, isApplied] of isAppliedByWrite) {
+      // A request may know on which routes its response can arrive. If it does not, any route qualifies.
       if (!call.process.isAlive || call.request.isAnsweredOn?.(route) === false) continue
 
       if (operator.isMember(route.from)) {
-        // A member also sends handshakes and health checks. Its data can be the response only once the write is
-        // applied.
+        // A member also sends handshakes and health checks. No data from before the write was applied is the response.
         if (isApplied) return call
       } else {
         // The sender is one of the scenario's own servers. Its data is taken to be the response, unless the write went
@@ -67,7 +69,7 @@ export function loseResponse(
     if (write === undefined) return false
 
     if (firstVictim === undefined) {
-      loop.schedule.after(resetPeriodMs, onLost)
+      loop.schedule.after(resetPeriodMs, requestEnd)
       firstVictim = write
     }
     return true

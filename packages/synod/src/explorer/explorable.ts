@@ -1,7 +1,8 @@
 import type { Space } from './space.ts'
 
 // The model checker can search only a finite number of states, so each model has "bounds", such as the number of nodes.
-// A model's author declares them with `integer` and `toggle`, and `describeModel` turns them into command-line flags.
+// A model's author declares each `Bound` with `integer` or `toggle`. `describeModel` turns it into a `Parameter`, which
+// is a command-line flag. The numbers that the user gives for those flags are `Chosen`.
 
 /** A bound of a model, as `synod explore` offers it on the command line. */
 export interface Parameter {

@@ -7,7 +7,7 @@ import type { Exhausted, Limits } from './limits.ts'
 import type { Model } from './model.ts'
 import { arrange } from './problem.ts'
 import { Search } from './search.ts'
-import type { Found } from './search.ts'
+import type { SearchResult } from './search.ts'
 
 /** The result of a check, and its cost. */
 export type Verdict<Operation = unknown, Result = unknown> = Cost &
@@ -119,7 +119,7 @@ class PartitionSearch<Operation, Result, State> {
   }
 
   /** Searches for about `budget` more steps. Returns the result, or the limit that was reached. */
-  run(budget: number, meter: Meter): Found | Exhausted {
+  run(budget: number, meter: Meter): SearchResult | Exhausted {
     const bytesBefore = meter.bytes
     try {
       this.search ??= new Search(arrange(this.calls, this.model), this.model, meter)

@@ -7,10 +7,17 @@ import { States } from './states.ts'
 import { CallSet, Visited } from './visited.ts'
 
 /** The result of a search. `paused` means that it has used up its steps, and can be resumed. */
-export type Found = 'linearizable' | 'not-linearizable' | 'paused'
+export type SearchResult = 'linearizable' | 'not-linearizable' | 'paused'
 
 /** Called with each partial linearization that cannot be extended. The search reuses the array. */
 export type OnStuck = (order: Int32Array) => void
+
+/** What `tryCall` returns for a call whose result does not fit the state. The ID of a real state is never negative. */
+const doesNotFit = -1
+
+/** How a call was placed. Backtracking tries alternatives to a `byChoice` call, but none to a `byForce` one. */
+const byChoice = 0
+const byForce = 1
 
 /**
  * Searches for a linearization of one partition's calls: Wing and Gong's backtracking search (1993), with Lowe's
@@ -20,15 +27,21 @@ export type OnStuck = (order: Int32Array) => void
  * model's current state, and if no unplaced call had already returned when it was invoked. The search succeeds once all
  * _completed_ calls are placed. Calls with an _unknown_ outcome may be placed or left out.
  *
- * Calls are numbers: those below `completedCount` have completed, and the others are unknown. Times are _ranks_:
- * positions in the order of all invocations and returns. An unknown call may have a _deadline_, the rank after which it
- * can no longer take effect.
+ * Everything is an integer, for speed:
+ *
+ * - Calls are numbered, the completed ones first. With 5 completed and 2 unknown calls, the unknown ones are 5 and 6.
+ *   Sets and arrays that hold only unknown calls count from 0, so their index is `call - completedCount`.
+ * - Each state of the model has an ID, which `states` assigns.
+ * - Times are _ranks_: positions in the order of all invocations and returns.
+ *
+ * An unknown call may have a _deadline_, the rank after which it can no longer take effect. Placing a call that was
+ * invoked after that rank _passes_ the deadline: from then on, the unknown call cannot be placed.
  *
  * The search is a loop instead of a recursion, so that it can pause. `depth` is the number of placed calls, and the
  * search looks for the next one in three phases:
  *
  * 1. `pure`: Places every pure call (one that changes no state, such as a read) that fits. This rules nothing out, so
- *    no alternative is tried. A pure call is skipped if placing it would pass an unknown call's deadline.
+ *    no alternative is tried. The exception is a pure call that would pass a deadline, which is left to phase 2.
  * 2. `completed`: Tries each of the other completed calls.
  * 3. `unknown`: Tries each unknown call that would make a difference.
  *
@@ -57,7 +70,6 @@ export class Search<Operation, Result, State> {
   /** The extra node at which the list begins and ends. */
   private readonly head: number
   private readonly placedCompleted: CallSet
-  /** The placed unknown calls, each as its number minus `completedCount`. */
   private readonly placedUnknown: CallSet
   /** `placedUnknown` without the calls whose deadline has passed. Undefined if no call has a deadline. */
   private readonly unexpiredUnknown: CallSet | undefined
@@ -75,8 +87,8 @@ export class Search<Operation, Result, State> {
   private readonly order: Int32Array
   /** For each depth, the state before that call. */
   private readonly statesBefore: Int32Array
-  /** For each depth, 1 if the call was placed in the `pure` phase, so that backtracking tries no alternative to it. */
-  private readonly forced: Uint8Array
+  /** For each depth, whether the call was placed `byChoice` or `byForce`. */
+  private readonly placement: Uint8Array
   private depth = 0
   private phase: 'pure' | 'completed' | 'unknown' = 'pure'
   /** A node in the list or, in the `unknown` phase, the next unknown call to try. */
@@ -113,7 +125,7 @@ export class Search<Operation, Result, State> {
     this.zobrist = Int32Array.from({ length: completedCount }, () => Math.floor(random(seed) * 0x1_0000_0000))
     this.order = new Int32Array(calls.length)
     this.statesBefore = new Int32Array(calls.length)
-    this.forced = new Uint8Array(calls.length)
+    this.placement = new Uint8Array(calls.length)
 
     this.head = 2 * completedCount
     const { next, previous } = ringOf(problem)
@@ -128,7 +140,7 @@ export class Search<Operation, Result, State> {
   }
 
   /** Searches for about `steps` steps. After it throws `LimitReached`, the search cannot be resumed. */
-  run(steps: number): Found {
+  run(steps: number): SearchResult {
     const until = this.meter.steps + steps
     // A step returns false at a dead end. The search has failed if there is then nothing to backtrack to.
     while (this.meter.steps < until) {
@@ -158,12 +170,11 @@ export class Search<Operation, Result, State> {
     const isReturn = call >= this.problem.completedCount
     if (isReturn) return this.endPurePhase(call - this.problem.completedCount)
 
-    if (this.isPure(call) && this.isReady(call) && !this.passesDeadline(call)) {
+    if (this.isPure(call) && this.isClientReady(call) && !this.passesDeadline(call)) {
       const after = this.tryCall(call)
-      if (after >= 0) {
+      if (after !== doesNotFit) {
         assert(after === this.state, 'model: a pure operation must not change the state')
-        // The 1 marks the placement as forced, so backtracking tries no alternative to it.
-        this.place(call, after, 1)
+        this.place(call, after, byForce)
       }
     }
 
@@ -181,7 +192,9 @@ export class Search<Operation, Result, State> {
 
     this.phase = 'completed'
     this.cursor = this.at(this.nextNode, this.head)
-    if (this.isTooLate(returning)) return false
+    if (this.canNeverFit(returning)) return false
+
+    // `add` returns false if the configuration was there already.
     return this.visited.add(this.placedCompleted, this.hash, this.relevantUnknown(), this.state)
   }
 
@@ -200,12 +213,12 @@ export class Search<Operation, Result, State> {
       return
     }
 
-    // Pure calls need no second try, unless there are deadlines, because of which the `pure` phase may have skipped
-    // one.
+    // Without deadlines, the `pure` phase has already tried every pure call. With deadlines, it may have left some to
+    // this phase, so all calls are tried here.
     const hasDeadlines = this.unexpiredUnknown !== undefined
-    const isCandidate = (hasDeadlines || !this.isPure(call)) && this.isReady(call)
-    const after = isCandidate ? this.tryCall(call) : -1
-    if (after < 0) this.cursor = this.at(this.nextNode, call)
+    const isCandidate = (hasDeadlines || !this.isPure(call)) && this.isClientReady(call)
+    const after = isCandidate ? this.tryCall(call) : doesNotFit
+    if (after === doesNotFit) this.cursor = this.at(this.nextNode, call)
     else this.descend(call, after)
   }
 
@@ -213,27 +226,28 @@ export class Search<Operation, Result, State> {
   private stepUnknown(): boolean {
     const call = this.cursor
     const { calls, completedCount, invokedRank, deadline, twin } = this.problem
-    // Unknown calls are numbered in order of invocation, so if this one was invoked too late, all further ones were
-    // too.
+    // Unknown calls are numbered in order of invocation. If this one was invoked too late, so were all further ones.
     if (call === calls.length || this.at(invokedRank, call) > this.firstReturn()) return false
 
     const isAvailable =
       !this.placedUnknown.has(call - completedCount) &&
       this.at(deadline, call - completedCount) >= this.at(this.latestInvocation, this.depth)
-    // Identical unknown calls are interchangeable, so a call is tried only after its twin, an identical earlier one.
+    // Identical unknown calls are interchangeable, so only one order of them is tried: a call waits until its "twin",
+    // an identical earlier call, is placed. A call without a twin has -1.
     const earlierTwin = this.at(twin, call)
     const isCandidate = isAvailable && (earlierTwin < 0 || this.placedUnknown.has(earlierTwin - completedCount))
-    const after = isCandidate && this.isReady(call) ? this.tryCall(call) : -1
+    const after = isCandidate && this.isClientReady(call) ? this.tryCall(call) : doesNotFit
 
     // An unknown call may be left out, so placing it is pointless unless it fits and changes the state.
-    if (after < 0 || after === this.state || this.overwritesLastCall(call, after)) this.cursor++
+    if (after === doesNotFit || after === this.state || this.overwritesLastCall(call, after)) this.cursor++
     else this.descend(call, after)
     return true
   }
 
   /**
-   * Whether the last placed call is an unknown one whose effect this call erases: it leads to the state `after` with or
-   * without that call. The order without that call is tried anyway, and is at least as good.
+   * Whether `call` would erase the effect of an unknown call that was placed just before it. For example, `write 2`
+   * leads to the same state with or without a `write 1` before it. The search also tries `write 2` alone, which is at
+   * least as good, so it can skip the pair.
    */
   private overwritesLastCall(call: number, after: number): boolean {
     const last = this.order[this.depth - 1]
@@ -242,7 +256,10 @@ export class Search<Operation, Result, State> {
     return this.states.next(this.at(this.statesBefore, this.depth - 1), classOf) === after
   }
 
-  /** Returns the state after a call, or -1 if the call does not fit the current state. */
+  /**
+   * Returns the ID of the state after a call, or `doesNotFit`. Calls with the same operation and result form a class,
+   * and `states` works with those classes.
+   */
   private tryCall(call: number): number {
     this.meter.step()
     return this.states.next(this.state, this.at(this.problem.classOf, call))
@@ -250,7 +267,7 @@ export class Search<Operation, Result, State> {
 
   /** Places a call as a choice that backtracking can revise, and starts the next depth. */
   private descend(call: number, after: number): void {
-    this.place(call, after, 0)
+    this.place(call, after, byChoice)
     this.phase = 'pure'
     this.cursor = this.at(this.nextNode, this.head)
   }
@@ -260,7 +277,7 @@ export class Search<Operation, Result, State> {
     this.onStuck?.(this.linearization)
     while (this.depth > 0) {
       const call = this.undo()
-      if (this.forced[this.depth] === 1) continue
+      if (this.placement[this.depth] === byForce) continue
 
       // Resume the phase that had placed this call, at the call after it.
       const isCompleted = call < this.problem.completedCount
@@ -272,11 +289,11 @@ export class Search<Operation, Result, State> {
   }
 
   /** Appends a call to the order. `after` is the ID of the state that it leads to. */
-  private place(call: number, after: number, forced: 0 | 1): void {
+  private place(call: number, after: number, placement: typeof byChoice | typeof byForce): void {
     const { completedCount } = this.problem
     this.order[this.depth] = call
     this.statesBefore[this.depth] = this.state
-    this.forced[this.depth] = forced
+    this.placement[this.depth] = placement
     this.depth++
     this.latestInvocation[this.depth] = Math.max(
       this.at(this.latestInvocation, this.depth - 1),
@@ -359,11 +376,11 @@ export class Search<Operation, Result, State> {
   }
 
   /** Whether the call fits neither this state nor, according to the model's `isPast`, any later one. */
-  private isTooLate(call: number): boolean {
+  private canNeverFit(call: number): boolean {
     if (this.model.isPast === undefined) return false
     const classOf = this.at(this.problem.classOf, call)
     const { result } = classAt(this.problem, classOf)
-    if (result === undefined || this.states.next(this.state, classOf) >= 0) return false
+    if (result === undefined || this.states.next(this.state, classOf) !== doesNotFit) return false
     return this.model.isPast(this.states.value(this.state), result)
   }
 
@@ -371,8 +388,11 @@ export class Search<Operation, Result, State> {
     return classAt(this.problem, this.at(this.problem.classOf, call)).pure
   }
 
-  /** Whether the same client's call that must precede this one, if any, is placed. */
-  private isReady(call: number): boolean {
+  /**
+   * A client may invoke a call at the very instant at which its previous call returns. The two then look concurrent by
+   * their ranks, but must stay in order. Returns false while such a previous call is unplaced.
+   */
+  private isClientReady(call: number): boolean {
     const previous = this.at(this.problem.previous, call)
     return previous < 0 || this.placedCompleted.has(previous)
   }

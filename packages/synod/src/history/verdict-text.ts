@@ -46,7 +46,8 @@ function explanationText<Operation, Result, State>(
     `Possible states before these operations: ${shortList(before)}`,
   ]
 
-  // `possible` lists the states at the blocked call's response. It is empty if there were too many to track.
+  // `possible` lists the states at the blocked call's response. It is empty if there were too many to track, and is not
+  // repeated if it equals the list above.
   if (possible.length > 0 && possible.join() !== before.join())
     lines.push(`Possible states when the response arrived: ${shortList(possible)}`)
 

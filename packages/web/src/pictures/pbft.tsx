@@ -24,15 +24,18 @@ const tableWidth = 400
 const bandWidthMin = 96
 /** The column for the replies has no labels, so it gets only this fraction of the others' width. */
 const replyShare = 0.75
+/** The text of a request's label is shortened to this width. */
+const labelTextWidth = 44
 
 /**
  * The playground's picture for PBFT, at the moment `at` of a recorded run. It follows one sequence number. A diagram
  * shows that number's messages, with a line (a lane) for each replica and a column (a band) for each phase. A table
  * shows each replica's certificates.
  *
- * `part(...names)` names an element, and returns a CSS class if the current step of a lesson (`scene`) highlights it.
- * The names are `member ID`, `band PHASE view-VIEW`, `label PHASE ID`, `replica ID`, `accepted ID`, `prepared ID`,
- * `committed ID`, `executed ID` and `client`.
+ * A step of a lesson (`props.scene`) can highlight elements of the picture. Each such element passes its names to
+ * `props.part`, which returns a CSS class if the element is highlighted. The names are `member ID`,
+ * `band PHASE view-VIEW`, `label PHASE ID`, `replica ID`, `accepted ID`, `prepared ID`, `committed ID`, `executed ID`
+ * and `client`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, scene } = props
@@ -46,10 +49,12 @@ export function Picture(props: PictureProps): JSX.Element {
     ),
   )
 
-  // Each replica has a lane in the diagram and a row in the table. In a wide, low frame, the two stand side by side.
-  // Otherwise they share the height, and the lane gets what the row leaves.
+  // Each replica has a lane in the diagram and a row in the table. In a wide, low frame, the two stand side by side,
+  // and have the same height. Otherwise the table is below the diagram: a replica's row takes about half of that
+  // replica's share of the height, and its lane takes the rest. `clamp` takes a minimum, a value and a maximum.
   const count = record.members.length
   const isSideBySide = width > 760 && height < 560
+  // The space for text, such as the legend.
   const textHeight = isSideBySide ? 44 : 94
   const freeHeight = height - headHeight - textHeight - (scene?.quorums === undefined ? 0 : quorumsHeight)
   const rowHeight = clamp(26, freeHeight / (isSideBySide ? count : 2 * count), 64)
@@ -109,7 +114,7 @@ function Diagram(props: DiagramProps): JSX.Element {
   const space = width - namesWidth - 2
 
   // After a view change, there are bands for two views. Those of the previous view are shown only if all bands fit. A
-  // phone has space for the last four in any case.
+  // phone never shows more than the last four bands.
   const allBandsFit = (progress.bands.length + replyShare) * bandWidthMin <= space
   const currentView = progress.bands.at(-1)?.view ?? 0
   const fittingBands = progress.bands.filter(({ view }) => allBandsFit || view === currentView)
@@ -179,6 +184,7 @@ interface MessagesProps extends DiagramProps {
 /** One band's arrows, and the labels that name the request at each sender or receiver. */
 function Messages(props: MessagesProps): JSX.Element {
   const { part, band, left, width, yOf } = props
+  // A narrower band gets narrower labels and margins.
   const mediumLabelWidth = width > 90 ? 44 : 36
   const labelWidth = width > 130 ? 58 : mediumLabelWidth
   const margin = width > 90 ? 6 : 3
@@ -215,7 +221,7 @@ function Messages(props: MessagesProps): JSX.Element {
             rx={4}
           />
           <text x={labelX + labelWidth / 2} y={yOf(id)}>
-            {fitted(text, 44)}
+            {fitted(text, labelTextWidth)}
           </text>
         </g>
       ))}
@@ -249,10 +255,12 @@ function labelsOf({ record, at, band, progress }: MessagesProps, isAtReceivers: 
 /** One replica's row in the table of certificates. */
 function Replica(props: PictureProps & { readonly id: NodeId; readonly progress: Progress }): JSX.Element {
   const { record, at, part, id, progress } = props
-  // The replica's visible state, or its last one if it is down. `lookAt` returns undefined in that case.
+  // A "look" is a replica's visible state. While the replica is down, the row keeps showing its last one.
   const look = lastLookAt(record, id, at) as PbftLook | undefined
+  const isDown = lookAt(record, id, at) === undefined
   const slot = look?.slots.find(({ sequence }) => sequence === progress.sequence)
 
+  // The link `a>b` is the direction from a to b.
   const cutLinks = latest(record.cuts, at)?.links ?? new Set()
   const isCutBothWays = (other: NodeId): boolean => cutLinks.has(`${id}>${other}`) && cutLinks.has(`${other}>${id}`)
   const isCutOff = cutLinks.size > 0 && record.members.every((other) => other === id || isCutBothWays(other))
@@ -273,7 +281,7 @@ function Replica(props: PictureProps & { readonly id: NodeId; readonly progress:
   return (
     <div class={`replica ${part('replica', id)}`}>
       <span>
-        <b>{id}</b> <small>{lookAt(record, id, at) === undefined ? statusText(record, id, at) : status}</small>
+        <b>{id}</b> <small>{isDown ? statusText(record, id, at) : status}</small>
       </span>
       {record.liars.includes(id) ? (
         <span class="untrusted">faulty: its state cannot be trusted</span>

@@ -1,11 +1,11 @@
 // A plan is the script of a simulated run: its members (`nodes`), its faults, and its admin operations (`errands`),
 // such as adding a member. This file answers questions about a plan, such as who is down, frozen or cut off at a given
-// time. It also turns the plan into entries of the story, which is the list that the page shows under "What happened".
+// time. It also turns the plan into the events of the story: the list that the page shows under "What happened".
 //
 // A fault begins at the simulated time `fault.at`, and lasts `fault.for` milliseconds.
 //
-// An entry of the story has a headline (`phrase`) and an explanation (`why`). Both are written with the template tag
-// `phrase`, which shows an array, such as `${[node]}`, as a list of highlighted member names.
+// An event has a headline (`phrase`) and an explanation (`why`). Both are written with the template tag `phrase`,
+// which shows an array, such as `${[node]}`, as a list of highlighted member names.
 
 import type { NodeId } from 'synod/internal/core'
 import { faultText, type Fault, type Plan, type Violation } from 'synod/internal/simulator'
@@ -13,7 +13,7 @@ import type { Event } from './lens.ts'
 import { marked, phrase, sentence, type Phrase } from './phrase.ts'
 import { timeOf } from './sorted.ts'
 
-/** An entry of the story. */
+/** An event of the story. */
 export type TimedEvent = Event & { readonly at: number }
 
 /** The links that are cut from this moment on. */
@@ -38,20 +38,20 @@ function endOf(fault: Fault, plan: Plan): number {
   return 'for' in fault ? Math.min(healingTime(plan), fault.at + fault.for) : fault.at
 }
 
-/** Whether a fault is active at that time. */
-export function holds(fault: Fault, at: number): boolean {
+/** Whether this time lies within a fault's planned duration. Unlike `endOf`, this ignores the healing time. */
+export function isActive(fault: Fault, at: number): boolean {
   return 'for' in fault && fault.at <= at && at < fault.at + fault.for
 }
 
 /** Whether a fault pauses this member's process at that time. */
 export function freezes(fault: Fault, id: NodeId, at: number): boolean {
-  return fault.type === 'stall' && fault.node === id && holds(fault, at)
+  return fault.type === 'stall' && fault.node === id && isActive(fault, at)
 }
 
 /** Whether a fault keeps this member down at that time. */
 export function keepsDown(fault: Fault, id: NodeId, at: number): boolean {
   const affectsMember = fault.type === 'blackout' || ('node' in fault && fault.node === id)
-  return affectsMember && ['crash', 'powerCut', 'wipe', 'blackout'].includes(fault.type) && holds(fault, at)
+  return affectsMember && ['crash', 'powerCut', 'wipe', 'blackout'].includes(fault.type) && isActive(fault, at)
 }
 
 export function isFrozen(plan: Plan | undefined, id: NodeId, at: number): boolean {
@@ -110,10 +110,8 @@ export function isCut(links: ReadonlySet<string>, one: NodeId, other: NodeId): b
   return links.has(`${one}>${other}`) || links.has(`${other}>${one}`)
 }
 
-/**
- * Whether a partition leaves this member in a minority: it and its direct neighbors are at most half of all members.
- */
-export function isAlone(nodes: readonly NodeId[], links: ReadonlySet<string>, id: NodeId): boolean {
+/** Whether this member and those that it reaches directly are at most half of all members. */
+export function isInMinority(nodes: readonly NodeId[], links: ReadonlySet<string>, id: NodeId): boolean {
   if (links.size === 0) return false
 
   const reachable = nodes.filter((other) => other === id || !isCut(links, id, other))
@@ -122,9 +120,10 @@ export function isAlone(nodes: readonly NodeId[], links: ReadonlySet<string>, id
 
 /** Describes a plan's faults as events, in order of time. `quorumSize` is undefined if the protocol has no quorums. */
 export function faultStory(plan: Plan, quorumSize: number | undefined): readonly TimedEvent[] {
-  // Partitions may overlap, so they are described together, and not one by one. That description takes the position
-  // of the plan's last partition. The position matters for simultaneous events, which keep the order of the plan: the
-  // student's latest action comes last in the plan, and so it makes the headline.
+  // Partitions may overlap, so `partitionStory` describes all of them at once, at the place of the last one.
+  //
+  // That place matters only for events at the same time, which the sort leaves in the order of the plan. The student's
+  // latest action is the plan's last fault, so its event comes last, and the page shows it as the headline.
   const lastPartition = plan.faults.findLast(({ type }) => type === 'partition')
   const events = plan.faults.flatMap((fault) => {
     if (fault.type !== 'partition') return faultEvents(fault, plan)

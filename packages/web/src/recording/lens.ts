@@ -148,7 +148,7 @@ export interface Lens<Node, Shown extends Look = Look> {
   /** Decodes and labels a message. Throws `Malformed` for a damaged frame. */
   read(frame: Uint8Array): Meaning
   /** Describes the change from a member's previous look to its new one. `before` is undefined for its first look. */
-  narrate(id: NodeId, now: Shown, before: Shown | undefined, past: Past): readonly Event[]
+  narrate(id: NodeId, look: Shown, before: Shown | undefined, past: Past): readonly Event[]
   /** Describes a client's operation. */
   describe(operation: unknown): string
   /** Reads the response to a successful read or write of one key. Returns undefined for other operations. */

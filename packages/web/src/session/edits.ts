@@ -7,7 +7,7 @@
 
 import { present, type NodeId } from 'synod/internal/core'
 import { bottlenecksAmong, type AdminOperation, type Fault, type Plan } from 'synod/internal/simulator'
-import { cutsOf, freezes, holds, isFrozen, keepsDown, machinesAt, sides } from '../recording/faults.ts'
+import { cutsOf, freezes, isActive, isFrozen, keepsDown, machinesAt, sides } from '../recording/faults.ts'
 import { latest } from '../recording/sorted.ts'
 
 /** How long an edited run lasts at most, in milliseconds. A fault that should never end gets this duration too. */
@@ -17,7 +17,7 @@ export const longest = 600_000
 export function until(plan: Plan, at: number): Plan {
   const faults = plan.faults
     .filter((fault) => fault.at <= at)
-    .map((fault) => (holds(fault, at) ? withDuration(fault, longest) : fault))
+    .map((fault) => (isActive(fault, at) ? withDuration(fault, longest) : fault))
   const operations = plan.operations.filter((operation) => operation.at <= at)
   const errands = plan.errands.filter((errand) => errand.at <= at)
 
@@ -83,7 +83,7 @@ export function isolated(plan: Plan, id: NodeId, at: number): Plan {
 /** Ends the current partition, and cuts every link between the given groups. A group may be empty. */
 function partitioned(plan: Plan, groups: readonly Side[], at: number): Plan {
   const faults = plan.faults.map((fault) =>
-    fault.type === 'partition' && holds(fault, at) ? endedAt(fault, at) : fault,
+    fault.type === 'partition' && isActive(fault, at) ? endedAt(fault, at) : fault,
   )
 
   const links = groups.flatMap((side) => {

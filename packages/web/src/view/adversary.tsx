@@ -6,9 +6,7 @@ import { inSlices } from '../session/slices.ts'
 import { Words } from './words.tsx'
 
 const searchingText = [phrase`The scheduler is looking ahead…`]
-/**
- * After a step, the previous explanation stays for up to this many milliseconds, so that quick steps do not flicker.
- */
+/** After a step, the previous explanation stays for up to this long, so that quick steps do not flicker. */
 const oldTextMaxMs = 150
 
 /**

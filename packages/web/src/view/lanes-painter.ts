@@ -1,6 +1,6 @@
 import type { NodeId } from 'synod/internal/core'
 import { grouped } from 'synod/internal/simulator'
-import { isAlone } from '../recording/faults.ts'
+import { isInMinority } from '../recording/faults.ts'
 import type { Look } from '../recording/lens.ts'
 import type { Message } from '../recording/message.ts'
 import type { Call } from '../recording/recording.ts'
@@ -86,6 +86,7 @@ export class LanesPainter {
     }
     for (const call of record.calls) this.drawRequest(call)
 
+    // The labels come last, so that they are not faded where they reach into the future.
     this.fadeFuture()
     for (const message of messages) if (message.sent <= at) this.drawLabel(message)
   }
@@ -150,7 +151,7 @@ export class LanesPainter {
     // Each element of `cuts` has the links that are cut from its time until that of the next element.
     for (const [i, { at, links }] of cuts.entries()) {
       const end = cuts[i + 1]?.at ?? Infinity
-      if (isAlone(members, links, id)) this.drawBand(id, at, end, 'cut off')
+      if (isInMinority(members, links, id)) this.drawBand(id, at, end, 'cut off')
     }
 
     // The plan lists the faults that the simulator injects. A `stall` freezes a member for the duration `for`.
@@ -283,6 +284,7 @@ export class LanesPainter {
 
     const left = this.lanes.x(message.sent) + 6
     const baseline = this.lanes.y(message.from) - 9
+    // The text is not known yet, so test only the point at which it would begin.
     if (left < 0 || !this.isFree(left, left, baseline)) return
 
     const text = [...(this.textsByBroadcast.get(broadcastKeyOf(message)) ?? [])].join(' | ')

@@ -68,6 +68,7 @@ function existingMemberEntries(name: string, peer: Address, members: readonly Me
   const names = new Set([name])
   return members.flatMap((member) => {
     const [address] = member.peerUrls.flatMap((url) => reachableAddress(url) ?? [])
+    // `members` already includes the new member, whose entry the caller adds.
     if (address === undefined || address.url === peer.url) return []
 
     const label = member.name === '' || names.has(member.name) ? hexadecimal(member.id) : member.name

@@ -54,18 +54,17 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
     if (!(error instanceof CommandError)) throw error
     return [problem('settings', error.message, 'fix the settings: a member would not start with them')]
   }
+
   const findings = [
     ok('settings', `member ${config.name}, one of ${config.cluster.members.length} initial members`),
     ...checkPeerRevocation(config.tls.peers),
   ]
 
-  // A member that replaces etcd inherits the memory limit of etcd's unit or container.
-  const localMemory = memoryHere()
-  const memory = { ...localMemory, machineBytes: Math.min(localMemory.machineBytes, etcd?.memoryBytes ?? Infinity) }
+  const memory = availableMemory(etcd)
   const quotaBytes = quotaOf(options.quotaBackendBytes, memory)
 
-  // The directory may have "foreign" data, which another program wrote. That is acceptable only if it is the data of
-  // the etcd to be replaced, which will be imported.
+  // The directory may have "foreign" data, which another program wrote. The data of the etcd to be replaced will be
+  // imported, so check whether that can work. Any other foreign data would keep the member from starting.
   const foreign = findForeignData(config.directory)
   const isImport = replacesEtcd && foreign?.kind === 'etcd'
   if (isImport) {
@@ -87,6 +86,7 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
     const found = `${config.directory} cannot be accessed: ${messageOf(error)}`
     return [...findings, problem('directory', found, "run this as the member's user")]
   }
+
   if (replacesEtcd && foreign === undefined) {
     const advice = "run this on etcd's host, and in etcd's working directory if --data-dir is relative"
     findings.push(warning('data', `${directory.path} has no etcd data to import`, advice))
@@ -95,7 +95,10 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
   const permissions = checkPermissions(directory)
   findings.push(...config.warnings.map((text) => warning('settings', text, 'see docs/operate/production.md')))
   findings.push(permissions)
-  if (permissions.status !== 'problem' && !isImport) findings.push(...(await checkContents(directory, config.engine)))
+
+  // `checkContents` reads a Synod member's files. That needs a usable directory, and one that is not still etcd's.
+  const canCheckContents = permissions.status !== 'problem' && !isImport
+  if (canCheckContents) findings.push(...(await checkContents(directory, config.engine)))
 
   // If the directory does not exist yet, its nearest existing ancestor stands in for it in the checks of the disk.
   const { nearestExisting, usedBytes, owner: memberPid } = directory
@@ -108,6 +111,12 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
     ...(await checkPorts(config, memberPid, replacesEtcd)),
     checkClock(clocksAtStart),
   ]
+}
+
+/** A member that replaces etcd inherits the memory limit of etcd's unit or container. */
+function availableMemory(etcd: EtcdDeployment | undefined): ReturnType<typeof memoryHere> {
+  const local = memoryHere()
+  return { ...local, machineBytes: Math.min(local.machineBytes, etcd?.memoryBytes ?? Infinity) }
 }
 
 /** `memberPid` is the process of the member, if it is already running. */

@@ -57,7 +57,8 @@ export async function change(
   const changedNames = (await withMembers(options, async ([member]) =>
     member.call(operation, { names }).catch(rethrowWithAdvice),
   )) as string[]
-  // The change is made. This flag keeps a later failure to print the result from exiting with "not applied".
+  // The change is made. Printing can still fail, as when the reader of our output has gone, and this flag keeps the
+  // program from then exiting with the code for "not applied".
   reader.hasWrittenToCluster = true
 
   const notFound = names.filter((name) => !changedNames.includes(name))

@@ -51,8 +51,8 @@ export class Permissions {
     this.trial = trial
   }
 
-  /** The administrator's workload, in the simulated process `name`. */
-  async administer(name: string): Promise<void> {
+  /** The administrator's workload, in the simulated process `processName`. */
+  async administer(processName: string): Promise<void> {
     const { trial } = this
     const admin = trial.connectAdmin()
     await using client = trial.connect()
@@ -62,19 +62,21 @@ export class Permissions {
       const keyName = `secret/${this.round}`
       const key = Buffer.from(keyName)
 
-      const grant = rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: guest.name, perm: { type: readWrite, key } })
-      const grantOutcome = await trial.call(name, 'grant', async () => admin.change(...grant))
+      const permission = { type: readWrite, key }
+      const grant = rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: guest.name, perm: permission })
+      const grantOutcome = await trial.call(processName, 'grant', async () => admin.change(...grant))
       // Give the guest time to use the key, and to open a watch on it.
       await think(2000)
+      // A round tests something only if both the grant and the revocation are acknowledged.
       if (isFailure(grantOutcome)) continue
 
       const revoke = rpc('/etcdserverpb.Auth/RoleRevokePermission', { role: guest.name, key })
-      const revokeOutcome = await trial.call(name, 'revoke', async () => admin.change(...revoke), isNotGranted)
+      const revokeOutcome = await trial.call(processName, 'revoke', async () => admin.change(...revoke), isNotGranted)
       if (isFailure(revokeOutcome)) continue
 
       // From now on, the guest's calls must fail, and its watch must not see this write.
       this.revokedKeys.add(keyName)
-      await trial.call(name, 'write', async () => client.put(keyName, 'written after the revocation'))
+      await trial.call(processName, 'write', async () => client.put(keyName, 'written after the revocation'))
       await think(2000)
     }
 
@@ -82,7 +84,7 @@ export class Permissions {
   }
 
   /** The guest's workload: it reads and writes the current key, and watches each key that it could access. */
-  async intrude(name: string): Promise<void> {
+  async intrude(processName: string): Promise<void> {
     const { trial } = this
     await using client = trial.connect(guest)
     const stop = new AbortController()
@@ -93,7 +95,7 @@ export class Permissions {
       // Only a call that begins after the acknowledgement must be denied, so look at this before the call.
       const wasRevoked = this.revokedKeys.has(key)
       const access = async (): Promise<unknown> => (Math.random() < 0.5 ? client.get(key) : client.put(key, 'guest'))
-      const outcome = await trial.call(name, 'access as guest', access, isDenied)
+      const outcome = await trial.call(processName, 'access as guest', access, isDenied)
 
       if (wasRevoked) {
         trial.count('calls after a revocation')
@@ -129,10 +131,10 @@ async function watchSecret(trial: Trial, client: Client, key: string, signal: Ab
 }
 
 /** Keeps logins in flight while faults occur. Each new client logs in before its first call. */
-export async function logInRepeatedly(trial: Trial, name: string): Promise<void> {
+export async function logInRepeatedly(trial: Trial, processName: string): Promise<void> {
   while (!trial.isEnding) {
     await using client = trial.connect()
-    await trial.call(name, 'login and read', async () => client.get('kv/a'))
+    await trial.call(processName, 'login and read', async () => client.get('kv/a'))
     await think(2000)
   }
 }

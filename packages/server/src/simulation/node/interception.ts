@@ -19,7 +19,8 @@ import * as simulated from './timers.ts'
 
 // A simulation runs ordinary Node.js programs, so it patches the functions through which they reach the real world.
 // Each patch first asks `running` which simulated process is calling. If there is none, as in the test runner, the
-// patch calls the original function.
+// patch calls the original function. `redirect` and `redirectMethod` install such patches. `replace` installs one that
+// gets every call, and decides for itself.
 //
 // After patching a built-in module, `syncBuiltinESMExports` is needed for its named imports to see the change.
 
@@ -33,8 +34,7 @@ let activeSimulations = 0
 export function intercept(): () => void {
   activeSimulations++
   if (activeSimulations === 1) {
-    // `interceptSavedFunctions`, below, has made this first call already, but a test's mocks may have replaced
-    // those functions since.
+    // `interceptSavedFunctions` has patched these functions before, but a test's mocks may have replaced them since.
     redirectFunctions()
 
     redirectDefaultTimes()

@@ -54,7 +54,7 @@ export class Process {
   isAlive = true
   /** True for the scenario and for user processes, and false for members. */
   runsUserCode = false
-  /** Its `process.exitCode`, while another process or the test is running. */
+  /** All processes share the real `process.exitCode`. This one's value is saved here while other code is running. */
   exitCode: ExitCode
   /** Receives the exceptions that its code does not catch. */
   onUncaught: (error: unknown) => void = (error) => this.fail(error)
@@ -63,10 +63,10 @@ export class Process {
   /** The number of pauses that are in effect. They may overlap. */
   private pauses = 0
   /**
-   * The simulation numbers all callbacks in `loop.callbacks`. This is the number of this process's latest one, so the
-   * two are equal as long as no other callback has begun. A pause resets it to undefined.
+   * The number of this process's latest callback. `loop.callbacks` counts the callbacks of all processes, so the two
+   * are equal until another callback begins. A pause resets this to undefined, because it interrupts the callback.
    */
-  private lastCallback: number | undefined
+  private ownCallbackNumber: number | undefined
   /** The callbacks that became due during a pause, oldest first. */
   private readonly deferred: (() => void)[] = []
 
@@ -89,8 +89,9 @@ export class Process {
   /**
    * Runs the callback now, or queues it if the process is paused or is still catching up after a pause.
    *
-   * The promise reactions of one callback must run before the next callback, and they run only between the events of
-   * the loop. So if the process `canRun`, this may be called only from such an event, and only once in each.
+   * As in Node.js, the promise reactions of one callback must run before the next callback. They get their turn only
+   * between two events of the simulation's loop, so each callback needs an event of its own. While the process
+   * `canRun`, call this method only from such an event, and only once. `post` takes care of that.
    */
   enter(callback: () => void, scope: AsyncResource = this.scope): void {
     if (!this.isAlive) return
@@ -100,18 +101,20 @@ export class Process {
   }
 
   /**
-   * Whether the process's code may run now. After a pause, the callbacks that it has missed go first, and new ones must
-   * wait. The exception is code that belongs to the missed callback that is running, such as its promise reactions.
+   * Whether the process's code may run now. It may not while the process is paused, or after it has ended.
+   *
+   * After a pause, the process catches up on its `deferred` callbacks, and new work must wait behind them. But a
+   * deferred callback that has begun may finish, together with its promise reactions, although others are still queued.
    */
   get canRun(): boolean {
     if (!this.isAlive || this.pauses > 0) return false
 
-    const isInOwnCallback = this.lastCallback === this.loop.callbacks
+    const isInOwnCallback = this.ownCallbackNumber === this.loop.callbacks
     return this.deferred.length === 0 || isInOwnCallback
   }
 
   private call(callback: () => void, scope: AsyncResource): void {
-    this.lastCallback = ++this.loop.callbacks
+    this.ownCallbackNumber = ++this.loop.callbacks
     useExitCodeOf(this)
 
     try {
@@ -129,7 +132,7 @@ export class Process {
   /** Pauses the process at once, and returns the function that resumes it. */
   pause(): () => void {
     this.pauses++
-    this.lastCallback = undefined
+    this.ownCallbackNumber = undefined
 
     return () => {
       this.pauses--

@@ -12,7 +12,7 @@
  * user points at a box, a line (the "route") shows the longest partial linearization that contains the call: a valid
  * order of some of the calls. A click pins the call, so that its route stays while the pointer moves on.
  *
- * Throughout, a call is identified by its index in `drawing.calls`.
+ * Throughout, a call's ID is its index in `drawing.calls`.
  */
 import type { Drawing, DrawnCall, Partial as PartialLinearization } from 'synod/internal/history'
 
@@ -33,6 +33,9 @@ const marginLeft = 12
 const overscan = 400
 /** The width of a column in pixels, at each zoom level. */
 const columnWidths = [6, 10, 16, 26, 42, 68]
+const defaultZoom = 3
+/** A history with more calls than this starts one zoom level lower, with narrower columns. */
+const longHistoryCalls = 200
 
 /** The symbols for a call's mark or outcome, so that color is not the only cue. */
 const signs: Readonly<Record<string, string>> = { blocked: '✗', window: '!', unknown: '?', rejected: '∅' }
@@ -46,6 +49,16 @@ interface Box {
   readonly left: number
   readonly right: number
 }
+
+/** The columns of one instant, at which calls begin or end. */
+interface InstantColumns {
+  /** The x coordinate of the first column. */
+  readonly left: number
+  readonly count: number
+}
+
+/** For each instant and each lane, the IDs of the calls that begin or end there, in the order in which they began. */
+type CallsByInstant = Map<number, Map<number, number[]>>
 
 /** One history: its lanes, the visible boxes, and the details of the selected one. */
 class Chart {
@@ -79,8 +92,7 @@ class Chart {
 
   constructor(section: HTMLElement, drawing: Drawing) {
     this.drawing = drawing
-    // A long history starts with narrower columns.
-    this.zoom = drawing.calls.length > 200 ? 2 : 3
+    this.zoom = drawing.calls.length > longHistoryCalls ? defaultZoom - 1 : defaultZoom
 
     this.scroller = appendElement(section, 'div', 'chart')
     this.clientNames = appendElement(this.scroller, 'div', 'names')
@@ -163,18 +175,10 @@ class Chart {
     )
     const columnWidth = columnWidths[this.zoom] ?? 16
     const callsAt = this.callsByInstantAndLane(shownCalls)
-
-    // From left to right, give each instant as many columns as its busiest lane needs.
-    const slots = new Map<number, { readonly left: number; readonly columns: number }>()
-    let nextLeft = marginLeft
-    for (const [instant, callsByLane] of [...callsAt].toSorted(([a], [b]) => a - b)) {
-      const columns = Math.max(...[...callsByLane.values()].map(({ length }) => length))
-      slots.set(instant, { left: nextLeft, columns })
-      nextLeft += columnWidth * columns
-    }
+    const { columnsAt, endOfColumns } = assignColumns(callsAt, columnWidth)
 
     // A call with an unknown outcome never ends, so its box extends beyond the last instant, up to here.
-    const openEnd = nextLeft + columnWidth + 24
+    const openEnd = endOfColumns + columnWidth + 24
 
     const lanes = new Set(shownCalls.map((id) => this.callById(id).lane))
     this.shownLanes = [...lanes].toSorted((a, b) => this.compareLanes(a, b))
@@ -183,13 +187,14 @@ class Chart {
     this.boxes = shownCalls.map((id) => {
       const { from, to, lane } = this.callById(id)
 
-      // Returns the x coordinate of the column in which this call starts or ends. The calls of one lane take an
-      // instant's columns in order. If the last of them ends there, it stretches over any columns that are left.
+      // Returns the x coordinate of the column in which this call starts or ends. Suppose that an instant has three
+      // columns, and this lane has two calls there. They take the first and the second column. But if the second call
+      // ends at that instant, it takes the third, so that its box reaches across the spare column.
       const columnLeft = (instant: number, edge: 'start' | 'end'): number => {
-        const { left, columns } = slots.get(instant) ?? { left: marginLeft, columns: 1 }
+        const { left, count } = columnsAt.get(instant) ?? { left: marginLeft, count: 1 }
         const callsInLane = callsAt.get(instant)?.get(lane) ?? []
-        const stretches = edge === 'end' && callsInLane.at(-1) === id
-        const column = stretches ? columns - 1 : callsInLane.indexOf(id)
+        const isLastToEnd = edge === 'end' && callsInLane.at(-1) === id
+        const column = isLastToEnd ? count - 1 : callsInLane.indexOf(id)
         return left + columnWidth * column
       }
 
@@ -222,9 +227,8 @@ class Chart {
     this.scroller.style.scrollPaddingLeft = `${this.clientNames.offsetWidth}px`
   }
 
-  /** For each instant and each lane, lists the calls that begin or end there, in the order in which they began. */
-  private callsByInstantAndLane(calls: readonly number[]): Map<number, Map<number, number[]>> {
-    const byInstant = new Map<number, Map<number, number[]>>()
+  private callsByInstantAndLane(calls: readonly number[]): CallsByInstant {
+    const byInstant: CallsByInstant = new Map()
     for (const id of calls.toSorted((a, b) => this.callById(a).from - this.callById(b).from || a - b)) {
       const { from, to, lane } = this.callById(id)
       // The set lists a call only once if it has no end, or ends at the instant at which it begins.
@@ -416,9 +420,9 @@ class Chart {
     const title = appendElement(this.detailsPanel, 'p', 'title')
     title.textContent = `${signOf(call) ?? ''} ${labelOf(call, this.drawing)}`.trim()
 
-    const place = partial?.order.indexOf(id) ?? -1
+    const position = partial?.order.indexOf(id) ?? -1
     const list = appendElement(this.detailsPanel, 'dl')
-    if (partial === undefined || place < 0) {
+    if (partial === undefined || position < 0) {
       const longest =
         partial === undefined
           ? 'none was found'
@@ -430,10 +434,10 @@ class Chart {
     appendDefinition(
       list,
       'placed',
-      `${place + 1}. of ${partial.order.length} in the longest partial linearization that contains it`,
+      `${position + 1}. of ${partial.order.length} in the longest partial linearization that contains it`,
     )
-    appendDefinition(list, 'before', this.stateText(partial, place))
-    appendDefinition(list, 'after', this.stateText(partial, place + 1))
+    appendDefinition(list, 'before', this.stateText(partial, position))
+    appendDefinition(list, 'after', this.stateText(partial, position + 1))
   }
 
   /** The longest partial linearization that contains the call, or else the longest one in its partition. */
@@ -448,9 +452,9 @@ class Chart {
     return candidates.length === 0 ? undefined : this.drawing.partials[Math.min(...candidates)]
   }
 
-  /** Describes the system's state after the first `place` calls of a partial linearization. */
-  private stateText(partial: PartialLinearization, place: number): string {
-    const stateIndex = partial.states[place]
+  /** Describes the system's state after the first `position` calls of a partial linearization. */
+  private stateText(partial: PartialLinearization, position: number): string {
+    const stateIndex = partial.states[position]
     return stateIndex === undefined ? '' : (this.drawing.states[stateIndex] ?? '')
   }
 
@@ -475,6 +479,21 @@ class Chart {
       appendSvg(circle, 'title').textContent = String(number)
     }
   }
+}
+
+/** From left to right, gives each instant as many columns as its busiest lane needs. */
+function assignColumns(
+  callsAt: CallsByInstant,
+  columnWidth: number,
+): { columnsAt: Map<number, InstantColumns>; endOfColumns: number } {
+  const columnsAt = new Map<number, InstantColumns>()
+  let left = marginLeft
+  for (const [instant, callsByLane] of [...callsAt].toSorted(([a], [b]) => a - b)) {
+    const count = Math.max(...[...callsByLane.values()].map(({ length }) => length))
+    columnsAt.set(instant, { left, count })
+    left += columnWidth * count
+  }
+  return { columnsAt, endOfColumns: left }
 }
 
 /** The symbol for a call's mark, or else for its outcome. A plain successful call has none. */

@@ -26,14 +26,14 @@ export async function replay(
   const result = await runPlan(thread, artefact, !quiet)
   if (result === undefined) return exitCodes.interrupted
 
-  const outcome = compareViolations(artefact, result)
+  const match = compareViolations(artefact, result)
   const found = result.violation
 
   if (options.json === true) {
     const { invariant, message } = artefact.violation ?? {}
     printJson({
       protocol: protocol.name,
-      outcome,
+      outcome: match,
       expected: invariant === undefined ? null : { invariant, message },
       found: found ?? null,
       sameRun: result.trace === artefact.trace,
@@ -47,7 +47,7 @@ export async function replay(
 
     const events = quiet ? eventsText(artefact.plan, protocol) : fullTimelineText(result, protocol)
     printLine(`${headingText(artefact.plan)}${events}${endingText(result)}\n`)
-    printLine(`${determinismText(artefact, result, secondReplay)}\n${outcomeText(outcome, artefact, result)}`)
+    printLine(`${determinismText(artefact, result, secondReplay)}\n${matchText(match, artefact, result)}`)
   }
 
   return found === undefined ? exitCodes.ok : exitCodes.failed
@@ -82,9 +82,9 @@ function determinismText({ trace }: Artefact, result: Result, secondReplay: Resu
   )
 }
 
-function outcomeText(outcome: ViolationMatch, { violation }: Artefact, result: Result): string {
+function matchText(match: ViolationMatch, { violation }: Artefact, result: Result): string {
   const expected = violation === undefined ? 'no violation' : `a violation of "${violation.invariant}"`
-  switch (outcome) {
+  switch (match) {
     case 'same':
       return `The violation was reproduced: ${violation?.invariant}.`
     case 'another':

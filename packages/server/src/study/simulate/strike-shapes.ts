@@ -36,19 +36,22 @@ const stepShape = tagged('type', {
   stalledApply: onMember,
   // Cuts the links. With `resets`, their connections are closed first.
   partition: { ...onLinks, resets: flag },
-  // Holds back the messages that are sent during `window`. With `copies`, they also arrive on time.
+  // Holds back the messages that are sent during `window`, and delivers them late. With `copies`, they arrive twice:
+  // on time, and late.
   hold: { ...onLinks, window: time, copies: flag },
   // `heal` ends the strike's partitions early, and `release` ends its holds.
   heal: trigger,
   release: trigger,
-  // These three steps work on the disk of the strike's `frail` member. They make it lose its last `syncs` syncs, take a
-  // copy of it, and put that copy back.
+  // The next three steps crash the strike's `frail` member, and work on its disk. `truncation` removes what the last
+  // `syncs` syncs have written. `copy` saves a copy of the disk, and `revert` puts that copy back.
   truncation: { ...lasting, syncs: integer(1, 1000) },
   copy: lasting,
   revert: lasting,
-  // The leader transfers its leadership, and clients send extra requests or reads.
+  // The leader transfers its leadership to `target`.
   transfer: { ...trigger, target: role },
+  // Clients send `count` extra requests to `target`, at intervals of `every`.
   requests: { ...trigger, target: role, count: integer(1, 1000), every: time },
+  // A client reads from every member right after moments such as an election.
   reads: lasting,
 })
 

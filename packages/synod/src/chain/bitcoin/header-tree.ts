@@ -100,10 +100,10 @@ export class HeaderTree {
     this.hasher.header(header)
     const time = timeOf(header, 0)
     const bits = bitsOf(header, 0)
-    this.checkWork(bits)
+    const work = this.checkWork(bits)
 
     const height = this.fromGenesis ? 0 : (start?.height ?? 0)
-    this.start = { parent: undefined, place: 0, height, time, bits, work: this.difficulty.work }
+    this.start = { parent: undefined, place: 0, height, time, bits, work }
     this.best = this.start
     this.lastAdded = this.start
     this.register(this.start)
@@ -126,9 +126,8 @@ export class HeaderTree {
     const time = timeOf(bytes, from)
     const bits = bitsOf(bytes, from)
     this.checkRules(parent, { time, bits, version: versionOf(bytes, from) })
-    this.checkWork(bits)
+    const work = this.checkWork(bits)
 
-    const { work } = this.difficulty
     const header = { parent, place: this.size, height: parent.height + 1, time, bits, work: parent.work + work }
     this.register(header)
     this.lastAdded = header
@@ -158,9 +157,9 @@ export class HeaderTree {
 
     const words = hashOfText(hash)
     // Without an index there has been no fork, so all headers are ancestors of the last one.
-    let at: AcceptedHeader | undefined = this.lastAdded
-    while (at !== undefined && !this.isHashOf(at, words)) at = at.parent
-    return at
+    let ancestor: AcceptedHeader | undefined = this.lastAdded
+    while (ancestor !== undefined && !this.isHashOf(ancestor, words)) ancestor = ancestor.parent
+    return ancestor
   }
 
   hashOf({ place }: AcceptedHeader): string {
@@ -169,17 +168,18 @@ export class HeaderTree {
 
   /** Whether the header is part of the chain that ends with `best`. */
   isOnBestChain(header: AcceptedHeader): boolean {
-    let at: AcceptedHeader | undefined = this.best
-    while (at !== undefined && at.height > header.height) at = at.parent
-    return at === header
+    let ancestor: AcceptedHeader | undefined = this.best
+    while (ancestor !== undefined && ancestor.height > header.height) ancestor = ancestor.parent
+    return ancestor === header
   }
 
   /** Returns the index, and builds it on first use. */
   private indexByHash(): Map<string, AcceptedHeader> {
     if (this.index === undefined) {
       this.index = new Map()
-      for (let at: AcceptedHeader | undefined = this.lastAdded; at !== undefined; at = at.parent)
-        this.index.set(this.hashOf(at), at)
+      // The first fork is what makes `add` ask for the index. So all headers so far are ancestors of the last one.
+      for (let header: AcceptedHeader | undefined = this.lastAdded; header !== undefined; header = header.parent)
+        this.index.set(this.hashOf(header), header)
     }
     return this.index
   }
@@ -203,9 +203,11 @@ export class HeaderTree {
       throw new InvalidHeader(message, { code: 'wrong-target', expected })
     }
 
+    // Near a root other than the genesis block, some of those 11 blocks are unknown, and this test is skipped.
     if (!isAfterMedian(time, parent, fromGenesis))
       throw new InvalidHeader('it is not later than the median of the 11 blocks before it', { code: 'too-early' })
 
+    // BIP 94 limits how far the time may go back between two difficulty periods, to prevent the "timewarp" attack.
     if (network.bip94 && heightsKnown && height % periodBlocks === 0 && time < parent.time - timewarpMax)
       throw new InvalidHeader('it starts a difficulty period more than ten minutes before its parent', {
         code: 'too-early',
@@ -216,15 +218,15 @@ export class HeaderTree {
 
     if (version >= newestVersion || !heightsKnown) return
     // The minimum version starts at 1, and rises by one at each of the network's `versionHeights`.
-    const versionMin = 1 + network.versionHeights.filter((from) => height >= from).length
+    const versionMin = 1 + network.versionHeights.filter((firstHeight) => height >= firstHeight).length
     if (version < versionMin)
       throw new InvalidHeader(`its version is ${version}, but at least ${versionMin} is required`, {
         code: 'old-version',
       })
   }
 
-  /** Throws unless `bits` is a valid target that the hash in `hasher` meets. Leaves it decoded in `difficulty`. */
-  private checkWork(bits: number): void {
+  /** Returns the work that `bits` stands for. Throws unless it is a valid target that the hash in `hasher` meets. */
+  private checkWork(bits: number): bigint {
     if (bits !== this.difficulty.bits) {
       const target = targetOf(bits)
       if (target === undefined || target > (targetOf(this.network.limit) ?? 0n))
@@ -232,7 +234,7 @@ export class HeaderTree {
       this.difficulty = { bits, target: hashOfText(target.toString(16).padStart(64, '0')), work: workOf(target) }
     }
 
-    if (isAtMost(this.hasher.hash, this.difficulty.target)) return
+    if (isAtMost(this.hasher.hash, this.difficulty.target)) return this.difficulty.work
     const message = `its hash ${hashText(this.hasher.hash)} is above its target: no proof of work`
     throw new InvalidHeader(message, { code: 'no-proof-of-work' })
   }
@@ -264,8 +266,13 @@ function bitsOf(bytes: Uint8Array, from: number): number {
 }
 
 /** Reads a signed little-endian 32-bit integer. */
-function readInt32(bytes: Uint8Array, at: number): number {
-  return (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24)
+function readInt32(bytes: Uint8Array, offset: number): number {
+  return (
+    (bytes[offset] ?? 0) |
+    ((bytes[offset + 1] ?? 0) << 8) |
+    ((bytes[offset + 2] ?? 0) << 16) |
+    ((bytes[offset + 3] ?? 0) << 24)
+  )
 }
 
 function hex(bits: number): string {

@@ -3,8 +3,8 @@ import type { Bounds, Participant } from './system.ts'
 
 /** The counter that limits one kind of event. */
 export interface Counter {
-  /** Describes the limit, such as "crashes than 2". `leftOut` completes it to "more crashes than 2". */
-  readonly what: string
+  /** The end of the phrase "more …" in the report of what was not explored, such as "crashes than 2". */
+  readonly limitText: string
   /** The counter's bits within the packed integer `spent`: its value is `(spent >>> shift) & mask`. */
   readonly shift: number
   readonly mask: number
@@ -75,7 +75,7 @@ export class Budget {
   leftOut(): string[] {
     const counters = [this.crash, this.loss, this.duplicate, ...this.timers.values(), this.otherTimers]
     const reached = counters.filter((counter) => counter !== undefined).filter(({ refused }) => refused > 0)
-    return reached.map(({ what, refused }) => `more ${what}, ${refused} times`)
+    return reached.map(({ limitText, refused }) => `more ${limitText}, ${refused} times`)
   }
 
   private counterUnlessZero(what: string, limit: number): Counter | undefined {
@@ -90,6 +90,6 @@ export class Budget {
     if (this.bitsInUse > bitsMax)
       throw new RangeError(`the bounds are too large: their counters must fit in ${bitsMax} bits together`)
 
-    return { what: `${what} than ${limit}`, shift, mask: 2 ** bits - 1, limit, refused: 0 }
+    return { limitText: `${what} than ${limit}`, shift, mask: 2 ** bits - 1, limit, refused: 0 }
   }
 }

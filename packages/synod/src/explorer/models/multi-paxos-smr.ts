@@ -18,6 +18,10 @@ interface Vote {
 
 /** One slot of a replica's log. */
 interface Instance {
+  /**
+   * A slot is `accepting` while a command is being voted on. If the leader changes before the commit, the slot becomes
+   * `preparing`, until a leader proposes a command for it again.
+   */
   readonly status: 'empty' | 'preparing' | 'accepting' | 'committed'
   readonly command: Command | undefined
   readonly voted: Vote
@@ -132,10 +136,12 @@ export function multiPaxosSmr({
           if (change !== undefined) take(`${i} receives ${message.type}`, change)
         }
 
-        const replies = handlePrepareReplies(state, i, majority)
-        if (replies !== undefined) take(`${i} is prepared`, replies)
-        const request = takeRequest(state, i)
-        if (request !== undefined) take(`${i} takes a request`, request)
+        const finishPreparing = handlePrepareReplies(state, i, majority)
+        if (finishPreparing !== undefined) take(`${i} is prepared`, finishPreparing)
+
+        const propose = takeRequest(state, i)
+        if (propose !== undefined) take(`${i} takes a request`, propose)
+
         const commit = handleAcceptReplies(state, i, majority)
         if (commit !== undefined) take(`${i} commits`, commit)
       }
@@ -212,6 +218,7 @@ function handleAsFollower(replica: Replica, i: number, message: Message): Effect
       }
     }
     case 'commitNotice':
+      // Slots are committed in order, so only the notice for the next one applies. A leader commits by itself.
       if (replica.leader === i || message.upTo !== replica.commitUpTo + 1) return undefined
       return commitNextSlot(replica, i)
     case 'prepareReply':
@@ -257,9 +264,7 @@ function handlePrepareReplies({ processes, messages }: State, i: number, majorit
   }
 }
 
-/**
- * Returns the command of the vote with the highest ballot, or undefined if no replica has voted.
- */
+/** Returns the command of the vote with the highest ballot, or undefined if no replica has voted. */
 function highestVoted(votes: readonly Vote[]): Command | undefined {
   const highest = votes.reduce((peak, vote) => (vote.ballot > peak.ballot ? vote : peak))
   return highest.ballot === 0 ? undefined : highest.command

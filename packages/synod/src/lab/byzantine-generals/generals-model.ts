@@ -27,10 +27,10 @@ import { nodeNames } from '../simulation/node-names.ts'
 
 export interface GeneralsBounds {
   readonly generals: number
-  /** m: the number of traitors that the algorithm is configured for. */
-  readonly faults: number
-  /** The actual number of traitors. */
-  readonly traitors: number
+  /** The number of traitors that the algorithm is configured for. */
+  readonly m: number
+  /** The actual number of traitors, which may be higher than m. */
+  readonly traitorCount: number
   /** The maximum number of loyal messages that arrive after their round. */
   readonly late: number
 }
@@ -39,8 +39,8 @@ const commander = 'a'
 const retreat = present(orders[0], 'the first order is to retreat')
 const attack = present(orders[1], 'the second order is to attack')
 
-function optionsOf({ faults }: GeneralsBounds): GeneralsOptions {
-  return { commander, traitors: faults, orders }
+function optionsOf({ m }: GeneralsBounds): GeneralsOptions {
+  return { commander, traitors: m, orders }
 }
 
 /**
@@ -51,7 +51,11 @@ export type Rule = (fromCommander: Order, fromOther: Order) => Order
 
 /**
  * Returns one of the 16 possible rules. A rule has four cases, and `table` has one bit for each, which is 1 if the
- * lieutenant attacks. Bit 0 is for two orders to retreat, and bit 3 is for two orders to attack.
+ * lieutenant attacks:
+ *
+ *     bit              3        2         1         0
+ *     fromCommander    attack   attack    retreat   retreat
+ *     fromOther        attack   retreat   attack    retreat
  */
 export function ruleFromTruthTable(table: number): Rule {
   return (fromCommander, fromOther) => {
@@ -82,7 +86,8 @@ class UncheckedOralMessages extends OralMessages {
     const isCommander = state.order !== undefined
     if (isCommander || this.rule === undefined) return super.decision(state)
 
-    // `heard` maps each path, with spaces between the names, to its order. A missing order counts as a retreat.
+    // `heard` maps each path to the order that came along it. Lieutenant b has the path "a" for the commander's order,
+    // and "a c" for the one that c has relayed. A missing order counts as a retreat.
     const orderWithPathLength = (length: number): Order =>
       Object.entries(state.heard).find(([path]) => path.split(' ').length === length)?.[1] ?? retreat
     const fromCommander = orderWithPathLength(1)
@@ -97,7 +102,7 @@ export function oralModel(
   rules: readonly Rule[] = [],
 ): LockStepModel<OralState, OralMessage, null> {
   const nodes = nodeNames(bounds.generals)
-  const { traitors, late } = bounds
+  const { traitorCount, late } = bounds
   const options = optionsOf(bounds)
   const make = (env: { readonly self: NodeId }): OralMessages => {
     // The commander is the first node, and has no rule.
@@ -110,7 +115,7 @@ export function oralModel(
     sender: commander,
     make,
     // The model tries every set of generals of this size as the traitors.
-    traitors: subsets(nodes).filter(({ length }) => length === traitors),
+    traitors: subsets(nodes).filter(({ length }) => length === traitorCount),
     values: orders,
     late,
     deliveries: oralDeliveries(nodes),
@@ -161,7 +166,7 @@ function pathsTo(nodes: readonly NodeId[], from: NodeId, to: NodeId, length: num
 /** The model of SM(m). Traitors may sign with each other's keys, as §4 of the paper allows. */
 export function signedModel(bounds: GeneralsBounds): LockStepModel<SignedState, SignedMessage, ReadSignatures> {
   const nodes = nodeNames(bounds.generals)
-  const { traitors, late, generals } = bounds
+  const { traitorCount, late, generals } = bounds
   const options = { ...optionsOf(bounds), instance: 'explored' }
   // Every signature also covers this scope, so that it is valid only in this run of this algorithm.
   const scope = { protocol: 'signed-messages', instance: options.instance, sender: commander }
@@ -170,10 +175,12 @@ export function signedModel(bounds: GeneralsBounds): LockStepModel<SignedState, 
     nodes,
     sender: commander,
     make: (env: SigningEnvironment) => new SignedMessages(env, nodes, options),
-    traitors: subsets(nodes).filter(({ length }) => length === traitors && length < generals),
+    // The model tries every set of generals of this size as the traitors, provided that one general stays loyal.
+    traitors: subsets(nodes).filter(({ length }) => length === traitorCount && length < generals),
     values: orders,
     late,
-    // Traitors send any order that they can sign. They try only those sets of signatures that make a difference.
+    // Traitors send any order that they can sign. They need not try all subsets of their signatures: a chain with all
+    // of them, and a chain with one too few, cover the cases that a loyal general tells apart.
     ...signedValues({ scope, values: orders, subsets: false }),
     properties: [
       ...interactiveConsistency(commander),
@@ -196,11 +203,11 @@ export const explorableGenerals: Explorable = describeModel({
     rules: integer('With three generals, one of 256 decision rules for the lieutenants; 0: majority', 0, 0, 256),
     late: integer('Number of loyal messages that arrive after their round, breaking the delay bound', 0, 0, 9),
   },
-  space: ({ participants: generals, faults, liars, signed, rules, late }) => {
-    const bounds = { generals, faults, traitors: liars, late }
-    assert(liars < generals, 'at least one general must be loyal')
-    assert(signed || faults <= 1, 'OM(2) needs seven generals, which is too many to explore: use --faults 1')
-    assert(rules === 0 || (generals === 3 && faults === 1 && !signed), '--rules is for three generals and OM(1)')
+  space: ({ participants: generals, faults: m, liars: traitorCount, signed, rules, late }) => {
+    const bounds = { generals, m, traitorCount, late }
+    assert(traitorCount < generals, 'at least one general must be loyal')
+    assert(signed || m <= 1, 'OM(2) needs seven generals, which is too many to explore: use --faults 1')
+    assert(rules === 0 || (generals === 3 && m === 1 && !signed), '--rules is for three generals and OM(1)')
 
     if (signed) return new LockStepSpace(signedModel(bounds))
     if (rules === 0) return new LockStepSpace(oralModel(bounds))

@@ -1,9 +1,9 @@
 // Fischer, Lynch and Paterson (FLP) proved that every asynchronous consensus protocol that tolerates a crash has a run
 // in which it never decides. This file follows their proof on this library's Paxos, and collects the evidence.
 //
-// A "configuration" is the state of the whole system. An "event" delivers a message or fires a timer, and a "schedule"
-// is a sequence of events. The "valence" of a configuration says which values can still be decided from it: it is
-// "bivalent" if both 0 and 1 can, and "univalent" if only one can. The proof has three steps:
+// A "configuration" is the state of the whole system. An "event", or "step", delivers a message or fires a timer, and a
+// "schedule" is a sequence of events. The "valence" of a configuration says which values can still be decided from it:
+// it is "bivalent" if both 0 and 1 can, and "univalent" if only one can. The proof has three parts:
 //
 // - Lemma 2: some initial configuration is bivalent.
 // - Lemma 3: from a bivalent configuration, any pending event can happen without losing bivalence, provided that a
@@ -23,7 +23,7 @@ export interface ToldStep {
   readonly alternative: number
 }
 
-/** The evidence for each step of the proof. Inputs are written as one bit per participant, such as "011". */
+/** The evidence for each part of the proof. Inputs are written as one bit per participant, such as "011". */
 export interface Exhibit {
   /** Lemma 2: the valence of each initial configuration, by its input bits. */
   readonly initial: readonly { readonly inputs: string; readonly valence: string }[]
@@ -31,7 +31,7 @@ export interface Exhibit {
   readonly inputs: string
   /** Two schedules from that configuration that decide different values. */
   readonly witnesses: { readonly '0': readonly ToldStep[]; readonly '1': readonly ToldStep[] }
-  /** Lemma 3: each event that is pending at the start, with the schedule that must come `before` it. */
+  /** Lemma 3: each event that is pending at the start. Bivalence is kept if the events in `before` come first. */
   readonly kept: readonly { readonly event: string; readonly before: readonly string[] }[]
   /** The theorem: a run in which each message is delivered, and no participant ever decides. */
   readonly run: FairRun
@@ -59,7 +59,7 @@ export function exhibitFlp(participants: number, steps: number): Exhibit {
   const { '0': decidingZero = [], '1': decidingOne = [] } = valences.of(start)
 
   // Lemma 3: each pending event can happen without losing bivalence.
-  const kept = valences.successors(start).map(({ event }) => {
+  const keptBivalent = valences.successors(start).map(({ event }) => {
     const { before } = present(keepBivalent(valences, start, event), 'Lemma 3: a schedule keeps it bivalent')
     return { event: space.eventText(event), before: before.map((earlier) => space.eventText(earlier)) }
   })
@@ -71,7 +71,7 @@ export function exhibitFlp(participants: number, steps: number): Exhibit {
     initial,
     inputs,
     witnesses: { '0': describePath(valences, decidingZero), '1': describePath(valences, decidingOne) },
-    kept,
+    kept: keptBivalent,
     run,
     path: describePath(valences, run.events),
     property: termination,
@@ -89,7 +89,10 @@ function valencesOf(inputs: string): Valences {
   return new Valences(flpSpace(inputs))
 }
 
-/** Converts events, which are numbers in the model's state space, to their texts. */
+/**
+ * Converts events, which are numbers in the model's state space, to the form for a replay. Each step names the first
+ * possible event that has its text.
+ */
 function describePath({ space }: Valences, events: readonly number[]): ToldStep[] {
   return events.map((event) => ({ event: space.eventText(event), alternative: 0 }))
 }
@@ -122,21 +125,21 @@ export function firstDetour(inputs: string): ValenceTree {
   const run = fairRun(valences, configuration, detourSearchSteps)
 
   // Replay the run, one stage at a time. `run.stages` has the position in `run.events` at which each stage ends.
-  let depth = 0
+  let stageStart = 0
   for (const stageEnd of run.stages) {
-    const stageEvents = run.events.slice(depth, stageEnd)
+    const stageEvents = run.events.slice(stageStart, stageEnd)
     const waiting = present(stageEvents.at(-1), 'a stage has an event')
 
     const hasDetour = stageEvents.length > 1
     if (hasDetour) {
       const steps = treeSteps(valences, configuration, stageEvents)
-      return { depth, waiting: valences.space.eventText(waiting), steps }
+      return { depth: stageStart, waiting: valences.space.eventText(waiting), steps }
     }
 
     configuration = afterEvent(valences, configuration, waiting)
-    depth = stageEnd
+    stageStart = stageEnd
   }
-  return { depth, waiting: '', steps: [] }
+  return { depth: stageStart, waiting: '', steps: [] }
 }
 
 /** Replays the events of a stage, and lists at each step all the events that were possible. */

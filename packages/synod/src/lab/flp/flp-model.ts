@@ -24,7 +24,10 @@ export type FlpSpace = ActorSpace<Paxos, PaxosEnvironment, FlpPast>
 
 /** The names of the reachability properties for the two decisions. */
 export const decides = { '0': '0 is decided', '1': '1 is decided' } as const
-/** The name of the property that is violated while nobody has decided. FLP proves that this can last forever. */
+/**
+ * The name of a property that fails in every state in which nobody has decided yet. It marks the states that the
+ * demonstration looks for: FLP proves that a run can stay in such states forever.
+ */
 export const termination = 'somebody has decided'
 
 /** An acceptor reports what it has accepted only to the proposer, and not to all participants. */
@@ -87,7 +90,8 @@ function undecided({ history }: Situation<PaxosState, FlpPast>): string | undefi
 export const explorableFlp: Explorable = describeModel({
   name: 'flp',
   description: 'Builds a fair run of Paxos that never decides (Fischer, Lynch and Paterson)',
-  // The command's options. `integer` takes a help text, a default, a minimum and a maximum.
+  // The command's options. `integer` takes a help text, a default, a minimum and a maximum. Inputs are "bivalent" if
+  // both 0 and 1 can be decided from them.
   bounds: {
     participants: integer('Number of participants, one of which may crash', 3, 3, 4),
     steps: integer('Minimum length of the run', 1000, 1, 5000),

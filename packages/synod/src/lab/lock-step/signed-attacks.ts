@@ -103,7 +103,7 @@ class SignedTraitors {
       const reveals = round === signers.length && self === signers.at(-1)
       if (reveals) lies.push({ to: confidant, message: this.sign(hidden, signers) })
 
-      // That strategy ignores the correct messages, so it is given none.
+      // `sendInvalid` ignores the messages that an honest node would send, so it gets an empty list of them.
       return [...lies, ...sendInvalid(self, round, [])]
     }
   }
@@ -144,6 +144,7 @@ class SignedTraitors {
   private buildFlawed(flaw: Flaw, value: Value, round: number): SignedValue | undefined {
     const { conspiracy, signers, scope } = this
     const { sender } = conspiracy
+    // A valid chain has at least `round` signatures.
     const enough = signers.slice(0, round)
     const tooFew = signers.slice(0, round - 1)
 

@@ -23,8 +23,7 @@ export function logEngineDetails(engineSettings: object): SubjectDetails {
       watchesAndLocks: true,
     },
     describe: (operation) => {
-      // `store()` is the linearizability checker's model of the store. It describes an operation with or without
-      // result.
+      // `store()` is the linearizability checker's model of the store. Its `describe` also takes an optional result.
       const noResult = undefined
       return store().describe(operation as StoreOperation, noResult)
     },

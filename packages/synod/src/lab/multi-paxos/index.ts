@@ -8,7 +8,10 @@ import { multiPaxosJudgedBy } from './multi-paxos-subject.ts'
 
 export { multiPaxosJudgedBy } from './multi-paxos-subject.ts'
 
-/** Multi-Paxos for the simulator, with the linearizability checker and all clients. */
+/**
+ * Multi-Paxos for the simulator. `judgeHistory` checks that the clients' operations are linearizable, and
+ * `WatchesAndLocks` adds the clients that use watches, leases and locks.
+ */
 export const multiPaxosSubject: ReturnType<typeof multiPaxosJudgedBy> = multiPaxosJudgedBy(
   judgeHistory,
   WatchesAndLocks,
@@ -19,6 +22,7 @@ export const multiPaxosEntry: ProtocolEntry = {
   subjects: [
     registerSubject(
       multiPaxosSubject,
+      // These are samples of the engine's own settings. Their names and types serve to validate a user's plan.
       logEngineDetails({ leaderPriorities: {}, multiPaxos: defaultMultiPaxosOptions }),
     ),
   ],

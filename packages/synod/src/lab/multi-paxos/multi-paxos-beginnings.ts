@@ -30,6 +30,8 @@ import {
 //   asked('a', 'propose 1')     A client makes a request of a.
 //   exchange('a', 'b')          These servers exchange messages until none has an effect.
 //   losesNewest('b', 1)         b restarts without its newest record.
+//   loseAll                     All messages in flight are lost.
+//   loseAllBut(type, 'a', 'c')  The same, except for those of this type from a to c.
 //   { each: words }             Every event that matches happens.
 //
 // `excluded` lists the events that the search then leaves out, to stay small:
@@ -37,22 +39,28 @@ import {
 //   timeouts('learn')           This timer fires, on any server.
 //   links('a', 'b', 'c')        A message is delivered between a and b, or between a and c.
 //   silent('a')                 Anything happens at a.
+//   noElections                 An election, lease or heartbeat timer fires, on any server.
+//   ['c is asked']              A client makes a request of c.
 
 /** `receives`, restricted to the message types of Multi-Paxos. */
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
 
 /**
- * The candidate starts a ballot. First the voters stop waiting for their leader (their `lease` timer fires). The
- * candidate then asks for their support in a "canvass", which is like Raft's Pre-Vote, and promises its own ballot.
+ * The candidate starts a ballot. Before it may do so, it asks the voters for their support in a "canvass", which is
+ * like Raft's Pre-Vote. Afterwards, its prepare messages to the other servers are in flight.
  */
 function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
+  const allSupportArrives: Step = { each: [`${candidate} receives `, '"type":"support"'] }
+  const otherCanvassesAreLost: Step = { each: [' is lost', '"type":"canvass"'] }
+
   return [
+    // The voters stop waiting for their old leader.
     ...voters.map((voter) => fires(voter, 'lease')),
     fires(candidate),
     ...voters.map((voter) => gets(voter, 'canvass', candidate)),
-    { each: [`${candidate} receives `, '"type":"support"'] },
+    allSupportArrives,
     gets(candidate, 'promise', candidate),
-    { each: [' is lost', '"type":"canvass"'] },
+    otherCanvassesAreLost,
   ]
 }
 
@@ -69,7 +77,7 @@ const decidedWithB = [
   loseAll,
 ]
 
-/** The leader of ballot 1 has sent a heartbeat of round 2, which is still on its way to c, and has restarted. */
+/** a has led ballot 1, and has restarted. Its second heartbeat, an accept without values, is still on its way to c. */
 const aRestarted = [...aLeads, fires('a', 'heartbeat'), loseAllBut('accept', 'a', 'c'), crashes('a'), starts('a')]
 
 /** d prepares ballot 2, and has the promise of b. Its request to c is still in flight. */
@@ -85,25 +93,29 @@ const dRemoved = [
   gets('a', 'accepted', 'c'),
 ]
 
-/** b is repairing its damaged disk. It gets reports from all peers but d, and waits for d until it gives up. */
+/**
+ * b is repairing its damaged disk, and asks its peers what they have promised. All but d respond, and b waits for d
+ * until it gives up.
+ */
 const bGivesUpOnD = [
   exchange('a', 'b', 'c', 'e'),
   fires('b', 'repair'),
   exchange('a', 'b', 'c', 'e'),
   fires('b', 'repair'),
-  // This matches the message types whose names end in "Promise".
+  // The repair's remaining messages, `askPromise` and `tellPromise`, are lost.
   { each: [' is lost', 'Promise"'] },
 ]
 
 /**
- * The deliveries of accepts without values in a leader's first heartbeat round, which only announce the leader and its
- * decisions. The accepts that confirm a read have later rounds, and do not match.
+ * The deliveries of a leader's first heartbeat, which only announces the leader and its decisions. A heartbeat is an
+ * accept without proposals, and its `round` counts the leader's heartbeats. The later ones, which confirm reads, do not
+ * match.
  */
 const announcements: Words = [' receives ', '"proposals":[],"round":1,']
 
 /**
- * The `begin` bound selects one of these, counting from 1. All need the `canvass` bound, and at least one round of
- * heartbeats.
+ * `--begin N` selects one of these, counting from 1. The model's other bounds must turn `canvass` on, and allow at
+ * least one round of heartbeats.
  */
 export const beginnings: readonly Beginning[] = [
   { what: 'a leads ballot 1, all have decided its first slot, and no message is in flight', events: aLeads },

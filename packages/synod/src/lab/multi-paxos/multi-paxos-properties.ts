@@ -16,8 +16,8 @@ import { anyNode, betweenTwo, inOneSituation } from '../model-checking/propertie
 
 type MultiPaxosSituation = Situation<MultiPaxosState, EnginePast>
 
-/** This invariant compares the states of one member before and after an event. */
-const stepInvariant = 'monotonicity'
+/** The only invariant that compares the states of one server before and after an event. */
+const stepInvariantName = 'monotonicity'
 
 /**
  * The names of the invariants which demand that a quorum has something on disk. Damage to a disk would violate them
@@ -32,7 +32,7 @@ const quorumOnDiskInvariants: ReadonlySet<string> = new Set(['durable quorum', '
  */
 export function multiPaxosSteps(alpha: number): StepProperty<MultiPaxosState>[] {
   return invariants(alpha)
-    .filter(({ name }) => name === stepInvariant)
+    .filter(({ name }) => name === stepInvariantName)
     .map(betweenTwo<MultiPaxosState>)
 }
 
@@ -43,7 +43,7 @@ export function multiPaxosProperties(alpha: number): SystemProperty<MultiPaxosSt
     { kind: 'always', name: 'one leader a round, one value a slot', brokenHistory: violationOf('safety') },
     { kind: 'always', name: 'reads are linearizable', brokenHistory: violationOf('reads') },
     ...invariants(alpha)
-      .filter(({ name }) => name !== stepInvariant)
+      .filter(({ name }) => name !== stepInvariantName)
       .map((invariant) => inOneSituation<MultiPaxosState, EnginePast>(invariant))
       .map((property) => (quorumOnDiskInvariants.has(property.name) ? onEitherDisk(property) : property)),
     { kind: 'sometimes', name: 'a leader', seen: anyNode(({ role }) => role === 'leader') },

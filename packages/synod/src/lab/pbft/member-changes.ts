@@ -30,10 +30,10 @@ interface RequestedChange {
 
 /** Adds and removes members while other faults are being injected. */
 export const pbftAdministration: Administration = {
-  // Draws one change for each of the given times. `drawChange` appends the nodes that it adds to `known`.
+  // Draws one change for each of the given times. `drawChange` appends the nodes that it adds to `allNodes`.
   draw: (stream, times, { nodes }) => {
-    const known = [...nodes]
-    return times.map((at) => drawChange(stream, at, known, known.length - nodes.length))
+    const allNodes = [...nodes]
+    return times.map((at) => drawChange(stream, at, allNodes, allNodes.length - nodes.length))
   },
   describe: (operation) => {
     const { change, few } = operation as RequestedChange
@@ -42,23 +42,23 @@ export const pbftAdministration: Administration = {
 }
 
 /**
- * Draws the addition or removal of a member. `known` lists all nodes so far, of which `added` were added after the
- * start. A newly added node is appended to it.
+ * Draws the addition or removal of a member. `allNodes` lists all nodes so far, of which `addedCount` were added after
+ * the start. A newly added node is appended to it.
  */
-function drawChange(stream: RandomState, at: number, known: NodeId[], added: number): AdminOperation {
+function drawChange(stream: RandomState, at: number, allNodes: NodeId[], addedCount: number): AdminOperation {
   const few = choose(stream, 5) === 0
-  const nodes = [...known]
-  const existing = present(known[choose(stream, known.length)], 'a cluster has nodes')
+  const nodes = [...allNodes]
+  const existing = present(allNodes[choose(stream, allNodes.length)], 'a cluster has nodes')
   // The delay before a new machine starts. One in ten never does.
   const startDelay = choose(stream, 10) === 0 ? null : choose(stream, pace)
 
-  if (added >= addedNodesMax || choose(stream, 2) === 0) {
+  if (addedCount >= addedNodesMax || choose(stream, 2) === 0) {
     const removal = { type: 'remove', id: existing }
     return { at, nodes, type: 'remove', newcomers: [], operation: { change: removal, few } }
   }
 
-  const id = `n${added + 1}`
-  known.push(id)
+  const id = `n${addedCount + 1}`
+  allNodes.push(id)
   const type = choose(stream, 4) === 0 ? 'addLearner' : 'addVoter'
   // `contact` is a member's metadata. This one has only its format version.
   const change = { type, id, contact: '{"v":1}' }
@@ -106,9 +106,9 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       this.leaving.add(change.id)
     }
 
-    // `this.quorum` checks that no change leaves the cluster without a quorum. It learns of the request, but never of a
-    // response, because the change can still take effect afterwards.
-    this.quorum?.requested([change])
+    // Tell the check that no change may leave the cluster without a quorum. It is never told of a response, because
+    // the change can still take effect afterwards.
+    this.quorumCheck?.requested([change])
 
     // Faulty members consent to everything, so they are asked even when only a few are.
     const asked = few ? voters.filter((id, i) => i === 0 || this.faulty.includes(id)) : voters
@@ -133,11 +133,13 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       return
     }
 
-    // There are two ways to consent. For a removal, an honest member is given the change itself, and consents only
-    // after it has checked the health of the remaining voters. That needs a run whose members share their health, and
-    // exactly those runs have `this.quorum`. In all other cases, the consent is written directly to the member's
-    // metadata.
-    const checksHealth = change.type === 'remove' && this.quorum !== undefined && !this.faulty.includes(id)
+    // There are two ways to consent:
+    //
+    // - For a removal, an honest member is given the change itself. It checks the health of the remaining voters, and
+    //   then consents. This works only if the members share their health with each other.
+    // - In all other cases, the consent is written directly to the member's metadata, without any check.
+    const membersShareHealth = this.quorumCheck !== undefined
+    const checksHealth = change.type === 'remove' && membersShareHealth && !this.faulty.includes(id)
     const directConsent = { type: 'update', id, contact: writeConsent(change) } as const
 
     const removesVoter = checksHealth && voters.includes(change.id)
@@ -167,60 +169,66 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   }
 
   /**
-   * Returns the members that must make progress after the faults: all healthy ones, if they form a quorum in every
-   * configuration that can take effect without further consent. Otherwise it returns undefined.
+   * Chooses the members that must make progress after the faults: all candidates that are running and can catch up.
+   * Returns undefined if progress cannot be demanded, because too few of them are honest to form a quorum.
    */
   override core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
-    const { replicas: voters, next, membership, lastExecuted, configuration } = newestOf(this.observers.values())
+    const newest = newestOf(this.observers.values())
     // There are no voters until the initial members have connected.
-    if (voters.length === 0) return undefined
+    if (newest.replicas.length === 0) return undefined
 
-    // A joining member becomes a voter once a request of its own has been executed.
-    const readyToVote = membership.joining.filter((id) => (lastExecuted[id] ?? 0) > 0)
-    const members = membersOf(membership)
+    const voterSets = possibleVoterSets(newest)
+    const members = membersOf(newest.membership)
     const running = candidates.filter((id) => members.includes(id) && this.takesPart(id))
-    const witnesses = running.filter((id) => !this.faulty.includes(id))
+    const honestRunning = running.filter((id) => !this.faulty.includes(id))
 
     // A member in an earlier configuration can catch up only if enough of the voters that it knows can attest to a
     // snapshot. Faulty members have no observer, and so no state here. They are always included.
     const core = running.filter((id) => {
       const state = this.observers.get(id)?.state
-      return state === undefined || state.configuration === configuration || canVerify(id, state.replicas, witnesses)
+      if (state === undefined || state.configuration === newest.configuration) return true
+      return canVerify(id, state.replicas, honestRunning)
     })
 
     const honest = new Set(core.filter((id) => !this.faulty.includes(id)))
     const hasHonestQuorum = (voterSet: readonly NodeId[]): boolean =>
       voterSet.filter((id) => honest.has(id)).length >= quorumOf({ replicas: voterSet })
 
-    // `next` is a membership that has been agreed on, but is not in force yet.
-    const nextVoters = next?.voters ?? voters
-    const possibleVoterSets = [voters, nextVoters, [...nextVoters, ...readyToVote]]
-    return possibleVoterSets.every(hasHonestQuorum) ? core : undefined
+    return voterSets.every(hasHonestQuorum) ? core : undefined
   }
 }
 
+/** The current voters, and the sets of voters that can replace them without any further consent. */
+function possibleVoterSets({ replicas: voters, next, membership, lastExecuted }: PbftState): (readonly NodeId[])[] {
+  // `next` is a membership that has been agreed on, but is not in force yet.
+  const nextVoters = next?.voters ?? voters
+  // A joining member becomes a voter once a request of its own has been executed.
+  const readyToVote = membership.joining.filter((id) => (lastExecuted[id] ?? 0) > 0)
+  return [voters, nextVoters, [...nextVoters, ...readyToVote]]
+}
+
 /**
- * Whether a member that has missed a membership change can still verify a snapshot. Of the voters that it knows
- * (`known`), f + 1 must be among the honest running members (`witnesses`). It must be replaced if fewer remain. A
- * joining member knows no voters yet, and always counts as able.
+ * Whether a member that has missed a membership change can still verify a snapshot. It needs f + 1 of the voters that
+ * it knows to be honest and running, and must be replaced if fewer remain. A joining member knows no voters yet, and
+ * always counts as able.
  */
-export function canVerify(self: NodeId, known: readonly NodeId[], witnesses: readonly NodeId[]): boolean {
-  const remaining = known.filter((id) => id !== self && witnesses.includes(id))
-  return known.length === 0 || remaining.length > faultsOf({ replicas: known })
+export function canVerify(self: NodeId, knownVoters: readonly NodeId[], honestRunning: readonly NodeId[]): boolean {
+  const remaining = knownVoters.filter((id) => id !== self && honestRunning.includes(id))
+  return knownVoters.length === 0 || remaining.length > faultsOf({ replicas: knownVoters })
 }
 
 /**
  * Whether enough honest voters are `staying` after a removal: more than twice as many as there are faulty ones among
- * the present `voters`. An administrator who removes more violates PBFT's assumption. One faulty voter is always
- * tolerated, because the engine keeps at least four voters.
+ * the present `voters`. An administrator who removes more violates PBFT's assumption. With one faulty voter, any
+ * removal may be requested, because the engine itself refuses to go below four voters.
  */
 export function toleratesFaulty(
   staying: readonly NodeId[],
   voters: readonly NodeId[],
-  liars: readonly NodeId[],
+  faulty: readonly NodeId[],
 ): boolean {
-  const faultyCount = voters.filter((id) => liars.includes(id)).length
-  return faultyCount <= 1 || staying.filter((id) => !liars.includes(id)).length > 2 * faultyCount
+  const faultyCount = voters.filter((id) => faulty.includes(id)).length
+  return faultyCount <= 1 || staying.filter((id) => !faulty.includes(id)).length > 2 * faultyCount
 }
 
 /** The state of the replica that has executed the most. Ties go to the later configuration. */

@@ -29,9 +29,7 @@ export class ObservedRaft
   private readonly options: RaftOptions
   /** Remembers the state at the previous call of `changed`, in order to compare with it. */
   private readonly lastSeen = new WatchedStateChanges()
-  /**
-   * The base class counts the changes to `durable` in `diskChanges`. This is its value at the last call of `changed`.
-   */
+  /** The base class counts the changes to `durable` in `diskChanges`. This is the count at the last `changed`. */
   private diskChangesSeen = -1
 
   constructor(id: NodeId, options: RaftOptions) {
@@ -39,12 +37,15 @@ export class ObservedRaft
     this.options = options
   }
 
-  /** The memberships that this member knows, for the liveness check. Raft's state already has the fields for that. */
+  /**
+   * The memberships that this member knows. The run follows membership changes through this getter, whatever the
+   * engine. Raft's state has the required fields, so it is returned as it is.
+   */
   get known(): RaftState {
     return this.state
   }
 
-  /** Describes the votes that a candidate has collected, for the report of a liveness violation. */
+  /** If this member is asking for votes, describes those that it has. The report of a stalled run includes the text. */
   get asks(): string {
     const { role, votes } = this.state
     return role === 'candidate' || role === 'preCandidate' ? `, ${role} with ${JSON.stringify(votes)}` : ''
@@ -59,8 +60,9 @@ export class ObservedRaft
   }
 
   /**
-   * Describes state that should be on disk but is not, or returns undefined. A member is exempt while some of its
-   * records are not synced, and while it is under repair, because it then reports its own losses.
+   * Once all of a member's records are synced, its memory and its disk must agree. If they do not, the engine has
+   * forgotten to persist something, and this describes the difference. A member that is repairing a damaged disk is
+   * exempt, because it already knows that it has lost records.
    */
   get unwritten(): string | undefined {
     if (this.state.repair !== undefined || !this.allDurable) return undefined
@@ -79,9 +81,10 @@ export class ObservedRaft
 
   /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
   engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): Raft {
-    // Gives the recovered state to the base class, which then follows the records that `recording` passes to it.
+    // The base class needs two things: the recovered state, as the first value of `durable`, and each later record.
     const onStart = ({ state }: Raft): void => this.started(state, durablePart(state), durableCount)
-    return new StartedRaft(this.recording(env), this.options, onStart)
+    const envThatReportsRecords = this.recording(env)
+    return new StartedRaft(envThatReportsRecords, this.options, onStart)
   }
 }
 

@@ -5,7 +5,9 @@ import type { BenOrState, Votes } from './state.ts'
 // An invariant's `watch` is called once for each run, and returns a check that may keep state. After every event, the
 // check gets the node that has just acted, and all nodes. It returns a description of the violation, or undefined.
 //
-// `said` holds a node's own votes, with those of round r at index r - 1. `heard` holds the votes that it has received.
+// In each round of Ben-Or's algorithm, a node casts up to three votes, each in an "exchange" with the other nodes: a
+// report, a proposal and a confirmation. A vote is 0, 1, or '?' for no value. `said` holds a node's own votes, with
+// those of round r at index r - 1. `heard` holds the votes that it has received.
 
 /** The view of a node that invariants check. */
 export interface BenOrNode {
@@ -54,9 +56,11 @@ const decisionsLock: Invariant<BenOrNode> = {
       const { round, value, id } = earliest
       for (const { id: other, state } of nodes) {
         // Index i holds the votes of round i + 1, so this searches the rounds after the decision.
-        const later = state.said.findIndex(({ report }, i) => i >= round && report !== undefined && report !== value)
-        if (later >= 0)
-          return `${id} decided ${value} in round ${round}, but ${other} reports ${String(state.said[later]?.report)} in round ${later + 1}`
+        const laterIndex = state.said.findIndex(
+          ({ report }, i) => i >= round && report !== undefined && report !== value,
+        )
+        if (laterIndex >= 0)
+          return `${id} decided ${value} in round ${round}, but ${other} reports ${String(state.said[laterIndex]?.report)} in round ${laterIndex + 1}`
       }
       return undefined
     }

@@ -7,6 +7,8 @@ import type { Durable, Message } from './messages.ts'
 /** Encodes and decodes the messages and journal records of `DelegatedProofOfStake`. */
 export const delegatedProofOfStakeCodec: Codec<Message, Durable> = chainCodec<Message, Durable>(
   'delegated-proof-of-stake',
+  // The messages. `number` identifies each type in the encoding. The lower numbers belong to `exchangeForms`, which has
+  // the messages that all blockchains share.
   {
     ...exchangeForms(blocks),
     choice: {
@@ -20,6 +22,7 @@ export const delegatedProofOfStakeCodec: Codec<Message, Durable> = chainCodec<Me
       read: (input) => ({ type: 'rules', safeElectionsFrom: input.u53() }),
     },
   },
+  // The journal records, which are numbered separately. Here `blockForms` has the shared ones.
   {
     ...blockForms(blocks),
     produced: {

@@ -17,7 +17,7 @@ export type DetectorOptions =
 
 export type DetectorKind = DetectorOptions['kind']
 
-/** The properties of each detector, and its assumptions. */
+/** What each detector guarantees, and under which assumptions. */
 export const promises: Readonly<Record<DetectorKind, DetectorClass>> = {
   heartbeat: HeartbeatDetector.promises,
   accrual: AccrualDetector.promises,

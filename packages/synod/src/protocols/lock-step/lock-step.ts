@@ -30,8 +30,12 @@ export interface LockStepOptions extends Timing {
  * At the start of a round, the node sends the algorithm's messages. It buffers those that arrive in `state.heard`, and
  * passes them to the algorithm when the round's timer fires. The algorithm's own state is `state.place`.
  *
- * `state.round` also tells how far the node has come. It is 0 while the node is not taking part, runs from 1 to the
- * algorithm's number of rounds, and is one more than that once the node has decided.
+ * `state.joined` and `state.round` tell how far the node has come:
+ *
+ * - Not joined: the agreement has not started here, and the round is 0.
+ * - A round from 1 to `algorithm.rounds`: the node is taking part.
+ * - One round more: the node has decided.
+ * - Joined, but in round 0: the node has dropped out, because it was restarted or its timer was late.
  */
 export class LockStep<State, Message> implements Protocol<
   LockStepState<State, Message>,

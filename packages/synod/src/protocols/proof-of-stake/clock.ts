@@ -18,9 +18,12 @@ import { lastDecided, type Validator } from './validator.ts'
 const epochsAheadMax = 2
 
 /**
- * How many slots the confirmed slot advances each time the timer of one slot runs out. At two per slot, it catches up
- * with a clock that has jumped once the clock has kept its new time for as long as the jump. That lets validators
- * resume voting after an outage, even if they have too little stake to confirm the time with their signatures.
+ * How many slots the confirmed slot advances each time the timer of one slot runs out. The wall clock advances by one
+ * slot in that time, so the confirmed slot gains one on it. If the clock jumps 100 slots ahead and is not corrected,
+ * the confirmed slot catches up 100 slots later.
+ *
+ * That lets validators resume voting after an outage, even if they have too little stake to confirm the time with
+ * their signatures.
  */
 const slotsPerTick = 2
 
@@ -54,8 +57,8 @@ export function confirmBySignatures(node: Validator): void {
 function supermajoritySlot(node: Validator): number {
   const { state, options } = node
   const { blockSlots } = evidenceOf(node)
-  // Use the stakes at the last decided block. At the head, a block from the future would have drained the stakes of
-  // all validators, as the penalty for the epochs in which they seem to have been absent.
+  // Use the stakes at the last decided block, and not those at the head of the chain. The head may be a block from
+  // epoch 900. On its branch, all validators seem to have missed hundreds of epochs, and have lost stake as a penalty.
   const { stakes } = lastDecided(node)
   const total = Math.max(1, totalOf(stakes))
 
@@ -80,7 +83,10 @@ export function isPlausible(node: Validator, slot: number): boolean {
   return epochOf(slot, options) <= epochOf(evidenceOf(node).confirmed, options) + epochsAheadMax
 }
 
-/** Whether a block in this slot can only have been accepted while the clock was ahead. */
+/**
+ * Whether a block that the node has accepted now lies in the future: its slot is ahead of both the wall clock and the
+ * confirmed slot. That happens when the clock was ahead, and has since been corrected.
+ */
 export function isInFuture(node: Validator, slot: number): boolean {
   // A block may arrive slightly before its slot, so the next slot does not count as the future.
   return slot > node.state.slot + 1 && !isPlausible(node, slot)

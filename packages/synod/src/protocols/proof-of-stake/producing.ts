@@ -14,12 +14,13 @@ export function produce(node: Validator): void {
   const { state, env, options, chain } = node
   const { slot } = state
   const parent = entryOf(node, chain.head)
-  // `state.ledger.chain` is the ID of the genesis block. It seeds the draw of leaders, and is signed with each block.
-  const isLeader = leaderAt(slot, state.ledger.chain, options) === env.self && hasStake(parent, env.self)
+  // The genesis block's ID identifies the blockchain. It seeds the draw of leaders, and is signed with each block.
+  const genesisId = state.ledger.chain
+  const isLeader = leaderAt(slot, genesisId, options) === env.self && hasStake(parent, env.self)
   if (!isLeader || slot <= parent.block.slot || state.producedSlots?.[slot] === true) return
 
-  // Advance the parent's branch to this slot. The new block has no ID yet, so an empty one stands in. If epochs have
-  // ended since the parent, we may have lost our stake for not voting, so check it again.
+  // A `Branch` has the stakes and votes as of some block. Compute it for the new block, which has no ID yet. If epochs
+  // have ended since the parent, we may have lost our stake for not voting, so check the stake again.
   const branch = branchAtSlot({ id: '', slot }, parent, options)
   if (!hasStake(branch, env.self)) return
 
@@ -34,15 +35,19 @@ export function produce(node: Validator): void {
   )
 
   const payments = state.pool.payments.slice(0, options.paymentsMax)
-  const evidence = { votes: votesFor(node, branch), proofs, equivocations }
-  const content = { parent: chain.head, producer: env.self, slot, payments, ...evidence }
-  const block = proofOfStakeBlocks.sign(state.ledger.chain, content, ownSigner(env))
+  const votes = votesFor(node, branch)
+  const content = { parent: chain.head, producer: env.self, slot, payments, votes, proofs, equivocations }
+  const block = proofOfStakeBlocks.sign(genesisId, content, ownSigner(env))
 
-  // `send` waits until the record above is durable, and the block is broadcast when it comes back to us. Otherwise we
-  // could crash, forget the block, and sign a second one for this slot.
+  // If the block left before the `produced` record was durable, we could crash, forget the block, and sign a second one
+  // for this slot. So we send it to ourselves first: `send` waits for the disk, and we broadcast the block on receipt.
   env.send(env.self, { type: 'blocks', blocks: [block], wanted: block.id })
 }
 
+/**
+ * Notes a slot in which this validator has produced a block. The latest slot alone would not prevent signing twice,
+ * because a corrected clock can return to earlier slots. So all of them are kept.
+ */
 export function recordProduced({ state }: Validator, slot: number): void {
   state.produced = slot
   state.producedSlots ??= {}

@@ -58,7 +58,8 @@ export function voteFor(
 ): Omit<Vote, 'signature'> | undefined {
   if (!hasStake(head, validator)) return undefined
 
-  // The head may be from an earlier epoch. Advancing its branch counts the votes since, and may cost us our stake.
+  // The head may be from an earlier epoch, so advance its branch to this one. Each epoch that ends on the way may
+  // justify a checkpoint, and may cost us stake if we did not vote in it.
   const branch = branchIn(epoch, head, head.block.id, options)
   const [, target] = branch.checkpoints
   const source = latestJustified(branch)
@@ -75,8 +76,8 @@ export function voteFor(
 }
 
 /**
- * Restores a vote that this validator has signed. The votes are kept sorted by target epoch, because a journal from
- * build 467ed4c1 may hold them out of order.
+ * Restores a vote that this validator has signed. The votes are kept sorted by target epoch, because a journal that an
+ * earlier release (build 467ed4c1) has written may hold them out of order.
  */
 export function restoreSigned(node: Validator, ownVote: Vote): void {
   const { signed } = node.state
@@ -132,9 +133,11 @@ export function recordVote({ state, options }: Validator, received: Vote): boole
   const contradicted = neighbors.find((other) => isOffence([other, received]))
   if (contradicted !== undefined) state.proofs[validator] = [contradicted, received]
 
-  // Insert the vote, and drop those that are too much older to serve as evidence. `forgetOldVotes` alone would not be
-  // enough, because it does not run while a restart replays the votes of all epochs.
-  const recent = votesFrom(votes.toSpliced(position, 0, received), target.epoch - options.evidenceAge - 1)
+  // Insert the vote, and drop those that are too old to serve as evidence. `forgetOldVotes` alone would not be enough,
+  // because it does not run while a restart replays the votes of all epochs. The age is measured from the new vote,
+  // whose target may be one epoch ahead of the current one.
+  const oldestEpoch = target.epoch - options.evidenceAge - 1
+  const recent = votesFrom(votes.toSpliced(position, 0, received), oldestEpoch)
   state.votes[validator] = recent
   state.latest[validator] = laterVote(state.latest[validator], { root: head, targetEpoch: target.epoch })
   return true

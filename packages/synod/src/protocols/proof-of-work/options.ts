@@ -22,7 +22,10 @@ export interface ProofOfWorkOptions extends LedgerRules, ResponseLimits, Difficu
 export interface Genesis {
   /** The genesis block's timestamp, in seconds since the Unix epoch. */
   readonly time: number
-  /** The initial target, in compact form. It is also the highest (easiest) target allowed. */
+  /**
+   * The initial target, in Bitcoin's 32-bit compact form. A block is valid only if its hash, read as a number, is at
+   * most the target. Later targets may be lower (harder) than this one, but never higher.
+   */
   readonly bits: number
   /** The initial balance of each account. */
   readonly balances: Readonly<Record<NodeId, number>>
@@ -46,8 +49,9 @@ export interface DifficultyRules {
 
 /** Default options for `ProofOfWork`. */
 export const defaultProofOfWorkOptions: ProofOfWorkOptions = {
-  // 2^240: a miner tries 65,536 hashes on average.
+  // These `bits` encode the target 2^240. A hash has 256 bits, so a miner tries 2^16 hashes on average.
   genesis: { time: 1_700_000_000, bits: 0x1f01_0000, balances: {} },
+  // From `LedgerRules`: a block's miner earns `reward`, and can spend it after `maturity` further blocks.
   reward: 50,
   maturity: 100,
   blockInterval: 600_000,

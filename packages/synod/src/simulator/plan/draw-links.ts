@@ -32,8 +32,10 @@ export function drawPartition(stream: RandomState, nodes: readonly NodeId[]): [P
 
   const shape = pick<PartitionShape>(stream, partitionShapes)
   switch (shape) {
+    // Two groups, which need not have the same size.
     case 'halves':
       return [shape, linksBetween([order.slice(0, firstGroupSize), order.slice(firstGroupSize)])]
+    // In the next three shapes, the chosen node loses all its links, those to it, or those from it.
     case 'isolated':
       return [shape, [...fromChosen, ...toChosen]]
     case 'deaf':
@@ -46,10 +48,8 @@ export function drawPartition(stream: RandomState, nodes: readonly NodeId[]): [P
     // As `quorumLoss`, but one of the others, which plays the old leader, is cut off from the chosen node too.
     case 'constrained': {
       const [oldLeader = '', ...others] = rest
-      return [
-        shape,
-        [...linksBetween([...others, oldLeader].map((id) => [id])), `${chosen}>${oldLeader}`, `${oldLeader}>${chosen}`],
-      ]
+      const amongTheRest = linksBetween([...others, oldLeader].map((id) => [id]))
+      return [shape, [...amongTheRest, `${chosen}>${oldLeader}`, `${oldLeader}>${chosen}`]]
     }
     // The nodes form a line, and each reaches only its neighbors.
     case 'chained': {

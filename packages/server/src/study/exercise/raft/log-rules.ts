@@ -10,10 +10,16 @@ import { commonLength, logText, termAt, type Message, type State } from './contr
 //
 // After every step, each rule's `check` returns a description of the mistake, or undefined if the rule was kept. The
 // student also sees the rule's `text`, and its `source` in the paper.
+//
+// The exercise has four stages, each of which adds rules: elections, replication, persistence, and the special case of
+// committing entries from earlier terms.
 
 type RaftRule = Rule<State, Message>
 
-/** It is tempting to start the log with a dummy entry of term 0, but the other rules would then misread every index. */
+/**
+ * A rule of the first stage. It is tempting to start the log with a dummy entry of term 0, but the other rules would
+ * then misread every index.
+ */
 export const noPlaceholder: RaftRule = {
   source: 'the skeleton',
   text: 'The log starts empty, and the entry with index i is log[i - 1].',
@@ -101,10 +107,11 @@ const consistencyCheck: RaftRule = {
     if (lastStored < Math.min(requestEnd, reply.matchIndex))
       return `${id} acknowledged entry ${lastStored + 1}, but does not have the leader’s entry at that index.`
 
+    // The usual reply acknowledges exactly the request's entries.
     if (reply.matchIndex === requestEnd) return undefined
 
-    // Another index after `prevLogIndex` is also correct if the follower knows that the leader has the same entry
-    // there. That is so if the entry is committed, or if it has the leader's term, so that this leader created it.
+    // A follower may also name another index after `prevLogIndex`, if it knows that its entry there is the leader's.
+    // It knows that in two cases: the entry is committed, or the entry has the current term, so this leader created it.
     const isKnownToMatch = reply.matchIndex <= before.commitIndex || termAt(after, reply.matchIndex) === term
     if (isKnownToMatch && reply.matchIndex > prevLogIndex) return undefined
     return `${id} replied with matchIndex ${reply.matchIndex}, but the request shows that the logs match up to index ${requestEnd}.`
@@ -218,7 +225,7 @@ const applyInOrder: RaftRule = {
   },
 }
 
-/** The rules of the second stage. The two rules below belong to the third and the fourth. */
+/** The rules of the second stage. */
 export const replicationRules: readonly RaftRule[] = [
   clientCommands,
   requestsMatchLog,
@@ -230,6 +237,7 @@ export const replicationRules: readonly RaftRule[] = [
   applyInOrder,
 ]
 
+/** The rule of the third stage. */
 export const persistBeforeSending: RaftRule = {
   source: 'Figure 2, Persistent state',
   text: 'currentTerm, votedFor and the log must be on disk before a message relies on them. Call env.persist before env.send, and rebuild all three in restore.',
@@ -263,6 +271,7 @@ export const persistBeforeSending: RaftRule = {
   },
 }
 
+/** The rule of the fourth stage. */
 export const commitOwnTerm: RaftRule = {
   source: 'Figure 8; §5.4.2',
   text: 'A leader counts replicas only for entries of its own term. An older entry can still be overwritten while a majority has it, and becomes committed when a later entry does.',

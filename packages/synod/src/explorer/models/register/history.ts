@@ -91,7 +91,7 @@ interface Call {
   readonly seen: string | undefined
   /** True for an operation in flight, which may never take effect. */
   readonly mayBeLeftOut: boolean
-  /** For each client, the number of its operations that precede this one. */
+  /** For each client, this operation comes after that many of the client's operations. */
   readonly after: readonly number[]
 }
 
@@ -110,7 +110,7 @@ function canPlace(calls: readonly (readonly Call[])[], placed: number[], value: 
 
     const readsOtherValue = next.seen !== undefined && next.seen !== value
     if (readsOtherValue) continue
-    const hasUnplacedPredecessor = next.after.some((before, other) => before > (placed[other] ?? 0))
+    const hasUnplacedPredecessor = next.after.some((needed, other) => needed > (placed[other] ?? 0))
     if (hasUnplacedPredecessor) continue
 
     // Try this operation next, and undo that afterwards.

@@ -17,7 +17,7 @@ interface Previous {
   /** The last index in its log. */
   lastIndex: Index
   /** The index of its snapshot, or 0 if it has none. */
-  snapshot: Index
+  snapshotIndex: Index
   membership: Membership | undefined
   committedMembership: Membership | undefined
   /** Moments that will be reported after a sync, each with the number of journal records that must be durable first. */
@@ -57,9 +57,9 @@ export class Moments {
 
   /** Called after each event at an honest member whose engine is running. */
   observe(id: NodeId, member: WatchedMember): void {
-    const known = this.previousByMember.get(id)
+    const lastSeen = this.previousByMember.get(id)
     // A different object means that the member was restarted.
-    const previous = known?.member === member ? known : this.started(id, member)
+    const previous = lastSeen?.member === member ? lastSeen : this.started(id, member)
 
     this.observeElection(id, previous)
     this.observeLog(id, previous)
@@ -80,7 +80,7 @@ export class Moments {
       leading: false,
       repairing: false,
       lastIndex,
-      snapshot: snapshot?.index ?? 0,
+      snapshotIndex: snapshot?.index ?? 0,
       membership: undefined,
       committedMembership: undefined,
       onceDurable: new Map(),
@@ -119,7 +119,8 @@ export class Moments {
     const { status, journal } = previous.member
     const { lastIndex, decided, leading, repairing } = status
 
-    // The moment `stored` comes when a follower's new entries are on disk. If it is already due, it is not postponed.
+    // The moment `stored` comes when a follower's new entries are on disk. If the follower is still waiting for the
+    // sync of earlier entries, the moment stays with those entries.
     const hasNewEntries = lastIndex > previous.lastIndex
     if (hasNewEntries && !leading && !previous.onceDurable.has('stored'))
       previous.onceDurable.set('stored', journal.appended)
@@ -128,9 +129,9 @@ export class Moments {
     if (decided > this.highestDecided) this.report('decided', id)
     this.highestDecided = Math.max(this.highestDecided, decided)
 
-    const snapshot = status.snapshot?.index ?? 0
-    if (snapshot > previous.snapshot) this.report('snapshot', id)
-    previous.snapshot = snapshot
+    const snapshotIndex = status.snapshot?.index ?? 0
+    if (snapshotIndex > previous.snapshotIndex) this.report('snapshot', id)
+    previous.snapshotIndex = snapshotIndex
 
     if (repairing !== previous.repairing) this.report(repairing ? 'repairBegan' : 'repaired', id)
     previous.repairing = repairing
@@ -139,8 +140,9 @@ export class Moments {
   private observeMembership(id: NodeId, previous: Previous): void {
     const { membership, committedMembership } = previous.member.status
 
-    const hasLogged = membership !== previous.membership
-    if (hasLogged && this.recordIfNew(id, previous.membership, membership, this.loggedMemberships)) {
+    // Comparing the objects is only a quick first test. `noteChange` compares the roles in them.
+    const mayHaveChanged = membership !== previous.membership
+    if (mayHaveChanged && this.noteChange(id, previous.membership, membership, this.loggedMemberships)) {
       const { voters, learners } = membership
       const leaving = this.current.voters.filter((voter) => !voters.includes(voter))
       this.current = { ...this.current, voters, learners, leaving }
@@ -148,27 +150,27 @@ export class Moments {
     }
     previous.membership = membership
 
-    const hasCommitted = committedMembership !== previous.committedMembership
+    const mayHaveCommitted = committedMembership !== previous.committedMembership
     if (
-      hasCommitted &&
-      this.recordIfNew(id, previous.committedMembership, committedMembership, this.committedMemberships)
+      mayHaveCommitted &&
+      this.noteChange(id, previous.committedMembership, committedMembership, this.committedMemberships)
     )
       this.report('changeCommitted', id)
     previous.committedMembership = committedMembership
   }
 
   /**
-   * Called when a member's membership has changed from `before` to `after`. Adds the new one to `known`, and returns
-   * whether this is a moment to report.
+   * Called when a member's membership object has changed from `before` to `after`. Adds the new membership to
+   * `seenBefore`, and returns whether the change is a moment to report.
    *
    * Every member makes the same change sooner or later, so normally only the first to make it counts. But an earlier
    * membership can return, as when a voter is demoted and promoted again. So a change at the leader always counts.
    */
-  private recordIfNew(id: NodeId, before: Membership | undefined, after: Membership, known: Set<string>): boolean {
+  private noteChange(id: NodeId, before: Membership | undefined, after: Membership, seenBefore: Set<string>): boolean {
     const text = rolesText(after)
     // A node that is added later begins with an empty membership, which is not a change.
-    const isFirst = !known.has(text) && after.voters.length > 0
-    known.add(text)
+    const isFirst = !seenBefore.has(text) && after.voters.length > 0
+    seenBefore.add(text)
 
     const isChangeAtLeader = id === this.current.leader && before !== undefined && rolesText(before) !== text
     return isFirst || isChangeAtLeader

@@ -67,12 +67,15 @@ function amongHonest<Node extends MayRepair>(invariant: Invariant<Node>, liars: 
  * `../checks`.
  *
  * The simulator drives the run. It calls `member` to create each process, `submit` and `administer` to deliver
- * requests, `changed` after each event, and `judge` at the end. It provides the `stage`, whose `world` has the machines
- * and links.
+ * requests, `changed` after each event, and `judge` at the end. It provides the `stage`, to which the checks report.
+ * `stage.world` has the machines and links.
  *
- * The run follows a `Plan`, which fixes its settings and faults in advance. There, `errands` are the admin operations,
- * and `strikes` are faults that wait for a particular moment. `liars` are the Byzantine members. A "revert" is a fault
- * that replaces a member's disk by an older copy.
+ * The run follows a `Plan`, which fixes its settings and faults in advance. Some terms:
+ *
+ * - An "errand" is an admin operation, such as adding a member.
+ * - A "strike" is a fault that waits for a particular moment, such as an election.
+ * - A "liar" is a Byzantine member.
+ * - A "revert" is a fault that replaces a member's disk by an older copy.
  */
 export class StoreRun<Message, Durable, Node extends MayRepair> implements SubjectRun<
   StoreMember<Message, Durable>,
@@ -88,7 +91,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   /** The object through which the simulator carries out strikes. Undefined if the plan has none. */
   readonly strikeTarget: StruckStore<Message, Durable> | undefined
   /** Checks that a membership change leaves a working quorum. Undefined if the members do not share their health. */
-  protected readonly quorum: QuorumAfterChange<StoreMember<Message, Durable>> | undefined
+  protected readonly quorumCheck: QuorumAfterChange<StoreMember<Message, Durable>> | undefined
   private readonly tested: TestedEngine<Message, Durable, Node>
   private readonly plan: Plan
   private readonly settings: StoreSettings
@@ -103,7 +106,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly changesCheck = new MembershipChangesCheck()
   private readonly storesAgree: Check
   /** Tracks the newest decided membership. */
-  private readonly decided = new DecidedMembership()
+  private readonly decidedMembership = new DecidedMembership()
   /** The clients that use watches, leases and locks. Undefined unless the settings ask for them. */
   private readonly extraClients: WatchesAndLocks | undefined
   private readonly liars: ReadonlySet<NodeId>
@@ -148,7 +151,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     // replay files have it turned off.
     if (watermarks === true) {
       const { faultModel } = tested.engine
-      this.quorum = new QuorumAfterChange(stage.world, faultModel, declareCheck(stage, checkNames.quorumAfterChange))
+      this.quorumCheck = new QuorumAfterChange(
+        stage.world,
+        faultModel,
+        declareCheck(stage, checkNames.quorumAfterChange),
+      )
       new ToleranceCheck(stage, { faultModel, electionTimeout, liars: this.liars }).run()
       const priorities = this.settings.leaderPriorities
       if (priorities !== undefined) {
@@ -196,7 +203,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       roundTripMax: this.roundTripMax,
       commandsPerSync: this.tested.commandsPerSync?.(this.plan.settings) ?? Infinity,
       liars: this.liars,
-      decided: this.decided,
+      decided: this.decidedMembership,
       reverts: this.reverts,
       observed: this.observed,
       extraClients: this.extraClients,
@@ -208,13 +215,13 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const { stage, tested, liars } = this
     const { world } = stage
     const { faultModel } = tested.engine
-    // `witnesses` is f + 1. With more than f Byzantine members, reads are not safe, so only the clients' history is
-    // judged.
-    const isTolerated = liars.size < faultModel.witnesses(this.plan.nodes.length)
+    // The cluster tolerates f Byzantine members, and `witnesses` returns f + 1. With more liars than f, reads are not
+    // safe, so these checks are switched off. The clients' history is still judged at the end.
+    const areLiarsTolerated = liars.size < faultModel.witnesses(this.plan.nodes.length)
 
     return new ReadChecks({
       // The checks report to the stage. To switch them off, give them a context that ignores violations instead.
-      ...(isTolerated ? stage : { violation: () => undefined }),
+      ...(areLiarsTolerated ? stage : { violation: () => undefined }),
       faultModel,
       liars,
       event: () => world.trace.count,
@@ -235,9 +242,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const observed = this.observed.get(id) ?? this.tested.observe(id, this.settings)
     this.observed.set(id, observed)
 
-    // A reverted member has forgotten votes or entries, which the invariants would blame on its engine. So until it has
-    // noticed, it runs with a throwaway observer, and the invariants keep their last view of it.
-    const observer = this.reverts.hasUnnoticedLoss(id) ? this.tested.observe(id, this.settings) : observed
+    // Normally the new engine reports to `observed`, which the invariants read. But a reverted member has forgotten
+    // votes or entries, and the invariants would blame its engine for that. Until such a member has noticed its loss,
+    // it therefore reports to a throwaway observer, and `observed` keeps the state from before the revert.
+    const currentObserver = this.reverts.hasUnnoticedLoss(id) ? this.tested.observe(id, this.settings) : observed
 
     const { engine } = this.tested
     const machine = new SimulatedStore(
@@ -259,11 +267,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       engine: {
         ...engine,
         create: (env) => {
-          // Wrap the engine's environment twice: to observe its reads, and to count its durable records. `member` is
-          // assigned below, before the first record is written.
+          // Wrap the engine's environment twice: to observe its reads, and to count its durable records. `member` does
+          // not exist yet, but is created below, before the engine writes its first record.
           const watchedEnv = this.readChecks.watching(env)
           const [countedEnv, durableCount] = countingDurable(watchedEnv, () => member.journal)
-          return observer.engine(countedEnv, durableCount)
+          return currentObserver.engine(countedEnv, durableCount)
         },
       },
       ports,
@@ -304,7 +312,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       return { membership: simpleMembership(nodes, contacts) }
     }
 
-    const { newest } = this.decided
+    const { newest } = this.decidedMembership
     const members = newest === undefined ? nodes : membersOf(newest)
     const peers = members.filter((other) => other !== id)
     // A simulated peer needs no address, so each one's is empty.
@@ -340,9 +348,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     return true
   }
 
+  /** Passes the memberships in one member's log to the quorum check, and notes any that is newly decided. */
   private checkMemberships(known: KnownMemberships): void {
-    for (const { membership } of known.memberships) this.quorum?.logged(membership, this.decided.newest)
-    this.decided.learnFrom(known)
+    for (const { membership } of known.memberships) this.quorumCheck?.logged(membership, this.decidedMembership.newest)
+    this.decidedMembership.learnFrom(known)
   }
 
   /** Submits a client's operation at a member. A node without a process does not respond. */
@@ -386,7 +395,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     }
 
     this.changesCheck.asked(changes)
-    const reportToQuorumCheck = this.quorum?.requested(changes)
+    const reportToQuorumCheck = this.quorumCheck?.requested(changes)
     member.change(changes, (outcome) => {
       // The outcome is the new membership, or an error. Only a `Rejected` error means that nothing has changed.
       let how: Answer = outcome instanceof Rejected ? 'rejected' : 'unknown'
@@ -422,7 +431,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.clients.abandoned(client)
   }
 
-  /** Returns a function that says whether the simulator may revert to this copy now. See `Reverts.diskCopied`. */
+  /**
+   * Called when the simulator copies a member's disk. Returns a function that it calls later, to ask whether it may
+   * revert to that copy. If the function returns true, it has also recorded the revert.
+   */
   diskCopied(id: NodeId): () => boolean {
     return this.reverts.diskCopied(id)
   }
@@ -441,7 +453,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       case 'lost-disk':
         return suffered.has('wipe')
       case 'removed':
-        return this.changesCheck.isRemoved(id, this.decided.newest)
+        return this.changesCheck.isRemoved(id, this.decidedMembership.newest)
       case 'corrupt':
       case 'reverted':
       case 'incompatible':
@@ -451,32 +463,40 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     }
   }
 
-  // The check that the cluster makes progress once the faults have ended. `StoreLiveness` does the work.
+  // The liveness check. Once the faults have ended, the simulator heals a "core" of members, and demands that they
+  // make progress. `StoreLiveness` answers its questions.
 
+  /** Chooses the core, which is a quorum. Returns undefined if there is none. */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     return this.liveness.core(candidates)
   }
 
+  /** The extra time that the core gets, for members that must catch up. */
   catchUpTime(core: readonly NodeId[]): Milliseconds {
     return this.liveness.catchUpTime(core)
   }
 
+  /** Whether a member is working, and so can be in the core. */
   takesPart(id: NodeId): boolean {
     return this.liveness.takesPart(id)
   }
 
+  /** Whether the plan has taken a member out for the rest of the run, so that its absence is no error. */
   mayBeMissing(id: NodeId): boolean {
     return this.liveness.mayBeMissing(id)
   }
 
+  /** Whether the core has made progress, and its members agree. */
   settled(core: readonly NodeId[]): boolean {
     return this.liveness.settled(core)
   }
 
+  /** The current cluster, for the check of outages. Undefined while its membership may still change. */
   service(): Service | undefined {
     return this.liveness.service()
   }
 
+  /** Describes what a member is waiting for, for the report of a violation. */
   waitsFor(id: NodeId): string {
     return this.liveness.waitsFor(id)
   }
@@ -486,7 +506,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   judge(): void {
     this.checkStores()
     this.extraClients?.judge()
-    this.changesCheck.judge(this.decided.newest, this.stage)
+    this.changesCheck.judge(this.decidedMembership.newest, this.stage)
     this.judgeHistory(this.clients.recorder.history(), this.stage)
   }
 

@@ -27,7 +27,7 @@ export function describedModel(description: AnyDescription, skipped: readonly st
   const { name, byzantine, sizes = [byzantine === undefined ? 3 : 4], faults = ['crash'] } = description
 
   // `sizes` are the cluster sizes that the protocol supports. A search is cheapest with few nodes, so the default is
-  // the smallest size of at least three. If all sizes are below three, it is the largest of them.
+  // the smallest size of at least three: [1, 3, 5] gives 3. If there is none, it is the largest size: [1, 2] gives 2.
   const largestSize = Math.max(...sizes)
   const sizesFromThree = sizes.filter((nodes) => nodes >= 3)
   const defaultSize = Math.min(nodesMax, largestSize, ...sizesFromThree)
@@ -119,13 +119,13 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
    */
   isFalseAlarm({ property, start, path }: Finding): boolean {
     const invariant = invariantsOf(this.description).find(({ name }) => name === property)
-    const isCheckedBySpace = this.properties.some(({ name, builtIn }) => name === property && builtIn === true)
-    // Replaying an empty path gives the initial state.
+    // An invariant that compares a node before and after one event becomes a `builtIn` property of the space.
+    const comparesTwoStates = this.properties.some(({ name, builtIn }) => name === property && builtIn === true)
+    // Replaying an empty path gives the initial state, or undefined if there is none with this number.
     const { state: first } = replay(this, start.number, [])
 
-    // No replay is needed for a property that is not one of the user's invariants, or for one that the space checks
-    // itself on the states before and after each event.
-    if (invariant === undefined || isCheckedBySpace || first === undefined) return false
+    // Only one of the user's invariants can raise a false alarm, and only if it was shown single states.
+    if (invariant === undefined || comparesTwoStates || first === undefined) return false
 
     const states = [this.participants(first)]
     replay(this, start.number, path, (state) => {
