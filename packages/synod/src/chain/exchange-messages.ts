@@ -40,8 +40,9 @@ export interface Pay {
 }
 
 /**
- * A node sends this to itself to learn when its decision at this height is durable, and only then reports the decision.
- * Otherwise it could lose the record, follow a reorganization, and decide a different block at the same height.
+ * A node sends this to itself to learn when its decision at this height is durable. That works because a message is
+ * held back until all earlier records are on disk. Only then does the node report the decision. Otherwise it could lose
+ * the record in a crash, follow a reorganization, and decide a different block at the same height.
  */
 export interface Recorded {
   readonly type: 'recorded'

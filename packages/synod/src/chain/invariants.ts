@@ -50,6 +50,7 @@ export function ledgerFollowsTheChain<Block extends ChainBlock>(
         const knownHeight = applied.findLastIndex(({ id }) => ledgers.has(id)) + 1
         const knownBlock = applied[knownHeight - 1]
         const knownLedger = knownBlock && ledgers.get(knownBlock.id)
+        // `ledger.chain` is the ID of the genesis block.
         let expected = knownLedger ?? initialLedger(ledger.chain, options.genesis.balances)
 
         for (const { id } of applied.slice(knownHeight)) {

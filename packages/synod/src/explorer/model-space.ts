@@ -22,21 +22,26 @@ const fieldRules: Rules<Model<unknown, unknown, unknown>> = {
 /**
  * The state space of a `Model`. Pass it to `search` or `randomWalk`.
  *
- * A search holds millions of states, so it stores each as a short array of integers. Every distinct value gets an ID
- * (is "interned"). A state consists of the ID of each process's value, the ID of the shared value, and then a bit for
- * each message that has been sent. With two processes, `[4, 0, 7, 0b101]` means that they have the values 4 and 0, that
- * the shared value is 7, and that the messages 0 and 2 have been sent.
+ * A search holds millions of states, so it stores each as a short array of integers. An `Interner` gives every distinct
+ * value an ID: `number(value)` returns the ID, and `value(id)` the value. `cachedNumber` is a faster `number`.
+ *
+ * A state begins with its "slots": the ID of each process's value, and then the ID of the shared value. A bit set
+ * follows, with a bit for each message that has been sent. With two processes, `[4, 0, 7, 0b101]` means that they have
+ * the values 4 and 0, that the shared value is 7, and that the messages 0 and 2 have been sent.
  */
 export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   readonly properties: readonly Property[]
   private readonly model: Model<Process, Shared, Message>
   /** The model's properties with their functions. The public `properties` has only their names and kinds. */
   private readonly modelProperties: readonly ModelProperty<Process, Shared, Message>[]
-  /** The number of integers before the bit set: one for each process, and one for the shared value. */
-  private readonly slots: number
+  /** The number of slots: one for each process, and one for the shared value. */
+  private readonly slotCount: number
+  /** The index of the last slot, which holds the shared value. */
+  private readonly sharedSlot: number
   private readonly processes = new Interner<Process>()
   private readonly shared = new Interner<Shared>()
   private readonly messages = new Interner<Message>()
+  /** The names of the actions, which a search calls events. */
   private readonly events = new Interner<string>()
   /** Maps all states that are symmetric to each other to one of them. Undefined if the model has no symmetry. */
   readonly representative: ((state: Int32Array) => Int32Array) | undefined
@@ -53,17 +58,18 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     this.model = model
     this.modelProperties = model.properties ?? []
     this.properties = checkPropertyCount(this.modelProperties.map(({ name, kind }) => ({ name, kind })))
-    this.slots = present(model.initial[0], 'a model must have an initial state').processes.length + 1
-    this.next = new Int32Array(this.slots)
+    this.slotCount = present(model.initial[0], 'a model must have an initial state').processes.length + 1
+    this.sharedSlot = this.slotCount - 1
+    this.next = new Int32Array(this.slotCount)
 
     const renamings = model.symmetry?.map((renaming) => this.renaming(renaming))
-    const symmetry = renamings && new Symmetry(this.slots, renamings)
+    const symmetry = renamings && new Symmetry(this.slotCount, renamings)
     this.representative = symmetry && ((state) => symmetry.canonical(state))
   }
 
   /** The length of the longest state so far: the slots, and one integer for every 32 distinct messages. */
   get width(): number {
-    return this.slots + ((this.messages.size + 31) >>> 5)
+    return this.slotCount + ((this.messages.size + 31) >>> 5)
   }
 
   /** Calls `visit` for each initial state. */
@@ -71,8 +77,8 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     for (const { processes, shared, messages } of this.model.initial) {
       this.next.fill(0)
       for (const [i, process] of processes.entries()) this.next[i] = this.processes.number(process)
-      this.next[this.slots - 1] = this.shared.number(shared)
-      this.send(messages)
+      this.next[this.sharedSlot] = this.shared.number(shared)
+      this.markAsSent(messages)
       visit(this.next)
     }
   }
@@ -85,7 +91,9 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
       this.next.set(state)
       this.next.fill(0, state.length)
       this.apply(change)
-      visit(this.next, this.events.number(action, action))
+      // The second argument is the text by which values are compared. A string can serve as its own.
+      const event = this.events.number(action, action)
+      visit(this.next, event)
     })
 
     // An async `actions` function would report its actions too late, so it is refused.
@@ -134,8 +142,9 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   }
 
   /**
-   * Returns a state for display. It shows no messages, because those of a model have no sender and no receiver. The
-   * Byzantine nodes (`liars`) are shown without a state.
+   * Returns a state for display. It shows no messages, because those of a model have no sender and no receiver. A
+   * model has no disks either, so a process's whole state counts as `durable`. The Byzantine nodes (`liars`) are shown
+   * without a state.
    */
   scene(state: Int32Array): Scene {
     const { processes } = this.decoded(state)
@@ -147,6 +156,7 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     return { nodes: nodes.toSorted((a, b) => (a.id < b.id ? -1 : 1)), messages: [] }
   }
 
+  /** Describes the behavior that a search omits. This space has everything that its model specifies. */
   leftOut(): readonly string[] {
     return []
   }
@@ -158,18 +168,18 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
   /** Turns a state's IDs and bits back into the model's values. */
   private decoded(state: Int32Array): ModelState<Process, Shared, Message> {
     const processes: Process[] = []
-    for (let i = 0; i < this.slots - 1; i++) processes.push(this.processes.value(state[i] ?? 0))
+    for (let slot = 0; slot < this.sharedSlot; slot++) processes.push(this.processes.value(state[slot] ?? 0))
 
     const messages: Message[] = []
-    for (let word = this.slots; word < state.length; word++) {
+    for (let word = this.slotCount; word < state.length; word++) {
       // Visit the set bits from the lowest. `bits &= bits - 1` clears the lowest one.
       for (let bits = state[word] ?? 0; bits !== 0; bits &= bits - 1) {
-        const id = 32 * (word - this.slots) + lowestBit(bits)
+        const id = 32 * (word - this.slotCount) + lowestBit(bits)
         messages.push(this.messages.value(id))
       }
     }
 
-    return { processes, shared: this.shared.value(state[this.slots - 1] ?? 0), messages }
+    return { processes, shared: this.shared.value(state[this.sharedSlot] ?? 0), messages }
   }
 
   /** Applies an action's change to `next`. */
@@ -178,30 +188,33 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
       const [index, value] = process
       this.next[index] = this.processes.cachedNumber(value)
     }
-    if (shared !== undefined) this.next[this.slots - 1] = this.shared.number(shared)
-    this.send(sends)
+    if (shared !== undefined) this.next[this.sharedSlot] = this.shared.number(shared)
+    this.markAsSent(sends)
   }
 
   /** Sets the bits of these messages in `next`, which grows if a message is new. */
-  private send(messages: readonly Message[]): void {
+  private markAsSent(messages: readonly Message[]): void {
     for (const message of messages) {
-      const number = this.messages.cachedNumber(message)
-      const word = this.slots + (number >>> 5)
+      const id = this.messages.cachedNumber(message)
+      const word = this.slotCount + (id >>> 5)
       if (word >= this.next.length) this.next = widened(this.next, word + 1)
-      this.next[word] = (this.next[word] ?? 0) | (1 << (number & 31))
+      this.next[word] = (this.next[word] ?? 0) | (1 << (id & 31))
     }
   }
 
-  /** Turns a permutation that works on the model's values into one that works on their IDs. */
+  /** Turns a permutation of the processes that works on the model's values into one that works on their IDs. */
   private renaming(renaming: ModelRenaming<Process, Shared, Message>): Renaming {
-    const sharedSlot = this.slots - 1
+    const { sharedSlot } = this
     return {
+      // Where the content of a slot moves. `renaming.number` returns a process's new index.
       slot: (slot) => (slot === sharedSlot ? sharedSlot : renaming.number(slot)),
-      component: (number, slot) =>
+      // The new ID of the value in a slot. The value changes too, because it may mention processes.
+      component: (id, slot) =>
         slot === sharedSlot
-          ? this.shared.number(renaming.shared(this.shared.value(number)))
-          : this.processes.number(renaming.process(this.processes.value(number))),
-      item: (number) => this.messages.number(renaming.message(this.messages.value(number))),
+          ? this.shared.number(renaming.shared(this.shared.value(id)))
+          : this.processes.number(renaming.process(this.processes.value(id))),
+      // The new ID of a message.
+      item: (id) => this.messages.number(renaming.message(this.messages.value(id))),
     }
   }
 }

@@ -12,8 +12,10 @@ type NodeFault = Extract<Fault, { readonly node: NodeId; readonly for: Milliseco
 
 /** Milliseconds until `down` tries again to stop a node that cannot be stopped yet. */
 const downRetryAfter = 25
-/** Milliseconds before a supervisor starts a process again, and between attempts to revert a disk. */
+/** Milliseconds before a supervisor starts a halted process again. */
 const restartAfter = 100
+/** Milliseconds between attempts to revert a disk. */
+const revertRetryAfter = 100
 
 /** The part of the system under test that says when it can tolerate a disk's return to an older copy. */
 type RevertRule = Pick<SubjectRun<never, never>, 'diskCopied'>
@@ -25,17 +27,21 @@ type RevertRule = Pick<SubjectRun<never, never>, 'diskCopied'>
  * Faults may overlap. A node stays down until the last fault that keeps it down is over, and of several faults of one
  * type, the worst applies.
  *
- * One combination of faults is avoided, because no protocol can survive it. A misdirected write reports success, but
- * lands on the wrong sector. If the node stops before its next write, recovery sees what looks like a write torn by the
- * crash, and drops it, although the node may have acknowledged it. Until a later write proves that it happened, such a
- * write is in `disk.unwitnessed`, and the faults that would stop the node are postponed or skipped.
+ * One combination of faults is avoided, because no protocol can survive it:
+ *
+ * 1. A write is misdirected: it reports success, but lands on the wrong sector. The node acknowledges the data.
+ * 2. The node stops before it writes anything else.
+ * 3. Recovery finds its last write missing. That is normal after a crash, so the loss goes unnoticed.
+ *
+ * A later write would be a "witness": it shows recovery that the missing write was not the last. Until there is one,
+ * `disk.unwitnessed` is set, and the faults that would stop the node are postponed or skipped.
  *
  * A node's `life` is its incarnation number, which is 0 until its first start.
  */
 export class FaultInjector<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
-  /** When the faults end. */
-  private readonly end: Milliseconds
+  /** The time at which all faults end, even those that were planned to last longer. */
+  private readonly deadline: Milliseconds
   /** How many faults keep each node down. */
   private readonly downCounts = new Map<NodeId, number>()
   /** The faults that are currently active on single nodes. */
@@ -47,7 +53,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   constructor(world: World<Simulated>, end: Milliseconds, revertRule: RevertRule = {}) {
     this.revertRule = revertRule
     this.world = world
-    this.end = end
+    this.deadline = end
     world.onDisk = (node) => this.onDiskOperation(node)
   }
 
@@ -58,7 +64,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
 
   /** Injects a fault at its planned time. */
   schedule(fault: Fault): void {
-    if (fault.at < this.end) this.world.schedule.at(fault.at, () => this.begin(fault))
+    if (fault.at < this.deadline) this.world.schedule.at(fault.at, () => this.begin(fault))
   }
 
   /** Injects a fault now. */
@@ -89,6 +95,69 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       case 'blackout':
         return this.blackOut(fault)
     }
+  }
+
+  /** Calls `stop` to bring a node down, and restarts it when the last fault that keeps it down is over. */
+  down(id: NodeId, fault: { at: Milliseconds; for: Milliseconds }, stop: () => void): void {
+    const { world } = this
+    if (world.node(id).disk.unwitnessed !== undefined && !this.isDown(id)) {
+      // Stopping the node now would lose the misdirected write undetectably. Try again for as long as the fault lasts.
+      if (world.now < this.endOf(fault)) world.schedule.after(downRetryAfter, () => this.down(id, fault, stop))
+      return
+    }
+
+    this.downCounts.set(id, (this.downCounts.get(id) ?? 0) + 1)
+    stop()
+
+    this.whenOver(fault, () => {
+      const left = present(this.downCounts.get(id), `${id} is down`) - 1
+      this.downCounts.set(id, left)
+      if (left === 0) this.world.start(id)
+    })
+  }
+
+  /**
+   * Restarts a halted process after a delay, as a supervisor would, unless it is killed or restarted in the meantime.
+   */
+  supervise(node: VirtualNode<Simulated>): void {
+    const { id, life } = node
+    this.world.schedule.after(restartAfter, () => {
+      if (node.life === life) this.world.start(id)
+    })
+  }
+
+  /** A fault begins `at` a time, and lasts `for` some milliseconds. */
+  private endOf(fault: { at: Milliseconds; for: Milliseconds }): Milliseconds {
+    return Math.min(this.deadline, fault.at + fault.for)
+  }
+
+  private whenOver(fault: { at: Milliseconds; for: Milliseconds }, then: () => void): void {
+    this.world.schedule.at(this.endOf(fault), then)
+  }
+
+  /**
+   * Keeps a fault active until it is over. Faults of one type may overlap on a node, so whenever one begins or ends,
+   * `change` is called with all active ones. An empty list means that the node is free of this type again.
+   */
+  private applyUntilOver<Held extends NodeFault>(fault: Held, change: (activeFaults: readonly Held[]) => void): void {
+    const isSameKind = (other: NodeFault): other is Held => other.type === fault.type && other.node === fault.node
+
+    this.activeFaults.add(fault)
+    change([...this.activeFaults].filter(isSameKind))
+
+    this.whenOver(fault, () => {
+      this.activeFaults.delete(fault)
+      change([...this.activeFaults].filter(isSameKind))
+    })
+  }
+
+  private impairLinks(fault: Extract<Fault, { links: readonly string[] }>, impairment: LinkImpairment): void {
+    const links = fault.links.filter((name) => this.world.hasLink(name)).map((name) => this.world.link(name))
+    for (const link of links) link.impair(impairment)
+
+    this.whenOver(fault, () => {
+      for (const link of links) link.restore(impairment)
+    })
   }
 
   /** Resets the connections of the fault's links, and repeats that until the fault ends. */
@@ -185,9 +254,11 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     }
   }
 
-  /** Sends the next write to a data file astray. The disk counts `writes` down, so later writes are not affected. */
+  /** Sends the next write to a data file astray. */
   private misdirectNextWrite(fault: NodeFault, { disk }: VirtualNode<Simulated>): void {
-    this.applyUntilOver({ ...fault, writes: 1, of: isDataFile }, (active) => {
+    // `of` selects the files. `writes` is the number of writes that are still to be hit, which the disk counts down.
+    const misdirection = { ...fault, writes: 1, of: isDataFile }
+    this.applyUntilOver(misdirection, (active) => {
       disk.faults.misdirects = active
     })
   }
@@ -239,6 +310,19 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     })
   }
 
+  /** Fires the power cuts that were waiting for this disk operation. */
+  private onDiskOperation(node: VirtualNode<Simulated>): void {
+    const waiting = this.armedPowerCuts.get(node.id)
+    if (waiting === undefined) return
+
+    const due = waiting.filter(({ operations }) => operations <= node.operations)
+    if (due.length === 0) return
+
+    const remaining = waiting.filter(({ operations }) => operations > node.operations)
+    this.armedPowerCuts.set(node.id, remaining)
+    for (const { cut } of due) cut()
+  }
+
   /**
    * Copies the disk now, and later restarts the node on that copy. It waits until the copy is `fault.age` old, and
    * until the system under test says that it can tolerate the loss. It gives up when the faults end, or if the disk is
@@ -250,9 +334,9 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     const isTolerated = this.revertRule.diskCopied?.(id) ?? (() => true)
 
     const attempt = (): void => {
-      if (world.now >= this.end || disk.suffered.has('wipe')) return
+      if (world.now >= this.deadline || disk.suffered.has('wipe')) return
       if (disk.unwitnessed !== undefined || !isTolerated()) {
-        world.schedule.after(restartAfter, attempt)
+        world.schedule.after(revertRetryAfter, attempt)
         return
       }
 
@@ -262,16 +346,6 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       })
     }
     world.schedule.after(fault.age, attempt)
-  }
-
-  /**
-   * Restarts a halted process after a delay, as a supervisor would, unless it is killed or restarted in the meantime.
-   */
-  supervise(node: VirtualNode<Simulated>): void {
-    const { id, life } = node
-    this.world.schedule.after(restartAfter, () => {
-      if (node.life === life) this.world.start(id)
-    })
   }
 
   /** Makes the process run out of file descriptors. */
@@ -285,71 +359,6 @@ export class FaultInjector<Simulated extends SimulatedNode> {
   /** Restarts a member that halted because of its disk, as an operator would. */
   private restartIfHalted({ id, halted }: VirtualNode<Simulated>): void {
     if (halted?.code === 'disk' && !this.isDown(id)) this.world.start(id)
-  }
-
-  /**
-   * Keeps a fault active until it is over. Faults of one type may overlap on a node, so whenever one begins or ends,
-   * `change` is called with all active ones. An empty list means that the node is free of this type again.
-   */
-  private applyUntilOver<Held extends NodeFault>(fault: Held, change: (activeFaults: readonly Held[]) => void): void {
-    const isSameKind = (other: NodeFault): other is Held => other.type === fault.type && other.node === fault.node
-
-    this.activeFaults.add(fault)
-    change([...this.activeFaults].filter(isSameKind))
-
-    this.whenOver(fault, () => {
-      this.activeFaults.delete(fault)
-      change([...this.activeFaults].filter(isSameKind))
-    })
-  }
-
-  private impairLinks(fault: Extract<Fault, { links: readonly string[] }>, impairment: LinkImpairment): void {
-    const links = fault.links.filter((name) => this.world.hasLink(name)).map((name) => this.world.link(name))
-    for (const link of links) link.impair(impairment)
-
-    this.whenOver(fault, () => {
-      for (const link of links) link.restore(impairment)
-    })
-  }
-
-  private endOf(fault: { at: Milliseconds; for: Milliseconds }): Milliseconds {
-    return Math.min(this.end, fault.at + fault.for)
-  }
-
-  private whenOver(fault: { at: Milliseconds; for: Milliseconds }, then: () => void): void {
-    this.world.schedule.at(this.endOf(fault), then)
-  }
-
-  /** Calls `stop` to bring a node down, and restarts it when the last fault that keeps it down is over. */
-  down(id: NodeId, fault: { at: Milliseconds; for: Milliseconds }, stop: () => void): void {
-    const { world } = this
-    if (world.node(id).disk.unwitnessed !== undefined && !this.isDown(id)) {
-      // Stopping the node now would lose the misdirected write undetectably. Try again for as long as the fault lasts.
-      if (world.now < this.endOf(fault)) world.schedule.after(downRetryAfter, () => this.down(id, fault, stop))
-      return
-    }
-
-    this.downCounts.set(id, (this.downCounts.get(id) ?? 0) + 1)
-    stop()
-
-    this.whenOver(fault, () => {
-      const left = present(this.downCounts.get(id), `${id} is down`) - 1
-      this.downCounts.set(id, left)
-      if (left === 0) this.world.start(id)
-    })
-  }
-
-  /** Fires the power cuts that were waiting for this disk operation. */
-  private onDiskOperation(node: VirtualNode<Simulated>): void {
-    const waiting = this.armedPowerCuts.get(node.id)
-    if (waiting === undefined) return
-
-    const due = waiting.filter(({ operations }) => operations <= node.operations)
-    if (due.length === 0) return
-
-    const remaining = waiting.filter(({ operations }) => operations > node.operations)
-    this.armedPowerCuts.set(node.id, remaining)
-    for (const { cut } of due) cut()
   }
 
   /**
@@ -369,7 +378,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     }
   }
 
-  /** Deletes a journal segment or a snapshot file, or cuts off its end. */
+  /** Deletes a file or cuts off its end. It may be a journal segment, a full snapshot or an incremental one. */
   private truncateFile({ disk }: VirtualNode<Simulated>): void {
     const { random } = disk.world
     const names = [...disk.files.keys()].filter((name) => /^(?:journal|snapshot|increment)-\d/.test(name)).toSorted()
@@ -401,7 +410,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       if (length === 0) continue
 
       const at = choose(disk.world.random, length)
-      // Spare the bytes that no later write vouches for: recovery would mistake damage to them for a torn write.
+      // Spare the bytes that have no witness yet: recovery would mistake damage to them for a write cut off by a crash.
       if (!disk.isWitnessed(name, at)) continue
       disk.corrupt(name, at, 1)
     }
@@ -414,7 +423,7 @@ function mostExtremeRate(rates: readonly number[]): number {
   return rates.reduce((worst, rate) => (deviation(rate) > deviation(worst) ? rate : worst), 1)
 }
 
-/** Whether the file is a journal segment or a snapshot, rather than the directory's small metadata file. */
+/** Whether the file is a journal segment or a full snapshot. */
 function isDataFile(name: string): boolean {
   return name.startsWith('journal-') || name.startsWith('snapshot-')
 }

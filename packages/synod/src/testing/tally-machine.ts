@@ -28,13 +28,13 @@ export class TallyMachine implements StateMachine<TallyContext> {
   operations: number[] = []
 
   /**
-   * Applies a batch, in which each operation is preceded by its length in four bytes. If the batch came from this
-   * member's own clients, `contexts` has one element for each operation.
+   * Decodes a batch of `operations`, each preceded by its length in four bytes, and appends their numbers to the tally.
+   * If the batch came from this member's own clients, `contexts` has one element for each operation.
    */
   apply(_index: Index, operations: Uint8Array, contexts: readonly TallyContext[] | undefined): void {
     const batch = new DataView(operations.buffer, operations.byteOffset, operations.byteLength)
 
-    for (let offset = 0, i = 0; offset < operations.length; i++) {
+    for (let offset = 0, i = 0; offset < batch.byteLength; i++) {
       const length = batch.getUint32(offset, true)
       const value = batch.getUint32(offset + 4, true)
       this.operations.push(value)

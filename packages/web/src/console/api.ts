@@ -26,8 +26,8 @@ export interface Moment {
   /** When it began, by the member's wall clock, which its log also uses. */
   readonly time: number
   /** Undefined while this member knows no leader. */
-  /** The leader's term, or the engine's equivalent, such as a view. */
   readonly leader?: string
+  /** The leader's term, or the engine's equivalent, such as a view. */
   readonly term: number
   readonly members: readonly string[]
   /** The members that this one cannot reach. */
@@ -148,9 +148,9 @@ export class Api {
   }
 
   async logIn(name: string, password: string): Promise<void> {
-    // If the member has no quorum, it can check the password only against its local copy, and the login request must
-    // ask for that. So first find out: a request for the cluster's state sets `readsLocally`. It does so even though it
-    // is refused with 401, as it will be before the login.
+    // A member without a quorum can check the password only against its local copy, and the login request must ask for
+    // that. So first request the cluster's state. Before the login, that request is refused with 401, but even the
+    // refusal sets `readsLocally`.
     await this.cluster().catch((error: unknown) => {
       if (!(error instanceof Failed && error.status === 401)) throw error
     })

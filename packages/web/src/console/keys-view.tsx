@@ -13,7 +13,10 @@ import { readableRows } from './permissions.ts'
 import { hrefOf, parentOf, type Route } from './route.ts'
 import { useQuery, type Query } from './use-query.ts'
 
-/** The `rows` of the list, each a key or a folder. If there are more, `next` says where they begin. */
+/**
+ * The `rows` of the list, each a key or a folder. If there are more, `next` is the key at which they begin. `count` is
+ * the number of keys with the prefix. Keys and prefixes are bytes, which the page keeps in base64.
+ */
 interface ListedKeys extends Listing {
   /** For a search, the number of keys that were examined. */
   readonly searched?: number
@@ -39,17 +42,20 @@ function useKeys({ api, cluster, route }: ViewProps): readonly [Query<ListedKeys
       return await (search === '' ? listPages(source, prefix, pages) : searchKeys(source, prefix, search, pages))
     } catch (error) {
       if (!(error instanceof Failed && error.status === 403)) throw error
+      // The status 403 means that the user may not read this prefix.
       return { rows: await readableRows(api, cluster.user), next: undefined, count: 0, isForbidden: true }
     }
   }
 
-  // A search waits briefly before it starts, because the user may still be typing.
+  // The query calls `read` for each new `name`, and again whenever the `version` changes. A search waits briefly before
+  // it starts, because the user may still be typing.
   const query = useQuery(read, { name: listId, version: storeVersion(cluster), delayMs: search === '' ? 0 : 200 })
 
-  // By itself, the query would read again only after the store has changed. A further page must be read at once.
+  // Asking for another page changes neither the name nor the version, so the query must be told to read again. That
+  // happens in an effect, because `read` sees the new number of pages only after the next render.
   useEffect(() => {
     if (paging.pages > 1) void query.refresh()
-    // oxlint-disable-next-line react-hooks/exhaustive-deps -- only a request for more must not wait
+    // oxlint-disable-next-line react-hooks/exhaustive-deps -- must run only when the user asks for another page
   }, [paging])
 
   const showMore = (): void => setPaging({ listId, pages: pages + 1 })
@@ -59,14 +65,15 @@ function useKeys({ api, cluster, route }: ViewProps): readonly [Query<ListedKeys
 /** The console's Keys tab: the list of keys under a prefix, beside the selected key or the form for a new one. */
 export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.Element {
   const { api, cluster, route, drafts } = props
-  const { prefix = '', key, isNew = false } = route
+  const { prefix = '', key: selectedKey, isNew = false } = route
   const [query, showMore] = useKeys(props)
   const listPane = useRef<HTMLElement>(null)
   const entryPane = useRef<HTMLElement>(null)
-  const isOpen = key !== undefined || isNew
+  // Whether the second pane has something to show.
+  const isOpen = selectedKey !== undefined || isNew
 
-  // On a small screen, the open key takes the place of the list, which had the focus. Move the focus and the view
-  // there.
+  // On a small screen, the second pane takes the place of the list, which had the focus. Move the focus to that pane,
+  // and scroll to its top.
   useEffect(() => {
     // An element that CSS has hidden has no `offsetParent`.
     const isListHidden = listPane.current?.offsetParent === null
@@ -75,10 +82,10 @@ export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.El
     const pane = entryPane.current
     if (pane !== null && !pane.contains(document.activeElement)) pane.focus({ preventScroll: true })
     scrollTo(0, 0)
-  }, [key, isOpen])
+  }, [selectedKey, isOpen])
 
   const closeNewKeyForm = (created: Base64 | undefined): void =>
-    navigate({ ...route, key: created ?? key, isNew: false }, 'replace')
+    navigate({ ...route, key: created ?? selectedKey, isNew: false }, 'replace')
 
   return (
     <div class={isOpen ? 'store is-open' : 'store'}>
@@ -99,7 +106,9 @@ export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.El
           </a>
         )}
         {isNew && <NewKey api={api} drafts={drafts} prefix={textOf(bytesOf(prefix)) ?? ''} close={closeNewKeyForm} />}
-        {!isNew && key !== undefined && <Entry key={key} api={api} cluster={cluster} drafts={drafts} name={key} />}
+        {!isNew && selectedKey !== undefined && (
+          <Entry key={selectedKey} api={api} cluster={cluster} drafts={drafts} name={selectedKey} />
+        )}
         {!isOpen && <p class="nothing">Select a key to see its value and history.</p>}
       </section>
     </div>
@@ -178,8 +187,8 @@ function Rows({
 }): JSX.Element {
   // The Tab key reaches only one row: the selected one, or else the first.
   const tabStop = rows.find(({ key }) => key === route.key) ?? rows[0]
-  // A row's name omits the listed folder. The suggestions for a forbidden prefix lie elsewhere, so they are shown
-  // whole.
+  // A row's name omits the listed folder, which is the prefix up to its last slash. If the prefix is forbidden, the
+  // rows come from other folders, so they are shown whole.
   const folderLength = isForbidden === true ? 0 : atob(route.prefix ?? '').lastIndexOf('/') + 1
   const target = ({ key, isFolder }: Row): Route =>
     isFolder ? { ...route, prefix: key } : { ...route, key, isNew: false }

@@ -18,13 +18,15 @@ export function stateIn(moment: Moment, name: string): State {
   return moment.leader === name ? 'leader' : 'follower'
 }
 
-/** A colored bar for each member, which shows its state during the last hour. */
+/**
+ * A colored bar for each member, which shows its state during the last hour. Each moment of the history is drawn as a
+ * line from its own age to that of the next moment, or to the present.
+ */
 export function Timeline({ cluster: { history, members, engine } }: { readonly cluster: Cluster }): JSX.Element {
   // The engine's own words for the roles, such as "primary" and "backup" in PBFT.
   const { terms } = reportedFaultModel(engine)
   const span = Math.min(spanMaxMs, Math.max(spanMinMs, history[0]?.ago ?? 0))
-  // Converts an age in milliseconds to a horizontal position, with the present at the right edge. Each moment of the
-  // history is drawn as a line from its own age to that of the next moment, or to the present.
+  // Converts an age in milliseconds to a horizontal position, with the present at the right edge.
   const xOf = (ago: number): string => `${100 * (1 - Math.min(1, ago / span))}%`
   return (
     <div class="timeline">

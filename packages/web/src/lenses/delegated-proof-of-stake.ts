@@ -96,8 +96,9 @@ function progressText({ height }: ShownBlock, branch: Branch): string {
   const { proposed: proposedHeight, confirmations, confirmedHeights = [], schedule } = branch
   if (height <= proposedHeight) return 'proposed'
 
-  // `confirmations[i]` lists the producers that have confirmed the block at `confirmedHeights[i]`. A block is left out
-  // of these lists if a later one has all of its confirmations, so use the first entry at or above its height.
+  // `confirmations[i]` lists the producers that have confirmed the block at `confirmedHeights[i]`. To keep these lists
+  // short, the protocol may omit a block whose confirmers have all confirmed a later block too. The count of the next
+  // block in the list is then shown instead.
   const entry = confirmedHeights.findIndex((confirmedHeight) => confirmedHeight >= height)
   const confirmers = confirmations[entry] ?? []
   return `${confirmers.length} of ${schedule.length}`

@@ -115,7 +115,8 @@ function arrowLabel(space: FlpSpace, event: number): Phrase {
 }
 
 /** Explains the scheduler's choice to the student. `waited` is the age of the oldest event, in steps. */
-function explainChoice(space: FlpSpace, { next, oldest, waited, valence }: SchedulerChoice): readonly Phrase[] {
+function explainChoice(space: FlpSpace, choice: SchedulerChoice): readonly Phrase[] {
+  const { next, oldest, waited, valence: valenceAfterOldest } = choice
   const waitingTime = phrase`for ${waited} ${waited === 1 ? 'step' : 'steps'}`
   if (next === undefined) return [phrase`The path ends here. The scheduler could go on like this forever.`]
 
@@ -130,7 +131,7 @@ function explainChoice(space: FlpSpace, { next, oldest, waited, valence }: Sched
     [
       ...phrase`It has waited longest, `,
       ...waitingTime,
-      `. But if it came now, only ${valence.charAt(0)} could be decided. So something else comes first:`,
+      `. But if it came now, only ${valenceAfterOldest.charAt(0)} could be decided. So something else comes first:`,
     ],
     eventPhrase(space, next),
   ]

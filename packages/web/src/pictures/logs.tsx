@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import type { LogLook } from '../lenses/parts/log-look.ts'
 import { storeText } from '../lenses/parts/state-machine.ts'
 import { isMembershipText, shortText } from '../lenses/parts/store-text.ts'
+import type { Cell } from '../recording/lens.ts'
 import { lastLookAt, lookAt, type Recorded } from '../recording/recording.ts'
 import type { LogMark, LogPanel } from '../session/lesson.ts'
 import { Ring } from '../view/ring.tsx'
@@ -22,11 +23,11 @@ const fullSizeRowsMax = 5
 /** The style sheet has this many colors, which the terms use in turn. */
 const termColorCount = 8
 
-const marksByDefault: readonly LogMark[] = ['committed', 'term', 'commit', 'next', 'no-op', 'timer', 'detail']
+const featuresByDefault: readonly LogMark[] = ['committed', 'term', 'commit', 'next', 'no-op', 'timer', 'detail']
 
 /** Whether to draw a feature. Each step of a lesson (`scene`) can list those that it has introduced so far. */
 function shows({ scene }: PictureProps, feature: LogMark | LogPanel): boolean {
-  const shown: readonly (LogMark | LogPanel)[] = scene?.shows ?? marksByDefault
+  const shown: readonly (LogMark | LogPanel)[] = scene?.shows ?? featuresByDefault
   return shown.includes(feature)
 }
 
@@ -36,18 +37,16 @@ function shows({ scene }: PictureProps, feature: LogMark | LogPanel): boolean {
  *
  * It draws each member's visible state, called its look. `lookAt` returns undefined for a member that is down, and
  * `lastLookAt` returns its last look. A look's `cells` are the last entries of the log, and `firstCell` is the number
- * of entries before them. A cell has the entry's `text`, its term (`note`), and whether it is committed (`isFirm`).
- *
- * `part(...names)` names an element, and returns a CSS class if the current step of a lesson highlights it. The names
- * are `log ID`, `detail ID`, `entry-INDEX ID term-TERM`, `snapshot ID`, `commit ID`, `next ID` and `machine ID`.
+ * of entries before them.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at } = props
   const looks = record.members.map((id) => lastLookAt(record, id, at) as LogLook | undefined)
   const indexes = shownIndexes(looks, shows(props, 'next'))
 
-  // On a phone, the logs are below the ring, and need this many pixels.
-  const logsHeight = looks.length > 3 || shows(props, 'fields') ? 310 : 270
+  // On a phone, the logs are below the ring, which must leave this many pixels for them.
+  const needsMoreHeight = looks.length > 3 || shows(props, 'fields')
+  const logsHeight = needsMoreHeight ? 310 : 270
 
   return (
     <div class={`beside-ring${indexes.length > shortLogColumnsMax ? ' long-logs' : ''}`}>
@@ -106,7 +105,7 @@ function Logs(props: LogsProps): JSX.Element {
 }
 
 interface LegendItem {
-  readonly mark: LogMark
+  readonly feature: LogMark
   readonly isInPicture: boolean
   readonly text: string
   /** The CSS classes of the sample that is drawn before the text. */
@@ -122,20 +121,20 @@ function Legend(props: LogsProps & { readonly hasNext: boolean }): JSX.Element {
   // The labels in `table` are the protocol's words: `firm` for a committed entry, and `open` for any other.
   const hasEntries = cells.length > 0
   const items: readonly LegendItem[] = [
-    { mark: 'committed', isInPicture: hasEntries, text: table.firm, icon: 'entry-key firm-entry' },
-    { mark: 'committed', isInPicture: hasEntries, text: table.open, icon: 'entry-key' },
-    { mark: 'term', isInPicture: hasEntries, text: table.note },
-    { mark: 'commit', isInPicture: hasEntries, text: 'commit index', icon: 'commit-key' },
-    { mark: 'next', isInPicture: hasNext, text: '▲ leader’s nextIndex' },
-    { mark: 'no-op', isInPicture: cells.some(({ text }) => text === 'no-op'), text: 'no-op: empty entry' },
+    { feature: 'committed', isInPicture: hasEntries, text: table.firm, icon: 'entry-key firm-entry' },
+    { feature: 'committed', isInPicture: hasEntries, text: table.open, icon: 'entry-key' },
+    { feature: 'term', isInPicture: hasEntries, text: table.note },
+    { feature: 'commit', isInPicture: hasEntries, text: 'commit index', icon: 'commit-key' },
+    { feature: 'next', isInPicture: hasNext, text: '▲ leader’s nextIndex' },
+    { feature: 'no-op', isInPicture: cells.some(({ text }) => text === 'no-op'), text: 'no-op: empty entry' },
     // Only a simulated run, which has a plan, has timers.
-    { mark: 'timer', isInPicture: record.plan !== undefined, text: 'election timer', icon: 'timer-key' },
+    { feature: 'timer', isInPicture: record.plan !== undefined, text: 'election timer', icon: 'timer-key' },
   ]
 
   return (
     <p class="key">
       {items
-        .filter(({ mark, isInPicture }) => isInPicture && shows(props, mark))
+        .filter(({ feature, isInPicture }) => isInPicture && shows(props, feature))
         .map(({ text, icon }) => (
           <span>
             {icon !== undefined && <i class={icon} />} {text}
@@ -153,11 +152,15 @@ interface LogProps extends PictureProps {
   readonly next: number | undefined
 }
 
-/** One member's row: its name, its snapshot, its entries and, if the lesson shows it, its state machine. */
+/**
+ * One member's row: its name, its snapshot, its entries and, if the lesson shows it, its state machine.
+ *
+ * A step of a lesson can highlight an element by its names, such as `commit a`. `part(...names)` gives an element its
+ * names, and returns a CSS class if the current step highlights it.
+ */
 function Log(props: LogProps): JSX.Element {
   const { record, at, part, id, look, indexes, next } = props
   const role = lookAt(record, id, at)?.role ?? 'down'
-  const { firm, open } = record.lens.table
   const { compacted = 0, commitIndex } = look ?? {}
 
   // A snapshot has replaced the entries up to `compacted`. One box spans their columns.
@@ -191,16 +194,9 @@ function Log(props: LogProps): JSX.Element {
       )}
       {indexes.slice(inSnapshot.length).map((index) => {
         const cell = look?.cells[index - 1 - look.firstCell]
-        const style = `term-${Number(cell?.note) % termColorCount}${cell?.isFirm === true ? ' firm-entry' : ''}`
         return (
           <span class="slot">
-            {cell !== undefined && (
-              <span class={`log-entry ${style} ${part(`entry-${index}`, id, `term-${cell.note}`)}`} title={cell.text}>
-                {shows(props, 'term') && <b>{cell.note}</b>}
-                <Content text={cell.text} />
-                <span class="unseen">{cell.isFirm ? firm : open}</span>
-              </span>
-            )}
+            {cell !== undefined && <LogEntry {...props} index={index} cell={cell} />}
             {marks(index)}
           </span>
         )
@@ -211,6 +207,22 @@ function Log(props: LogProps): JSX.Element {
         </span>
       )}
     </div>
+  )
+}
+
+/** One entry of a member's log. */
+function LogEntry(props: LogProps & { readonly index: number; readonly cell: Cell }): JSX.Element {
+  const { record, part, id, index, cell } = props
+  const { text, note: term, isFirm: isCommitted } = cell
+  const { firm, open } = record.lens.table
+
+  const colorClasses = `term-${Number(term) % termColorCount}${isCommitted ? ' firm-entry' : ''}`
+  return (
+    <span class={`log-entry ${colorClasses} ${part(`entry-${index}`, id, `term-${term}`)}`} title={text}>
+      {shows(props, 'term') && <b>{term}</b>}
+      <Content text={text} />
+      <span class="unseen">{isCommitted ? firm : open}</span>
+    </span>
   )
 }
 
@@ -226,7 +238,10 @@ function Content({ text }: { readonly text: string }): JSX.Element {
   )
 }
 
-/** The line below a member's name. In a run with admin operations (`errands`), it lists the voters that it counts. */
+/**
+ * The line below a member's name. If the run has admin operations (`errands`), the line shows whom this member takes
+ * for the voters (`electorate`).
+ */
 function detailOf({ plan }: Recorded, look: LogLook): string {
   const changesMembership = plan !== undefined && plan.errands.length > 0
   return changesMembership ? (look.electorate ?? look.detail) : look.detail

@@ -20,7 +20,9 @@ export function Known({ record, at, width, part }: PictureProps): JSX.Element {
 
   // A look's cells begin at its column `firstCell`.
   const rowEnds = rows.map(({ look }) => (look === undefined ? 0 : look.firstCell + look.cells.length))
-  const { first, headings } = visibleColumns(record, Math.max(0, ...rowEnds), width < 800 ? 4 : 5)
+  const isNarrowScreen = width < 800
+  const columnsMax = isNarrowScreen ? 4 : 5
+  const { first, headings } = visibleColumns(record, Math.max(0, ...rowEnds), columnsMax)
 
   return (
     <section class="known">

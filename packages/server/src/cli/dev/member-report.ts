@@ -15,8 +15,8 @@ export interface MemberReport {
   /** 0 if the member names no leader. */
   readonly leader: bigint
   /**
-   * Normally a member is known to serve clients because it names the leader. This flag covers two cases in which a
-   * member serves although `leader` is 0. If it is false, go by `leader`.
+   * True if the member is known to serve clients even if `leader` is 0. A member that names a leader may leave this
+   * false. There are two such cases:
    *
    * - With PBFT, a member that alone wants a new leader names none, but the others still process its requests.
    * - If the report comes from a follower's metrics, those say that it has a leader, but not which one.

@@ -20,8 +20,8 @@ export function checkCertificates(flag: string, file: string, now: number): Find
   const checkName = `certificate ${flag}`
   let certificates: X509Certificate[]
   try {
-    // The first argument is the path, and the second is what an error message calls the file.
-    certificates = certificatesIn(pemOf(readTlsFile(file, file)))
+    const nameInErrors = file
+    certificates = certificatesIn(pemOf(readTlsFile(file, nameInErrors)))
   } catch (error) {
     // The message of a `CommandError` already names the file.
     const found = error instanceof CommandError ? error.message : `${file} cannot be read: ${messageOf(error)}`

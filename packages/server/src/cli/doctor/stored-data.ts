@@ -40,18 +40,20 @@ export async function checkStoredData(
   const engine = engines[isEngineName(engineName) ? engineName : defaultEngine]
   const disk = new ReadOnlyDisk(path)
   try {
+    // First, read the journal's bytes. This finds the damaged ranges, but not whether the member still needs them.
     const { codec } = engine
     const scan = await new Promise<Scan<unknown> | Error>((done) => scanJournal({ disk, codec, checksum }, names, done))
     if (isError(scan)) throw scan
 
-    const { damage, snapshotIndex } = await verifyLog(disk, engine, names)
-    // `damage` has one sentence for each loss, and only its first words say whether it is about the journal.
-    const journalDamage = damage.find((text) => text.startsWith('the journal'))
-    const snapshotDamage = damage.find((text) => !text.startsWith('the journal'))
+    // Second, rebuild the log from the snapshot and the journal. This finds the "losses": data that the member needs,
+    // but lacks. Each is a sentence, and only its first words say whether it is about the journal.
+    const { damage: losses, snapshotIndex } = await verifyLog(disk, engine, names)
+    const journalLoss = losses.find((text) => text.startsWith('the journal'))
+    const snapshotLoss = losses.find((text) => !text.startsWith('the journal'))
     return [
       ...(await checkMetadata(disk)),
-      checkJournal(scan, summary, journalDamage),
-      ...checkSnapshot(snapshotIndex, snapshotDamage),
+      checkJournal(scan, summary, journalLoss),
+      ...checkSnapshot(snapshotIndex, snapshotLoss),
     ]
   } catch (error) {
     const advice = engine.faultModel.isByzantine ? replacePbftMemberAdvice : rejoinAdvice
@@ -71,22 +73,22 @@ async function verifyLog(
 ): Promise<Pick<Salvaged, 'damage' | 'snapshotIndex'>> {
   // The snapshot is read only for its checksums, so its contents are discarded.
   const sink = { write: (): void => undefined, finish: (): void => undefined }
-  // An application that keeps its state in SQLite has a database instead of a snapshot. It is not opened here. Claiming
-  // that it covers every entry keeps the absence of a snapshot from counting as damage.
-  const externalState = names.includes('state.sqlite') ? { index: Infinity } : undefined
+  // An application that keeps its state in SQLite has a database instead of a snapshot. The database is not opened
+  // here. We claim that it holds all entries, so that the absence of a snapshot does not count as damage.
+  const database = names.includes('state.sqlite') ? { index: Infinity } : undefined
   // The protocol is created only to interpret the journal's records. It never runs, so it gets placeholder parts.
   const parts = neverStarted({ digest: nativeDigest })
 
   const outcome = await new Promise<Salvaged | Error>((done) =>
     salvageMember(
-      { disk, checksum, codec, stored: externalState, install: () => sink, engine: (env) => create(env, parts) },
+      { disk, checksum, codec, stored: database, install: () => sink, engine: (env) => create(env, parts) },
       done,
     ),
   )
 
   if (outcome instanceof NothingToSalvage) return { damage: outcome.damage, snapshotIndex: 0 }
   if (isError(outcome)) throw outcome
-  return { damage: outcome.damage, snapshotIndex: externalState === undefined ? outcome.snapshotIndex : 0 }
+  return { damage: outcome.damage, snapshotIndex: database === undefined ? outcome.snapshotIndex : 0 }
 }
 
 /** Reports damage to the small files that hold the peers' addresses and count the member's starts ("openings"). */
@@ -118,7 +120,8 @@ function checkJournal(scan: Scan<unknown>, summary: string, loss: string | undef
   const holes = scan.items.filter(({ type }) => type === 'hole').length
   const ranges = `${holes} synced ${holes === 1 ? 'range' : 'ranges'} cannot be read`
   if (loss !== undefined) {
-    // If the journal's end is intact, the holes are the cause, and counting them says more than `loss` does.
+    // `lostEnd` is set if the journal's files end too early. Otherwise the loss comes from the holes, and their number
+    // tells the user more than the text of `loss` does.
     const isLossInMiddle = holes > 0 && scan.lostEnd === undefined
     return problem('journal', `${summary}; ${isLossInMiddle ? ranges : loss}`, repairAdvice)
   }
@@ -135,7 +138,7 @@ function checkJournal(scan: Scan<unknown>, summary: string, loss: string | undef
 }
 
 /** `index` is 0 if there is no snapshot. */
-function checkSnapshot(index: number, damage: string | undefined): Finding[] {
-  if (damage !== undefined) return [problem('snapshot', damage, repairAdvice)]
+function checkSnapshot(index: number, loss: string | undefined): Finding[] {
+  if (loss !== undefined) return [problem('snapshot', loss, repairAdvice)]
   return index === 0 ? [] : [ok('snapshot', `at index ${index}, intact`)]
 }

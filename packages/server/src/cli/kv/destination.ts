@@ -32,9 +32,10 @@ export async function destinationOptions(destination: string, options: Destinati
     ...(destPassword === undefined ? {} : { password: destPassword }),
   })
 
-  // If the password was given separately, `--dest-user` is just a name, which must not be empty. Otherwise the flag
-  // must have the form `name:password`.
-  const userPattern = login.password === undefined ? /^[^:]+:/ : /./
+  // If the password was given separately, `--dest-user` is just a name. Otherwise it must contain the password too.
+  const anyName = /./
+  const nameAndPassword = /^[^:]+:/
+  const userPattern = login.password === undefined ? nameAndPassword : anyName
   if (destUser !== undefined && !userPattern.test(destUser)) {
     throw new UsageError(
       '--dest-user: expected name:password, or a name with the password in --dest-password or SYNOD_DEST_PASSWORD',

@@ -96,7 +96,8 @@ async function putWithAgreement(request: PutRequest, options: PutOptions): Promi
     // The write may have to be tried at every member. So split the timeout into one share for each member, and one more
     // for the reads that verify the write.
     const timeoutPerMember = parseTime(options.commandTimeout) / (client.endpoints.length + 1)
-    // One member's word on the previous value cannot be trusted. `agreedPut` reads that value from all members instead.
+    // Never ask for the previous value with the write, because one member's word on it cannot be trusted. `agreedPut`
+    // reads that value from all members instead.
     return agreedPut(client, { ...request, prevKv: false }, timeoutPerMember)
   })
 

@@ -152,7 +152,8 @@ async function setUpUsers(trial: Trial, admin: Cluster): Promise<string | undefi
 
 /**
  * Tries the forbidden calls again and again while the member starts up. A member that is not ready refuses everything,
- * which proves nothing. So this ends only with a round that began after the member had served a read to root.
+ * which proves nothing. So after each round, root tries a read. Once that is served, the member is ready, and one last
+ * round of the forbidden calls follows.
  */
 async function probeLoneMember(trial: Trial, member: string, change: Change, token: string | undefined): Promise<void> {
   const deadline = trial.now + restartLimitMs

@@ -59,21 +59,21 @@ export class Network {
    * Draws the time from a packet's departure to its arrival, if it is not dropped. A caller that already has the
    * route's link can pass it, which saves the lookup.
    *
-   * The delay has two parts. The fixed part is the link's own latency. The variable part is the network's base latency
-   * plus the delays of any faults, and varies by ±50%. If the test has asked for an exact latency (`isExact`), the base
-   * latency is left out, and the fixed part varies by 1%.
+   * The delay has two parts. The first is the link's own latency. The second is the network's base latency plus the
+   * delays of any faults, and varies by ±50%. If the test has asked for an exact latency (`isExact`), the base latency
+   * is left out, and the link's latency varies by 1%.
    */
   delay(route: Route, { speed }: Link = this.link(route.from.name, route.to.name)): number {
-    const fixedDelay = speed.isExact ? speed.latency * between(this.random, 1, 1.01) : speed.latency
+    const linkDelay = speed.isExact ? speed.latency * between(this.random, 1, 1.01) : speed.latency
 
-    let variableDelay = speed.isExact ? 0 : this.baseLatency
+    let networkDelay = speed.isExact ? 0 : this.baseLatency
     for (const fault of this.faults) {
       // No fault affects the loopback interface. A fault that drops packets is left to `drops`.
       const extra = route.from === route.to ? 0 : fault(route)
-      if (extra < Infinity) variableDelay += extra
+      if (extra < Infinity) networkDelay += extra
     }
 
-    return fixedDelay + variableDelay * between(this.random, 0.5, 1.5)
+    return linkDelay + networkDelay * between(this.random, 0.5, 1.5)
   }
 
   /** Whether the route loses all packets at the moment. */

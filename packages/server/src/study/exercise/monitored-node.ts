@@ -172,6 +172,7 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
         // Encoding throws if the message is not plain JSON.
         codec.message(content, new Writer(64))
 
+        // The rules check a message against what was on disk when it was sent.
         this.durable ??= this.copyState(this.recovered, 'relied on records that restore')
         this.sent.push({ to, message, durable: this.durable })
         env.send(to, content)

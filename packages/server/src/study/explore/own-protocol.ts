@@ -85,7 +85,8 @@ export function recordPath(space: DescribedSpace, exploration: Exploration): str
   const { model, start, path, property } = exploration
   const tape = new StepTape(model)
 
-  // Maps each message in flight to the function that records its arrival on the tape.
+  // `tape.sent` records a message, and returns a function that records its arrival. This map keeps those functions for
+  // the messages in flight. It is rebuilt for each state, and a message that it did not contain before is a new one.
   let arrivalRecorders = new Map<Envelope<unknown>, () => void>()
 
   // Records each node of a state, and the messages that are new in it. The model checker encodes a state as integers.

@@ -80,17 +80,24 @@ function verdict(report: SearchResult['report']): string {
   return `No violation so far, but the search is incomplete: ${whyIncomplete(report)}.`
 }
 
-function whyIncomplete({ interrupted, outOfMemory, pending }: SearchResult['report']): string {
-  if (interrupted) return 'interrupted'
-  if (outOfMemory) return 'out of memory'
-  // A systematic search that stops early always has pending states, so a search without any was by random walks.
-  return pending === 0 ? 'random walks only sample the states' : 'stopped at --max-states'
+/**
+ * Whether an incomplete search consisted of random walks. Those do not count the states that they miss, whereas a
+ * systematic search that stops early always has pending states.
+ */
+function wasByRandomWalks({ pending }: SearchReport): boolean {
+  return pending === 0
+}
+
+function whyIncomplete(report: SearchResult['report']): string {
+  if (report.interrupted) return 'interrupted'
+  if (report.outOfMemory) return 'out of memory'
+  return wasByRandomWalks(report) ? 'random walks only sample the states' : 'stopped at --max-states'
 }
 
 /** Describes the states that an incomplete search has left out. */
-function unexploredStatesText({ pending }: SearchReport): string {
-  // Random walks do not count the states that they miss.
-  return pending === 0 ? 'states that the walks did not reach' : `the successors of ${counted(pending, 'state')}`
+function unexploredStatesText(report: SearchReport): string {
+  if (wasByRandomWalks(report)) return 'states that the walks did not reach'
+  return `the successors of ${counted(report.pending, 'state')}`
 }
 
 function printViolation({ property, text, start, path }: Finding): void {
@@ -108,10 +115,11 @@ function unreachedGoals(space: Space, { findings }: SearchReport): string[] {
 }
 
 /** The `notExplored` list of the JSON output. Scripts read it, so its wording differs from that of the text report. */
-function notExploredJson(space: Space, { complete, pending, outOfMemory }: SearchReport): string[] {
+function notExploredJson(space: Space, report: SearchReport): string[] {
+  const { complete, pending, outOfMemory } = report
   if (complete) return [...space.leftOut()]
 
-  const wasRandom = pending === 0
+  const wasRandom = wasByRandomWalks(report)
   const unexplored = wasRandom ? 'whatever the walks did not come to' : `what follows ${pending} states`
   if (outOfMemory) return [`${unexplored}, for which memory ran out`, ...space.leftOut()]
   return [wasRandom ? unexplored : `${unexplored} that were found`, ...space.leftOut()]

@@ -1,6 +1,6 @@
 // The fork choice rule of proof of stake: which block is the head, given the validators' latest votes. A checkpoint is
 // "justified" once two thirds of the stake have voted for it, and "finalized" once they have also voted from it to the
-// next.
+// next. As in Ethereum, a field named `root` holds the ID of a block, and has nothing to do with the root of a tree.
 
 import type { BlockId } from '../block-tree.ts'
 import type { NodeId } from '../../core/index.ts'
@@ -18,8 +18,8 @@ export interface VotedBlock {
   /** The latest finalized checkpoint, according to the votes in this block and its ancestors. */
   readonly finalized: Checkpoint
   /**
-   * The latest justified checkpoint, according to the same votes. If it is omitted, the chosen branch may lead to votes
-   * that conflict with those that justified another branch.
+   * The latest justified checkpoint, according to the same votes. Without it, the block is assumed to agree with the
+   * node's justified checkpoint. The node may then choose a branch that does not, and cast conflicting votes there.
    */
   readonly justified?: Checkpoint
 }
@@ -88,7 +88,7 @@ const none = -1
 interface IndexedTree {
   /** The ID of the block at each index. */
   readonly ids: readonly BlockId[]
-  /** The index of the parent of the block at each index, or `none` for the root. */
+  /** The index of the parent of the block at each index, or `none` for the oldest block. */
   readonly parents: readonly number[]
   /** The index of each block, by ID. */
   readonly indexes: ReadonlyMap<BlockId, number>
@@ -131,30 +131,39 @@ function subtreeWeights({ parents, indexes }: IndexedTree, { votes, stakes, boos
 }
 
 /** Marks with 1 each block that is consistent with the finalized and justified checkpoints, and its ancestors. */
-function eligibleBlocks({ parents, indexes }: IndexedTree, choice: ForkChoice): Uint8Array {
-  const { blocks, finalized, justified } = choice
-
-  // Parents come first, so one forward pass marks the finalized block's whole subtree.
-  const descendsFromFinalized = new Uint8Array(parents.length)
-  const root = indexes.get(finalized.root)
-  if (root !== undefined) descendsFromFinalized[root] = 1
-  for (const [block, parent] of parents.entries())
-    if (descendsFromFinalized[parent] === 1) descendsFromFinalized[block] = 1
+function eligibleBlocks(tree: IndexedTree, { blocks, finalized, justified }: ForkChoice): Uint8Array {
+  const { parents, indexes } = tree
+  const descendsFromFinalized = subtreeOf(tree, finalized.root)
+  // Epoch 0 is the start of the chain, with which nothing conflicts.
+  const isNothingFinalized = finalized.epoch === 0
 
   const eligible = new Uint8Array(parents.length)
   for (const { id, finalized: branchFinalized, justified: branchJustified = justified } of blocks) {
     const block = indexes.get(id) ?? none
-    // Epoch 0 is the start of the chain, with which nothing conflicts. A branch's own finalized epoch may be lower than
-    // the node's, because the votes that finalized the later checkpoint may be in another branch.
-    const keepsFinality =
-      finalized.epoch === 0 || (descendsFromFinalized[block] === 1 && branchFinalized.epoch <= finalized.epoch)
+    // A branch's own finalized epoch may be lower than the node's, because the votes that finalized the later
+    // checkpoint may be in another branch.
+    const extendsFinalized = descendsFromFinalized[block] === 1 && branchFinalized.epoch <= finalized.epoch
+    const keepsFinality = isNothingFinalized || extendsFinalized
     if (keepsFinality && isSame(branchJustified, justified)) eligible[block] = 1
   }
 
-  // The ancestors of an eligible block are eligible too. For the root, the write to index `none` has no effect.
-  for (let block = parents.length - 1; block >= 0; block--)
-    if (eligible[block] === 1) eligible[parents[block] ?? none] = 1
+  // The ancestors of an eligible block are eligible too.
+  for (let block = parents.length - 1; block >= 0; block--) {
+    const parent = parents[block] ?? none
+    if (eligible[block] === 1 && parent !== none) eligible[parent] = 1
+  }
   return eligible
+}
+
+/** Marks with 1 the block with this ID, and its descendants. */
+function subtreeOf({ parents, indexes }: IndexedTree, id: BlockId): Uint8Array {
+  const isInSubtree = new Uint8Array(parents.length)
+  const top = indexes.get(id)
+  if (top !== undefined) isInSubtree[top] = 1
+
+  // Parents come first, so one forward pass is enough.
+  for (const [block, parent] of parents.entries()) if (isInSubtree[parent] === 1) isInSubtree[block] = 1
+  return isInSubtree
 }
 
 export function isSame(one: Checkpoint, other: Checkpoint): boolean {

@@ -69,13 +69,15 @@ export function checkSystem<P extends Participant, Env extends EnvironmentOf<P>,
 ): void {
   const { bounds = {} } = system
 
-  // A misspelled or misplaced option would be ignored, so the properties or faults that it names would go unchecked.
+  // An option that is ignored could leave properties or faults unchecked. So it is an error if an unknown name looks
+  // like a misspelling of one of these four, or if an option stands at the wrong level.
   checkSpelling('ActorSpace', system, ['properties', 'steps', 'bounds', 'byzantine'])
   checkValue('ActorSpace: `bounds`', bounds, anObject)
   rejectMisplaced('ActorSpace', system, { object: bounds, rules: boundRules, remedy: 'move it into `bounds`' })
   rejectMisplaced('`bounds`', bounds, { object: system, rules: systemRules, remedy: 'move it out of `bounds`' })
 
-  // An invalid value is an error. An unknown option only causes a warning, because earlier releases ignored it.
+  // An invalid value is an error too. Any other unknown option only causes a warning, because earlier releases ignored
+  // it.
   checkReleasedOptions('ActorSpace', system, systemRules, advice)
   // That check skips missing options, but these three are required.
   for (const name of ['nodes', 'make', 'network'] as const)

@@ -11,9 +11,10 @@ export type StoreOperation =
   | StoreRequest
   /** Discards the history before this revision, so that older revisions can no longer be read. */
   | { readonly type: 'compact'; readonly revision: number }
-  /** Created by the checker from `observed` events: these revisions existed at this instant, with these changes. */
+  // The other two operations come from no client. The checker derives them from the history.
+  /** The history reports that these revisions were seen with these changes, so they must exist at this instant. */
   | { readonly type: 'observe'; readonly seen: readonly Revision[] }
-  /** Created by the checker: a write with an unknown outcome that can only have created one of these revisions. */
+  /** Replaces a write whose outcome is unknown. If the write took effect, it has created one of these revisions. */
   | { readonly type: 'within'; readonly request: StoreRequest; readonly revisions: readonly number[] }
 
 /** A revision and its changes. */

@@ -10,19 +10,23 @@ import { ancestry, entryIn, trackNewBlocks, type Node } from './added-blocks.ts'
 // that are both irreversible, takes a long series of faults, which random runs rarely reach. So these checks find the
 // first wrong step instead. They state the rules a second time, and share no code with the protocol.
 //
-// An _entry_ is a block together with what a node has derived from the block and its ancestors. The rules are:
+// An _entry_ is a block together with what a node has derived from the block and its ancestors. The rules follow, with
+// the names of the fields that they concern.
 //
-// - Time is divided into slots. The producers in the `schedule` take turns, one slot each.
-// - Stakeholders vote for producers, and each holder's latest vote is kept in `choices`. When a block's votes elect a
-//   different schedule, that schedule waits in `next` until the block is irreversible. Then it takes over, and the
-//   height of the electing block becomes the `term`.
-// - With each block, its producer confirms the heights from `confirmsFrom` up to the block's own.
-// - Finality has two stages. A height is `proposed` once a quorum (more than two thirds of the schedule) has confirmed
-//   it. It is `irreversible` once a quorum has shown that it knows the height to be proposed.
-// - A producer that signs two blocks for one slot is `barred` from later schedules. A block can carry evidence of that
-//   in `equivocations`.
+// Turns. Time is divided into slots. The producers in the `schedule` take turns, one slot each.
 //
-// Each `check…` function completes the sentence "The node has a block that …", or returns undefined if all is well.
+// Finality. With each block, its producer confirms the heights from `confirmsFrom` up to the block's own. A quorum is
+// more than two thirds of the schedule. A height is `proposed` once a quorum has confirmed it. It is `irreversible`
+// once a quorum has shown that it knows the height to be proposed.
+//
+// Elections. Stakeholders vote for producers. A block's `choices` are the new votes, and an entry's `choices` are each
+// holder's latest vote. If the votes elect a different schedule, that schedule waits in `next` until the electing block
+// is irreversible, and then takes over. The `term` identifies a schedule by the height of the block that elected it.
+//
+// Misconduct. A block's `equivocations` are evidence that a producer has signed two blocks for one slot. Such a
+// producer is `barred` from later schedules.
+//
+// Each `check…` function returns the end of the sentence "The node has a block that …", or undefined if all is well.
 
 /** The invariant that no node accepts an invalid block, and that each derives from a block what the rules say. */
 export function blocksFollowTheRules(options: DelegatedProofOfStakeOptions): Invariant<Node> {
@@ -60,7 +64,8 @@ function checkValidity(state: DelegatedProofOfStakeState, entry: Entry, parent: 
   const signedItems = [entry.block, ...payments, ...choices, ...equivocations.flatMap(({ blocks }) => blocks)]
   if (signedItems.some(({ signature }) => signature.length === 0)) return 'has a forged signature'
 
-  // The producer's earlier blocks have confirmed their own heights, so none of them may lie in the confirmed range.
+  // A producer must not confirm a height twice. Each of its earlier blocks has confirmed its own height. So if it has a
+  // block at height 7, say, then its next block on this branch may confirm only from height 8 on.
   const earlierBlocksInRange = blocksOfSchedule(state, parent, confirmsFrom - 1)
   const confirmsAgain = earlierBlocksInRange.some(({ block }) => block.producer === producer)
   return confirmsAgain ? `confirms height ${confirmsFrom} again` : undefined
@@ -114,41 +119,45 @@ function computeFinality(
   entry: Entry,
   parent: Entry,
 ): { proposed: number; irreversible: number } {
-  const isQuorum = (producers: ReadonlySet<NodeId>): boolean => 3 * producers.size > 2 * parent.schedule.length
-
   // The blocks that count toward a quorum, newest first. Two quorums are sure to share an honest producer only if they
   // come from the same schedule, so blocks of earlier schedules are left out. So are the blocks up to the irreversible
   // height, which cannot confirm anything above it.
   const countedBlocks = [entry, ...blocksOfSchedule(state, parent, parent.irreversible)]
-  const isConfirmedByQuorum = ({ height }: Entry): boolean => {
-    const confirming = countedBlocks.filter(
-      (candidate) => candidate.block.confirmsFrom <= height && height <= candidate.height,
-    )
-    return isQuorum(new Set(confirming.map(({ block }) => block.producer)))
-  }
+  const isQuorum = (producers: ReadonlySet<NodeId>): boolean => 3 * producers.size > 2 * parent.schedule.length
 
-  // The first stage. The proposed height can rise only to a height that this block confirms. The candidates are listed
-  // newest first, so the first one with a quorum is the greatest.
-  const candidates = ancestry(state, entry, Math.max(parent.proposed, entry.block.confirmsFrom - 1))
-  const proposed = candidates.find(isConfirmedByQuorum)?.height ?? parent.proposed
+  // The first stage. The proposed height can rise only to that of a block which the new block confirms. `ancestry`
+  // lists the blocks above a height, newest first, so the first one with a quorum is the highest.
+  const newlyConfirmed = ancestry(state, entry, Math.max(parent.proposed, entry.block.confirmsFrom - 1))
+  const highestWithQuorum = newlyConfirmed.find(({ height }) => isQuorum(producersConfirming(height, countedBlocks)))
+  const proposed = highestWithQuorum?.height ?? parent.proposed
 
-  // The second stage. Search downward from the proposed height for one on which a quorum is locked. The node's own
-  // value of `entry.proposed` is under test, so the value that was just computed takes its place.
-  const proposedAt = (candidate: Entry): number => (candidate === entry ? proposed : candidate.proposed)
+  // The second stage needs the proposed height as of each block. For the new block, the node's value is under test, so
+  // the value that was just computed takes its place.
+  const proposedAt = (counted: Entry): number => (counted === entry ? proposed : counted.proposed)
+  const isLocked = (height: number): boolean => isQuorum(producersLockedOn(height, countedBlocks, proposedAt))
+
+  // Search downward from the proposed height for one on which a quorum is locked.
   let irreversible = proposed
-  while (irreversible > parent.irreversible && !isQuorum(producersLockedOn(irreversible, countedBlocks, proposedAt)))
-    irreversible--
+  while (irreversible > parent.irreversible && !isLocked(irreversible)) irreversible--
 
   return { proposed, irreversible }
 }
 
+/** Returns the producers that have confirmed this height with one of the blocks. */
+function producersConfirming(height: number, countedBlocks: readonly Entry[]): Set<NodeId> {
+  const confirming = countedBlocks.filter((entry) => entry.block.confirmsFrom <= height && height <= entry.height)
+  return new Set(confirming.map(({ block }) => block.producer))
+}
+
 /**
- * Returns the producers that cannot help a rival of this branch's block at `height`. Two conditions must hold:
+ * Returns the producers that are _locked_ on this branch's block at `height`, so that they cannot help a rival block
+ * on another branch. Two conditions must hold:
  *
  * - The producer has made a block at which `height` was already proposed. An honest producer then builds on no branch
  *   with a lower proposed height, so it will not help a rival in the future.
- * - It has not helped a rival in the past. An honest producer never confirms a height twice, so such help would have
- *   left a _gap_ in its confirmations on this branch, at `height` or above.
+ * - It has not helped a rival in the past. Such help would have left a _gap_ in its confirmations on this branch, at
+ *   `height` or above. Suppose that it confirms up to height 8 here, and then 9 to 11 on another branch. It never
+ *   confirms a height twice, so its next block here confirms from 12 on, and 9 to 11 are a gap.
  */
 function producersLockedOn(
   height: number,
@@ -162,8 +171,9 @@ function producersLockedOn(
   // Go through the blocks from the oldest to the newest.
   for (const entry of countedBlocks.toReversed()) {
     const { producer, confirmsFrom } = entry.block
-    const firstNeeded = Math.max(height, (confirmedUpTo.get(producer) ?? 0) + 1)
-    if (confirmsFrom > firstNeeded) withGap.add(producer)
+    const gapStart = (confirmedUpTo.get(producer) ?? 0) + 1
+    const gapEnd = confirmsFrom - 1
+    if (gapEnd >= Math.max(height, gapStart)) withGap.add(producer)
     if (proposedAt(entry) >= height) informed.add(producer)
     confirmedUpTo.set(producer, entry.height)
   }
@@ -173,7 +183,8 @@ function producersLockedOn(
 /** Each block holds an election, unless the result of an earlier one is still waiting. This checks the winners. */
 function checkElection(entry: Entry, { genesis, producers }: DelegatedProofOfStakeOptions): string | undefined {
   const { schedule, next, choices, barred } = entry
-  if (next !== undefined && next.height < entry.height) return undefined
+  const isEarlierResultWaiting = next !== undefined && next.height < entry.height
+  if (isEarlierResultWaiting) return undefined
 
   const holders = Object.entries(genesis.stakes)
   // A holder that has not voted supports the current schedule.
@@ -183,8 +194,9 @@ function checkElection(entry: Entry, { genesis, producers }: DelegatedProofOfSta
   const totalStake = sum(holders.map(([, stake]) => stake))
   const hasThird = (id: NodeId): boolean => supportOf(id) > totalStake / 3
 
-  // Whoever has a vote from a holder with stake is a candidate, and is eligible with more than a third of all stake. If
-  // the candidates are disputed (there are none, or one falls short), the current producers are eligible too.
+  // Whoever has a vote from a holder with stake is a candidate. A candidate is eligible if more than a third of all
+  // stake supports it. The election is undisputed if there are candidates and all of them are eligible. Otherwise the
+  // current producers are eligible too.
   const candidates = holders
     .flatMap(([holder, stake]) => (stake > 0 ? votedFor(holder) : []))
     .filter((id) => !barred.includes(id))

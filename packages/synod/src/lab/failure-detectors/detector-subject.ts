@@ -52,7 +52,7 @@ export interface DetectorSettings {
 /** The time scale of a run's faults and of the detectors' timing. */
 const pace: Milliseconds = 1000
 /** The time between two heartbeats. */
-const interval = { intervalMin: pace / 20, intervalMax: pace / 10 }
+const heartbeatInterval = { intervalMin: pace / 20, intervalMax: pace / 10 }
 /**
  * The accrual detector turns a silence into a level of suspicion, φ, based on the last `samples` intervals between
  * heartbeats. Until it has any, it assumes the `expected` interval. It computes φ every `lookEvery` milliseconds.
@@ -66,8 +66,8 @@ const thresholds: readonly number[] = [1, 3, 8, 12]
 export const detectorSettings: readonly AsJson<DetectorSettings>[] = [
   ...timeouts.flatMap((timeout): AsJson<DetectorSettings>[] => {
     // The timeout rises by `growth` after each false suspicion. `grace` is a short last wait before a suspicion.
-    const timing = { ...interval, timeout, growth: timeout / 4, grace: pace / 100 }
-    const gossip = { gossipMin: interval.intervalMin, gossipMax: interval.intervalMax }
+    const timing = { ...heartbeatInterval, timeout, growth: timeout / 4, grace: pace / 100 }
+    const gossip = { gossipMin: heartbeatInterval.intervalMin, gossipMax: heartbeatInterval.intervalMax }
     return [
       { name: `heartbeat ${timeout} ms`, options: { kind: 'heartbeat', ...timing } },
       { name: `ring ${timeout} ms`, options: { kind: 'ring', ...timing } },
@@ -77,13 +77,16 @@ export const detectorSettings: readonly AsJson<DetectorSettings>[] = [
   ...thresholds.flatMap((threshold): AsJson<DetectorSettings>[] =>
     (['normal', 'exponential'] as const).map((distribution) => ({
       name: `φ ${distribution} ${threshold}`,
-      options: { kind: 'accrual', ...interval, ...accrualOptions, threshold, distribution },
+      options: { kind: 'accrual', ...heartbeatInterval, ...accrualOptions, threshold, distribution },
     })),
   ),
 ]
 
-/** The delay bound must exceed the simulator's longest link outage: 4 × `pace`, a tenth of the time to settle a run. */
-const perfectOptions: AsJson<DetectorOptions> = { kind: 'perfect', ...interval, delayMax: 6 * pace }
+/**
+ * P suspects a process whose heartbeat is more than `delayMax` late, and must never be wrong. Before its liveness
+ * check, the simulator cuts all links for 4 × `pace`, so `delayMax` must be longer than that.
+ */
+const perfectOptions: AsJson<DetectorOptions> = { kind: 'perfect', ...heartbeatInterval, delayMax: 6 * pace }
 
 // Situations are coverage goals: things that should happen in at least some runs.
 const somebodyIsSuspected: Situation<Node> = whenever('somebody is suspected', (node) => suspicionsOf(node).length > 0)
@@ -162,8 +165,8 @@ function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simulated, 
     play(plan, stage) {
       const checker = new ClassChecker(plan, stage)
       const run = subject.play(plan, stage)
-      // The invariant `recentIntervals` applies only to the accrual detector, and does nothing for the other kinds. It
-      // is left out for P, whose subject has no run that could exercise it.
+      // Only the accrual detector has intervals to check. `detectorSubject` includes that detector in some of its runs,
+      // and the invariant does nothing in the others. The subject for P never includes it.
       const accrualInvariants = checker.options.kind === 'perfect' ? [] : [recentIntervals(checker.options)]
 
       return Object.assign(run, {
@@ -174,11 +177,14 @@ function withClassChecks(subject: Subject<Simulated, Node>): Subject<Simulated, 
           // This invariant also keeps the checker informed of every event.
           { name: 'strong accuracy', watch: () => (node: Node) => checker.observe(node) },
         ],
-        // Once the faults have ended, the simulator calls this until it returns true. It then removes all remaining
-        // faults, and continues the run for `calmTime`. The probe uses that time to check how fast a crash is detected.
+        // Once the faults have ended, the simulator calls this until it returns true.
         settled: (core: readonly NodeId[]) => {
           if (!checker.settled(core, run)) return false
-          Object.assign(run, { calmTime: checker.probe.schedule(core) })
+
+          // Next, the simulator heals everything, and continues the run for `calmTime`. The probe uses that time to
+          // check how fast a crash is detected.
+          const calmTime = checker.probe.schedule(core)
+          Object.assign(run, { calmTime })
           return true
         },
         // If the run never settles, its report says this about each node.
@@ -202,10 +208,12 @@ class ClassChecker {
   private readonly stage: RunContext<Simulated>
   /** Each node as of its latest event. */
   private readonly latestNodes = new Map<NodeId, Node>()
+  /** Counts the suspicions that were taken back. */
   private readonly withdrawals = new Withdrawals()
   /** The time since which the class's properties have held, or undefined if they do not hold now. */
   private holdsSince: Milliseconds | undefined
-  private hasCrashedNodesOutside = false
+  /** Whether `settled` has been called before. */
+  private hasBegunSettling = false
 
   constructor(plan: Plan, stage: RunContext<Simulated>) {
     const { name, options } = plan.settings as DetectorSettings
@@ -255,8 +263,8 @@ class ClassChecker {
    * their class for long enough.
    */
   settled(core: readonly NodeId[], run: SubjectRun<Simulated, Node>): boolean {
-    if (!this.hasCrashedNodesOutside) this.crashNodesOutside(core)
-    this.hasCrashedNodesOutside = true
+    if (!this.hasBegunSettling) this.crashNodesOutside(core)
+    this.hasBegunSettling = true
 
     const haveAllStarted = core.every((id) => run.node(id) !== undefined)
     const holds = haveAllStarted && this.isComplete(core) && this.isAccurate(core)

@@ -8,8 +8,11 @@ import type { Round, RoundRule } from './round-checks.ts'
  * 1. The node accepts every value that it receives from an honest node, until it has accepted `acceptedMax` values.
  * 2. When it accepts a new value, it makes sure that all other nodes learn of it.
  *
- * `acceptedIn` reads the accepted values from a node's state. A `Round` has that state `before` and `after` the round,
- * the messages that the node has `heard` in it, and those that it sends in the `next` one.
+ * `acceptedIn` reads the accepted values from a node's state. A `Round` describes one round at one node:
+ * - `round` is its number, and `rounds` is the number of the last round.
+ * - `before` and `after` are the node's states.
+ * - `heard` has the messages that the node received, and `fromHonest` those of them that honest nodes sent.
+ * - `next` has the messages that the node sends in the next round.
  */
 export function signedRules<State>(
   acceptedIn: (state: State) => readonly Value[],
@@ -22,13 +25,13 @@ export function signedRules<State>(
     return `in round ${round}, ${self} ignores ${ignored.message.value} from ${ignored.from}, which is honest`
   }
 
-  const findWithheldValue = (step: Round<State, SignedValue>): string | undefined => {
-    const { self, round, rounds, before, after } = step
+  const findWithheldValue = (thisRound: Round<State, SignedValue>): string | undefined => {
+    const { self, round, rounds, before, after } = thisRound
     // Nothing is relayed after the last round.
     if (round === rounds) return undefined
 
     const newlyAccepted = acceptedIn(after).filter((value) => !acceptedIn(before).includes(value))
-    const withheld = newlyAccepted.find((value) => !reachesAll(value, step))
+    const withheld = newlyAccepted.find((value) => !reachesAll(value, thisRound))
     return withheld === undefined ? undefined : `${self} accepts ${withheld} in round ${round}, but does not tell all`
   }
 

@@ -35,6 +35,9 @@ import {
 // In PBFT, the primary proposes a request for a sequence number (pre-prepare), and the replicas vote on it twice
 // (prepare and commit). `signedPhase` creates any of these three messages, with the attacker's signature.
 //
+// A "sequence number" is a position in the log. A "request number" is something else: each member counts the requests
+// that it makes, and puts that count into the request's `command.sequence`.
+//
 // `env.choose(n)` draws a random integer below n, so `env.choose(8) === 0` holds one time in eight.
 
 /** The ways in which a faulty replica deviates from the protocol. */
@@ -70,7 +73,7 @@ export interface Attacker {
   readonly options: PbftOptions
   /** The messages that the `replay` attack can send again. */
   readonly received: Message[]
-  /** The number of the attacker's own last request that was executed. Each member numbers its requests in order. */
+  /** The request number of the attacker's own last request that was executed. */
   readonly lastExecuted: number
   /** Sends the message after a delay. */
   later(delay: Milliseconds, to: NodeId, message: Message): void
@@ -122,7 +125,7 @@ function halfOf({ replicas }: Attacker, to: NodeId): number {
 
 /** A different request for the same sequence number. It is the attacker's own, so that the attacker can sign it. */
 function otherProposal(attacker: Attacker, { view, sequence }: PrePrepare): readonly Message[] {
-  const request = forgeRequest(attacker, sequence)
+  const request = forgeRequest(attacker, /* requestNumber */ sequence)
   const digest = digestOf(attacker.env, request.command)
   return [request, signedPhase(attacker, 'prePrepare', { view, sequence, digest })]
 }
@@ -134,9 +137,9 @@ function otherProposal(attacker: Attacker, { view, sequence }: PrePrepare): read
 const forgedNumberOffset = 2 ** 50
 
 /** Returns a validly signed request in the attacker's own name, which the member that runs it never made. */
-function forgeRequest({ env, options }: Attacker, sequence: number, text = 'a lie'): Request {
+function forgeRequest({ env, options }: Attacker, requestNumber: number, text = 'a lie'): Request {
   const bytes = encodeUtf8(JSON.stringify(text))
-  const command = { origin: env.self, sequence: forgedNumberOffset + sequence, checksum: crc32(bytes), bytes }
+  const command = { origin: env.self, sequence: forgedNumberOffset + requestNumber, checksum: crc32(bytes), bytes }
   const signature = env.sign(requestStatement(options.instance, digestOf(env, command)))
   return { type: 'request', command, content: 'operations', signature }
 }
@@ -145,9 +148,10 @@ function forgeRequest({ env, options }: Attacker, sequence: number, text = 'a li
  * The `withhold` attack, which tries to make a backup blame the primary for a request that the primary never got.
  * Sometimes returns a forged request that only `to` gets, and otherwise none.
  *
- * The primary gets the attacker's next request number, so that it always has a request of this member to work on. A
- * backup gets any of the next ten numbers. Its request may thus have the same number as a different one at the primary,
- * or may replace the request that the backup is waiting for.
+ * Suppose that the attacker's request 4 was the last to be executed. The primary then gets a request 5, so that it
+ * always has a request of this member to work on. A backup gets a request with any number from 5 to 14. If that is 5,
+ * the backup and the primary have different requests with one number. A later number may replace the request that the
+ * backup is waiting for.
  */
 function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): readonly Request[] {
   const { env, lastExecuted } = attacker
@@ -156,18 +160,20 @@ function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): reado
   if (env.choose(sendsOnceIn) > 0) return []
 
   const lastForged = Math.max(0, lastExecuted - forgedNumberOffset)
-  const sequence = lastForged + 1 + (isPrimary ? 0 : env.choose(10))
+  const requestNumber = lastForged + 1 + (isPrimary ? 0 : env.choose(10))
 
   // The content is the receiver's name, so it differs for each receiver. Some requests are padded, because a backup
   // with a busy link delays forwarding a large request to the primary.
   const isLarge = !isPrimary && env.choose(8) === 0
-  const request = forgeRequest(attacker, sequence, isLarge ? to.padEnd(smallResponseBytes) : to)
+  const request = forgeRequest(attacker, requestNumber, isLarge ? to.padEnd(smallResponseBytes) : to)
 
-  // A pipelined request names a predecessor (`after`), which the attacker may never send.
+  // A member may send a request while its previous one is in flight, and then names that one in `after`. The attacker
+  // may never have sent the request that it names.
   const isPipelined = env.choose(4) === 0
   return [isPipelined ? { ...request, after: request.command.sequence - 1 } : request]
 }
 
+/** The stable checkpoint of a replica that has executed nothing. */
 const initialCheckpoint = initialState([]).stable
 
 /** The `stale` attack: removes the attacker's evidence of earlier work from the messages of a view change. */
@@ -223,8 +229,8 @@ function withHugeNumbers(attacker: Attacker, message: SingleMessage): Message {
     case 'checkpoint':
       return signedCheckpoint(attacker, { ...message, sequence: hugeNumber * attacker.options.checkpointInterval })
     case 'viewChange':
-      // Each set of voters has its own range of views, and replicas simply ignore a view beyond it. So the step is
-      // smaller here.
+      // `hugeNumber` would have no effect here. Each membership has a range of a billion views, and replicas ignore a
+      // view beyond their range. So the view rises by only about a million.
       return forgetfulViewChange(attacker, { ...message, view: message.view + 2 ** 20 })
     case 'status':
       return { ...message, view: hugeNumber, decided: hugeNumber, stable: hugeNumber }

@@ -24,18 +24,18 @@ export const blameCheckName = 'a backup blames the primary only for a request th
  * The check takes a request as "given" to the primary if the backup has sent it there, or has seen the primary order
  * it. A backup can blame the primary in two ways, and may do either only for a request that was given:
  * - It starts its view-change timer for the request (`checkAwaited`).
- * - It counts the request as a sign of a slow primary (`checkPace`). At each periodic status, the backup adds the
- *   number of such requests to `state.pace.waited`.
+ * - It counts the request as a sign of a slow primary (`checkPace`). Whenever its periodic `status` timer fires, the
+ *   backup counts the requests that are still waiting, and adds that number to the running total `state.pace.waited`.
  */
 export class BlameCheck {
   private readonly check: Check
   private pbft: Pbft | undefined
   /**
    * The highest request number that was given to a replica, keyed by that replica and by the member that made the
-   * request (its `origin`). A member numbers its requests in order.
+   * request (its `origin`). A member numbers its requests in order, in their field `sequence`.
    */
   private readonly highestGiven = new Map<string, number>()
-  /** The value of `pace.waited` after the previous status interval. */
+  /** The value of `state.pace.waited` when the `status` timer was last set. */
   private waitedBefore = 0
 
   constructor(check: Check) {
@@ -54,7 +54,7 @@ export class BlameCheck {
         env.sendAhead(to, message)
       },
       setTimer: (timer: TimerName, min: number, max: number): void => {
-        this.timerSet(timer)
+        this.onTimerSet(timer)
         env.setTimer(timer, min, max)
       },
     })
@@ -71,7 +71,7 @@ export class BlameCheck {
   /** The primary evidently has every request that it has ordered in this view. */
   private noteOrdered(state: PbftState, primary: NodeId): void {
     for (const { proposed, accepted } of Object.values(state.slots)) {
-      // Either field holds the primary's proposal for this sequence number.
+      // A slot is a position in the log. Either of these fields holds the primary's proposal for the position.
       const prePrepare = proposed ?? accepted
       if (prePrepare?.view !== state.view) continue
 
@@ -89,31 +89,33 @@ export class BlameCheck {
     return sequence <= (this.highestGiven.get(`${replica} ${origin}`) ?? 0)
   }
 
-  /**
-   * Checks the replica whenever it sets a timer. It sets the view-change timer when it starts to time a request, and
-   * the status timer at the end of each status interval, in which it has counted the waiting requests.
-   */
-  private timerSet(timer: TimerName): void {
+  /** A backup sets a timer in both ways of blaming the primary, so that is when the check runs. */
+  private onTimerSet(timer: TimerName): void {
     const { state, env } = present(this.pbft, 'a replica sets no timer in its constructor')
-    const newWaits = state.pace.waited - this.waitedBefore
+
+    // The replica sets the `status` timer just after it has counted. The growth of the total is thus the latest count.
+    const counted = state.pace.waited - this.waitedBefore
     if (timer === 'status') this.waitedBefore = state.pace.waited
 
-    // There is nothing to check for the `commits` timer, which blames nobody, nor while no request is waiting. The
-    // primary does not blame itself.
-    if (timer === 'commits' || Object.keys(state.waiting).length === 0) return
+    // PBFT has three timers: `viewChange`, `status` and `commits`. The last one blames nobody.
+    if (timer === 'commits') return
+    if (Object.keys(state.waiting).length === 0) return
+
     const primary = primaryOf(state, state.view)
-    if (primary === env.self) return
+    const isBackup = primary !== env.self
+    if (!isBackup) return
 
     this.noteOrdered(state, primary)
 
     if (timer === 'viewChange') this.checkAwaited(env.self, state, primary)
-    else if (newWaits > 0) this.checkPace(env.self, state, primary, newWaits)
+    else if (counted > 0) this.checkPace(env.self, state, primary, counted)
   }
 
   /** Checks the request for which the view-change timer runs. */
   private checkAwaited(self: NodeId, { awaited }: PbftState, primary: NodeId): void {
     // The timer may also run for something other than a request, such as a new-view message.
     if (typeof awaited !== 'object' || !('origin' in awaited)) return
+    // Record for the run's report that the check was put to the test.
     this.check.markInForce()
 
     if (this.wasGiven(primary, awaited)) return

@@ -34,6 +34,29 @@ const receivedMax = 100
 const answeredMax = 1000
 
 /**
+ * Returns the function with which a Byzantine replica sends. It distorts each message to a peer, and passes the result
+ * to `sendAhead`, which does not wait for the disk as `send` does. A peer that the `twin` talks to gets nothing.
+ */
+function distortingSender(
+  attacker: Attacker,
+  attack: Attack,
+  twin: Twin | undefined,
+): (to: NodeId, message: Message) => void {
+  const { env } = attacker
+  const send = (to: NodeId, message: Message): void => {
+    // A bundle is several messages in one. The attacks work on single messages.
+    if (message.type === 'bundle') {
+      for (const bundled of message.messages) send(to, bundled)
+    } else if (to === env.self) {
+      env.send(to, message)
+    } else if (twin?.speaksTo(to) !== true) {
+      for (const altered of distorted(attacker, attack, to, message)) env.sendAhead(to, altered)
+    }
+  }
+  return send
+}
+
+/**
  * A Byzantine replica for simulated runs. It follows the protocol internally, but passes each message that it sends
  * through `distorted`, which alters it according to the attack. It has only its own key, so it cannot sign for others.
  *
@@ -55,12 +78,15 @@ export class LyingPbft extends StartedPbft {
 
   constructor(env: PbftEnvironment, options: PbftOptions, onStart: (pbft: Pbft) => void, attack: Attack) {
     // `super` needs the distorting environment, and `this` cannot be used before that call. So the parts are built as
-    // local variables first. The two functions that read `this.state` are called only after the constructor.
+    // local variables first.
     const held: { readonly to: NodeId; readonly message: Message }[] = []
     const later = (delay: Milliseconds, to: NodeId, message: Message): void => {
       held.push({ to, message })
       if (held.length === 1) env.setTimer('liar', delay, delay)
     }
+
+    // The attacker reads the replica's current state, but only after the constructor has returned. Its getters call
+    // these arrow functions, because `this` inside a getter would be the attacker itself.
     const replicas = (): readonly NodeId[] => this.state.replicas
     const lastExecuted = (): number => this.state.lastExecuted[env.self] ?? 0
     const attacker: Attacker = {
@@ -76,18 +102,8 @@ export class LyingPbft extends StartedPbft {
       later,
     }
 
-    // Every message to a peer is distorted, and sent without waiting for the disk (`sendAhead`). A peer that the twin
-    // talks to gets nothing from this instance.
     const twin = attack === 'twins' ? new Twin(env, options) : undefined
-    const sendDistorted = (to: NodeId, message: Message): void => {
-      if (message.type === 'bundle') {
-        for (const bundled of message.messages) sendDistorted(to, bundled)
-      } else if (to === env.self) {
-        env.send(to, message)
-      } else if (twin?.speaksTo(to) !== true) {
-        for (const altered of distorted(attacker, attack, to, message)) env.sendAhead(to, altered)
-      }
-    }
+    const sendDistorted = distortingSender(attacker, attack, twin)
 
     super(overlay(env, { send: sendDistorted, sendAhead: sendDistorted }), options, onStart)
     this.twin = twin
@@ -97,12 +113,13 @@ export class LyingPbft extends StartedPbft {
   }
 
   /**
-   * Submits a real command of this member. An attack may have forged a request with a higher number, and had it
-   * executed. The command's number is then used up, and the result is false, which rejects the command.
+   * Submits a real command of this member, and returns false to reject it. A member's commands are executed only in
+   * ascending order of their numbers. An attack may have forged a request with a very high number in this member's
+   * name. Once that is executed, no command with a lower number can be.
    */
   protected override request(command: Command, content: Content): boolean {
-    const isUnused = command.sequence > (this.state.lastExecuted[command.origin] ?? 0)
-    return isUnused && super.request(command, content)
+    const isInOrder = command.sequence > (this.state.lastExecuted[command.origin] ?? 0)
+    return isInOrder && super.request(command, content)
   }
 
   override start(): void {

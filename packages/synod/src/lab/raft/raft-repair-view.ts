@@ -3,7 +3,8 @@ import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
 
 /**
  * Tells the repair invariants of simulated runs how to read Raft's state. A member needs a repair when its disk has
- * lost records. It first asks its peers what it may have voted for, and then fetches the entries that it lost.
+ * lost records. The repair has two stages. First the member is `asking`: it may have forgotten a vote, so it collects
+ * reports from its peers until that vote can no longer elect anyone. Then it is `fetching` the entries that it lost.
  */
 export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }> = {
   stage: ({ repair }) => {
@@ -11,8 +12,10 @@ export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }
     // `hardState` is true once the member has recovered its term and vote.
     return repair.hardState ? 'fetching' : 'asking'
   },
+  // The peers that have sent the member a report.
   reporters: ({ reports = {} }) => Object.keys(reports),
   // The servers for which this member may have voted: the voters of every membership that may still be in force.
+  // During a change of membership, `outgoing` holds the previous voters.
   candidates: ({ state }) =>
     openMemberships(state).flatMap(({ membership }) => membership.voters.concat(membership.outgoing)),
   term: ({ currentTerm }) => currentTerm,
@@ -22,8 +25,11 @@ export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }
   recovered: ({ verified }) => verified,
   // A text that identifies the entry at an index. In Raft, the entry's term is enough.
   entry: (state, index) => termAt(state, index)?.toString(),
-  // A candidate can win only with an up-to-date log. So a forgotten vote is harmless once an entry is committed
-  // (`latestDecided`) that is beyond the last entry (`latest`) which each member had before.
+  // The invariants compare the last two values, each a term and an index. `latest` is the end of the member's log, and
+  // `latestDecided` is its last committed entry.
+  //
+  // Suppose that an entry is committed which is later than the end of every log at the start of a repair. Whoever was a
+  // candidate then has an outdated log, and cannot win. So the forgotten vote has become harmless.
   latest: (state) => {
     const { term, index } = lastPosition(state)
     return [term, index]

@@ -11,9 +11,10 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 // began with them keeps them until the "activation slot", which its operators choose. A new chain uses the safe rules
 // from slot 0.
 //
-// The activation slot appears twice. `options.safeElectionsFrom` is what the operator asks for, if anything.
-// `state.safeElectionsFrom` is the slot in force. Blocks do not show it, so the journal has a `rules` record for it. A
-// journal without that record was written under the earlier rules.
+// The activation slot appears twice, under the same name:
+// - `options.safeElectionsFrom` is what the operator asks for, if anything.
+// - `state.safeElectionsFrom` is the slot in force. The blocks do not show it, so the journal stores it in a `rules`
+//   record. It is undefined if the journal has no such record, as when an earlier release wrote the journal.
 
 /** The activation slot of a chain that keeps the earlier rules. Unlike `Infinity`, it fits in a record. */
 const noActivation = Number.MAX_SAFE_INTEGER
@@ -51,9 +52,9 @@ export function activate(node: Node): void {
   const isNewChain = state.safeElectionsFrom === undefined && state.open.length === 0
 
   // The option takes precedence. Without it, a new chain is safe from slot 0, and a stored one keeps its slot.
-  const requested = options.safeElectionsFrom ?? (isNewChain ? 0 : stored)
+  const wantedOrInfinity = options.safeElectionsFrom ?? (isNewChain ? 0 : stored)
   // This turns `Infinity` into a number that can be stored.
-  const wanted = Math.min(requested, noActivation)
+  const wanted = Math.min(wantedOrInfinity, noActivation)
 
   changeRules(node, wanted)
   if (wanted !== stored) env.persist({ type: 'rules', safeElectionsFrom: wanted })
@@ -70,8 +71,7 @@ export function changeRules(node: Node, wanted: number): void {
   state.safeElectionsFrom = wanted
   if (wanted === stored) return
 
-  // The rules differ only from the earlier of the two slots on. The genesis block, at height 0, is never
-  // affected.
+  // The rules differ only from the earlier of the two slots on. The genesis block, at height 0, is never affected.
   const affected = chain.tree
     .byArrival()
     .filter(({ block, height }) => height > 0 && block.slot >= Math.min(stored, wanted))
@@ -80,8 +80,11 @@ export function changeRules(node: Node, wanted: number): void {
     const parent = chain.tree.get(block.parent)
     const branch = parent && extendBranch(node, parent, block)
 
+    // The list of decided blocks begins at height 1.
+    const isDecided = state.decided[height - 1] === block.id
+
     if (branch !== undefined) state.tree.entries[block.id] = { ...branch, block, height, arrival }
-    else if (state.decided[height - 1] === block.id) throw contradictionError(node, block.slot, stored)
+    else if (isDecided) throw contradictionError(node, block.slot, stored)
     else chain.tree.forget([block.id])
   }
   state.open = state.open.filter((id) => chain.tree.get(id) !== undefined)
@@ -90,9 +93,12 @@ export function changeRules(node: Node, wanted: number): void {
 }
 
 /**
- * A producer's "lock" is the highest level of confirmation that its own blocks have shown, and it builds on no branch
- * below that level (`producing.ts`). A lock from a dropped block might never be reached again, which would stop
- * the producer for good. So this computes the lock again, from the node's own blocks that remain.
+ * By signing a block, a producer promises never to build on a branch that is less far on its way to finality. That
+ * progress is measured by the block's `term`, and then by the height up to which blocks are `proposed` (confirmed by a
+ * quorum). The producer's "lock" is the highest such promise that it has made.
+ *
+ * If the lock came from a block that has just been dropped, no branch might ever reach it, and the producer would stop
+ * for good. So this computes the lock again, from the node's own blocks that remain.
  */
 function renewLock({ state, env, chain }: Node): void {
   const ownBlocks = chain.tree.byArrival().filter(({ block }) => block.producer === env.self)

@@ -20,7 +20,8 @@ export function earlierElection(
   branch: Branch,
   options: DelegatedProofOfStakeOptions,
 ): NextSchedule | undefined {
-  // If a schedule was still waiting at the parent, it has begun with this block. Such a block elects no other.
+  // This function is called only if no schedule is waiting after the new block. So if one was waiting at the parent,
+  // the new block has completed a handover. Such a block holds no election.
   if (parent.next !== undefined) return undefined
 
   const { schedule, barred, height } = branch

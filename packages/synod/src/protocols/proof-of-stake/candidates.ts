@@ -45,8 +45,8 @@ export function bestHead(node: Validator): BlockId {
     if (containsHead(node, known, tally)) return search(node, known, tally)
   }
 
-  // Otherwise start again from the finalized block. That leaves no branch out, so the bound on their epochs is 0.
-  const all = candidatesFrom(node, state.finalized.root, 0)
+  // Otherwise start again from the finalized block. That leaves out no branch that could win.
+  const all = candidatesFrom(node, state.finalized.root, /* justifiedEpoch */ 0)
   state.candidates = all
   return search(node, all, tallyOf(node, all))
 }
@@ -60,6 +60,7 @@ export function narrowCandidates(node: Validator): void {
 
   const base = present(chain.at(height), 'the chain has a block at each height')
   const tally = tallyOf(node, wide)
+  // No current candidate has justified a later epoch than the tally's, so neither has one that is now left out.
   const narrow = candidatesFrom(node, base, tally.justified.epoch)
 
   // The narrower set leaves some tips out. That is safe only once all their votes are counted, because until then such
@@ -70,14 +71,18 @@ export function narrowCandidates(node: Validator): void {
   if (leftOut.every(isCounted) && containsHead(node, narrow, tallyOf(node, narrow))) state.candidates = narrow
 }
 
-/** Advances the branch through the epochs that have ended, until all its votes are counted. */
+/**
+ * Returns the state of the branch that ends in this block, with the votes of all epochs that have ended counted. The
+ * entry itself has only the counts as of the block's own slot.
+ */
 export function withVotesCounted({ state, options }: Validator, entry: TreeEntry<Block, Branch>): Branch {
   const lastEpoch = ownEpochOf(entry) + epochsToCount
   return branchIn(Math.min(epochOf(state.slot, options), lastEpoch), entry, entry.block.id, options)
 }
 
-/** The epoch of the block. Its entry has the checkpoints of the previous epoch and of that one. */
+/** The epoch of the block. */
 function ownEpochOf({ checkpoints }: TreeEntry<Block, Branch>): number {
+  // An entry has two checkpoints: [0] is that of the previous epoch, and [1] that of the block's own.
   return checkpoints[1].epoch
 }
 
@@ -87,7 +92,9 @@ function isCandidate({ places }: Candidates, id: BlockId): boolean {
 
 /**
  * Collects the base and its descendants. They are stored as "strands", runs of blocks without a fork (`strands.ts`).
- * `justifiedEpoch` is a bound on the blocks that are left out: none of them has justified a later epoch.
+ *
+ * `justifiedEpoch` is the latest epoch that a branch without the base can have justified. `containsHead` needs it to
+ * tell whether such a branch might win. `examined` counts the blocks of `state.open` that have been considered.
  */
 function candidatesFrom(node: Validator, base: BlockId, justifiedEpoch: number): Candidates {
   const { state, chain } = node
@@ -154,14 +161,15 @@ function laterCheckpoint(first: Checkpoint, second: Checkpoint): Checkpoint {
 }
 
 /**
- * Whether a search of all blocks would pass through the base. It does if the latest justified checkpoint is on a branch
- * of the candidates, and they outweigh all other branches together.
+ * Whether a search of all blocks would pass through the base. Two conditions ensure that: no branch that was left out
+ * has justified a later checkpoint than the candidates have, and the candidates outweigh all those branches together.
  */
 function containsHead(node: Validator, candidates: Candidates, { justified, stakes, boost }: Tally): boolean {
   const { state, chain } = node
   if (candidates.base === state.finalized.root) return true
-  // A branch that was left out may have justified a later checkpoint than any of the candidates.
-  if (justified.epoch < candidates.justifiedEpoch) return false
+
+  const mayRivalHaveLaterCheckpoint = justified.epoch < candidates.justifiedEpoch
+  if (mayRivalHaveLaterCheckpoint) return false
 
   const weights = Object.entries(state.latest).map(([id, { root }]) => ({ root, weight: stakes[id] ?? 0 }))
   if (boost !== undefined) weights.push(boost)
@@ -177,7 +185,10 @@ function containsHead(node: Validator, candidates: Candidates, { justified, stak
   return lead > 0
 }
 
-/** Runs the fork choice on an outline of the candidates, which has only the blocks that can affect the result. */
+/**
+ * Runs the fork choice, `heaviestHead`, on an "outline" of the candidates. That is a smaller tree of the same shape,
+ * which has only the blocks that can affect the result.
+ */
 function search(node: Validator, candidates: Candidates, { tips, justified, stakes, boost }: Tally): BlockId {
   const { latest } = node.state
 
@@ -185,15 +196,15 @@ function search(node: Validator, candidates: Candidates, { tips, justified, stak
   // base takes its place.
   const startRoot = isCandidate(candidates, justified.root) ? justified.root : candidates.base
   const start = { epoch: justified.epoch, root: startRoot }
-  // The base serves as the search's finalized checkpoint, because every block of the outline descends from it.
+  // Every candidate descends from the finalized block, so `heaviestHead` need not check that. Epoch 0 turns that off.
   const finalized = { epoch: 0, root: candidates.base }
 
   // Besides the forks and tips, the outline must keep the start and every block that carries weight.
   const marked = [start.root, ...Object.values(latest).map(({ root }) => root)]
   if (boost !== undefined) marked.push(boost.root)
 
-  // `heaviestHead` compares each branch's justified checkpoint with the start. So wherever the real checkpoint appears,
-  // it is replaced with `start` too.
+  // `heaviestHead` accepts only a branch whose justified checkpoint equals the one at which it starts. So if the base
+  // has taken the place of that checkpoint above, it must take its place in the blocks too.
   const blocks = outlineOf(candidates, marked).map(({ id, parent }): VotedBlock => {
     const justifiedHere = tips.get(id) ?? latestJustified(entryOf(node, id))
     return { id, parent, finalized, justified: isSame(justifiedHere, justified) ? start : justifiedHere }

@@ -3,29 +3,40 @@ import { bestHead, withVotesCounted } from './candidates.ts'
 import { forgetFutureTimes, isInFuture } from './clock.ts'
 import { entryOf, hasFinalizedBlock, lastDecided, type Validator } from './validator.ts'
 
-// Keeps the node's chain up to date. The "head" is the last block of the branch that the node follows. `state.open`
-// lists the blocks that are not final yet. `state.candidates` is the fork choice's index of those blocks: it must be
-// cleared whenever a block is removed, and is then rebuilt. A checkpoint's `root` is the ID of its block.
+// Keeps the node's chain up to date. The "head" is the last block of the branch that the node follows.
+//
+// A block becomes final in two steps. First, the validators' votes "finalize" a checkpoint, whose `root` is the ID of a
+// block. Then the node "decides" the blocks up to that one, and removes the branches that conflict with them.
+//
+// `state.open` lists the blocks that are not decided yet. `state.candidates` is the fork choice's cache of those
+// blocks. Whenever a block is removed, the cache must be set to undefined, and the fork choice then rebuilds it.
 
 /** Switches to the heaviest branch, and decides its finalized blocks. Called for each new block and each slot. */
 export function updateHead(node: Validator): void {
+  followHeaviestBranch(node)
+  if (hasFinalizedBlock(node)) advanceFinality(node)
+}
+
+/**
+ * Moving the head can fail, because a block's payments are checked only when the ledger applies them. An invalid block
+ * is then removed, and another head must be chosen. So `followBest` runs a loop: it calls our function for a block,
+ * and tries to move the head there. The loop ends when the function returns the current head.
+ */
+function followHeaviestBranch(node: Validator): void {
   const { chain, state } = node
+  let lastChoice: BlockId | undefined
 
-  // `followBest` asks for a block, tries to make it the head, and asks again until the answer is the current head.
-  let chosen: BlockId | undefined
   followBest(node, () => {
-    // The previous answer has become the head, so we are done.
-    if (chosen === chain.head) return chosen
+    const hasMoveSucceeded = lastChoice === chain.head
+    if (hasMoveSucceeded) return lastChoice
 
-    // If a previous answer has not become the head, the ledger has rejected a block of its branch and removed it.
-    if (chosen !== undefined) state.candidates = undefined
+    // If this is not the first call, the move has failed and a block was removed.
+    if (lastChoice !== undefined) state.candidates = undefined
 
     // An operator can supply a finalized checkpoint whose block has not arrived. Until it does, no branch can win.
-    chosen = hasFinalizedBlock(node) ? bestHead(node) : lastDecided(node).block.id
-    return chosen
+    lastChoice = hasFinalizedBlock(node) ? bestHead(node) : lastDecided(node).block.id
+    return lastChoice
   })
-
-  if (hasFinalizedBlock(node)) advanceFinality(node)
 }
 
 /** Takes the finalized checkpoint from the head's branch if it is later, and decides the blocks up to it. */
@@ -37,7 +48,7 @@ function advanceFinality(node: Validator): void {
   const heightGain = entryOf(node, finalized.root).height - entryOf(node, state.finalized.root).height
   if (heightGain > 0 || (heightGain === 0 && finalized.epoch > state.finalized.epoch)) state.finalized = finalized
 
-  // `finalize` replaces the list `state.open` if it removes any blocks.
+  // Decide the blocks. If `finalize` also removes blocks, it assigns a new array to `state.open`.
   const openBefore = state.open
   finalize(node, state.finalized.root)
   if (state.open !== openBefore) state.candidates = undefined
@@ -59,6 +70,8 @@ export function dropDeadBranches(node: Validator): void {
  */
 export function dropFutureBlocks(node: Validator): void {
   const { chain, state } = node
+  // The node keeps the slot of each producer's newest block, as evidence of the time. This discards the slots that are
+  // in the future, and returns whether there were any.
   const hasFutureBlocks = forgetFutureTimes(node)
   if (!hasFutureBlocks) return
 

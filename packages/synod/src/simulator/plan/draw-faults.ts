@@ -45,8 +45,9 @@ const faultFrequencies: Readonly<Record<FaultType, number>> = {
 export const faultTypes = Object.keys(faultFrequencies) as FaultType[]
 
 /**
- * The faults that lose unsynced data. They hit only nodes whose synced data is never damaged. If one disk suffered both
- * kinds of loss, recovery could not tell them apart (docs/concepts/guarantees.md).
+ * The faults that lose unsynced data. A run divides its nodes in two: `destructiveFaults` damage the synced data of the
+ * "frail" nodes, and these faults hit only the others. If one disk suffered both kinds of loss, recovery could not tell
+ * them apart (docs/concepts/guarantees.md).
  */
 const powerFaults: ReadonlySet<FaultType> = new Set(['powerCut'])
 /** The faults that are left out for a protocol without a disk. */
@@ -60,6 +61,12 @@ const diskFaults: ReadonlySet<FaultType> = new Set([
   'stalledDisk',
   'slowDisk',
 ])
+
+/** The mean time between two faults of a type. `intensity` multiplies the type's typical frequency. */
+function meanIntervalOf(type: FaultType, pace: Milliseconds, intensity: number): Milliseconds {
+  // The frequencies are per 60 paces, which is a minute at a pace of 1000 ms.
+  return (60 * pace) / (faultFrequencies[type] * intensity)
+}
 
 /** What the faults of one run depend on. */
 interface FaultMix {
@@ -94,8 +101,7 @@ export function drawFaults<Simulated extends SimulatedNode, Node>(
     if (!wanted || candidates.length === 0 || (diskFaults.has(type) && !subject.durable)) continue
 
     const stream = draws.for(`swarm: ${type}`)
-    // The frequencies are per 60 paces, which is a minute at a pace of 1000 ms.
-    const meanInterval = (60 * subject.pace) / (faultFrequencies[type] * intensity)
+    const meanInterval = meanIntervalOf(type, subject.pace, intensity)
     for (let at = exponential(stream) * meanInterval; at < duration; at += exponential(stream) * meanInterval) {
       faults.push(...drawFault(stream, type, Math.round(at), { nodes, candidates, frail, pace: subject.pace }))
     }
@@ -122,7 +128,8 @@ export function drawFaultsOfAddedNodes(
     if (destructiveFaults.has(type) || type === 'blackout') continue
 
     const stream = draws.for(`swarm: ${type} with newcomers`)
-    const meanInterval = (60 * pace) / (faultFrequencies[type] * between(stream, 0.3, 2))
+    const intensity = between(stream, 0.3, 2)
+    const meanInterval = meanIntervalOf(type, pace, intensity)
     for (let at = exponential(stream) * meanInterval; at < duration; at += exponential(stream) * meanInterval) {
       const started = addedNodes.filter(({ startsAt }) => startsAt < at).map(({ id }) => id)
       if (started.length === 0) continue

@@ -83,10 +83,11 @@ class StrictDefinition implements Definition {
     context: CommandContext<unknown>,
     run: (runContext: CommandContext<unknown>) => unknown,
   ): unknown {
-    // Both contexts give the same random numbers, and record the effects, timers and events that their run requests.
-    // `rewindCommand` makes `Math.random()` and similar functions repeat their values too.
+    // Each run gets a context of its own. Both give the same random numbers, and each records the effects, timers and
+    // events that its run requests. Only the first run's requests take effect.
     const { real, realRequests, trial, trialRequests } = repeatable(context)
     const first = this.attempt(() => run(real))
+    // Make `Math.random()` and similar functions repeat their values too.
     rewindCommand()
     const second = this.attempt(() => run(trial))
 

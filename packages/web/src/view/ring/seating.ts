@@ -8,6 +8,14 @@ const wallReach = 40
 /** How far the wall across a single cut link reaches to each side. */
 const barReach = 21
 
+// The costs of a place for a card, in `costNear`.
+const costBehindWall = 600
+const costNearerToOther = 80
+const costOnLeft = 8
+/** A place should be this far from where messages pass. Each unit that it falls short costs `costPerUnitInTraffic`. */
+const trafficClearance = 60
+const costPerUnitInTraffic = 3
+
 /**
  * The members' places on the playground's ring, and the walls that show where the network is cut.
  *
@@ -81,11 +89,14 @@ export class Seating {
     // A wall normally bends outward at each gap. To cut one member off a triangle, a straight wall is enough.
     const isStraight = this.seats.length === 3 && this.sides.length === 2
 
+    // There are two borders, so `neighbors` pairs each of them with the other.
     return neighbors(borderLines).flatMap(([{ from, to }, otherBorder], i) => {
       const gap = between(from, to)
       const otherGap = between(otherBorder.from, otherBorder.to)
-      // A straight wall continues 18% beyond each gap.
+      // A straight wall continues 18% beyond each gap. A bent one leaves the ring at a right angle to the border.
       const outside = isStraight ? between(otherGap, gap, 1.18) : shifted(gap, normal(from, to), wallReach)
+
+      // The wall enters the ring at the first border, and leaves it at the second.
       return i === 0 ? [outside, gap] : [gap, outside]
     })
   }
@@ -103,6 +114,7 @@ export class Seating {
     const places = [...this.places.values()]
     // A wall is not closed, so drop the pair that joins its last corner to its first.
     const wallSegments = this.walls().flatMap((corners) => neighbors(corners).slice(0, -1))
+    // Three points on the line between each two neighbors.
     const rimPoints = neighbors(places).flatMap(([from, to]) =>
       [0.3, 0.5, 0.7].map((share) => between(from, to, share)),
     )
@@ -112,17 +124,17 @@ export class Seating {
       const isBehindWall = wallSegments.some((wall) => crosses(wall, [ownerPlace, place]))
       const isNearerToOther = places.some((other) => distance(place, other) < ownerDistance)
 
-      // Messages pass along the rim of the ring and through its middle. The distance from the center counts half, which
-      // keeps cards twice as far from there.
+      // Messages pass along the rim of the ring and through its middle. Halving the distance from the center keeps
+      // cards twice as far from the center as from the rim.
       const trafficDistance = rimPoints.reduce(
         (least, point) => Math.min(least, distance(place, point)),
         distance(place, this.center) / 2,
       )
-      const trafficCost = 3 * Math.max(0, 60 - trafficDistance)
+      const trafficCost = costPerUnitInTraffic * Math.max(0, trafficClearance - trafficDistance)
 
       // Slightly prefer the right half. Otherwise a card would jump between two equal places when its text changes.
-      const leftCost = place.x < this.center.x ? 8 : 0
-      return leftCost + trafficCost + (isNearerToOther ? 80 : 0) + (isBehindWall ? 600 : 0)
+      const leftCost = place.x < this.center.x ? costOnLeft : 0
+      return leftCost + trafficCost + (isNearerToOther ? costNearerToOther : 0) + (isBehindWall ? costBehindWall : 0)
     }
   }
 

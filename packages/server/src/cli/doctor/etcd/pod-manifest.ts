@@ -23,11 +23,13 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
   if (containers.length === 0 || basename(program ?? '') !== 'etcd')
     throw new UsageError(`${file} does not run etcd directly: put etcd's settings in a file of ETCD_* variables`)
 
-  const values = environmentOf(container, pod)
+  const environment = environmentOf(container, pod)
+
+  // Of the whole environment, keep the variables that configure etcd.
   const variables: Record<string, string> = {}
   // `unresolved` names what the manifest alone does not determine. `envFrom` imports variables from other resources.
   const unresolved = listIn(container, 'envFrom').length > 0 ? ['envFrom'] : []
-  for (const [name, value] of values) {
+  for (const [name, value] of environment) {
     if (!isSettingVariable(name)) continue
     if (value === undefined) unresolved.push(name)
     else variables[name] = value
@@ -36,7 +38,7 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
   // A flag that refers to an unknown variable is left out, and reported by its name.
   const args: string[] = []
   for (const flagWithValue of groupFlags(words)) {
-    const expanded = flagWithValue.map((word) => expandVariables(word, values))
+    const expanded = flagWithValue.map((word) => expandVariables(word, environment))
     if (expanded.every((word) => word !== undefined)) {
       for (const word of expanded) args.push(word)
     } else {
@@ -63,23 +65,23 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
  * from a Secret. A `fieldRef` such as `metadata.name` is looked up in the Pod.
  */
 function environmentOf(container: Fields, pod: Fields): Map<string, string | undefined> {
-  const values = new Map<string, string | undefined>()
+  const environment = new Map<string, string | undefined>()
   for (const { name, value, valueFrom } of objectsIn(container, 'env')) {
     // Kubernetes takes the value from `valueFrom` if there is one. `value` may refer to earlier variables.
     const fieldPath = (textAt(valueFrom, 'fieldRef', 'fieldPath') ?? '').split('.')
-    const resolved = isObject(valueFrom) ? textAt(pod, ...fieldPath) : expandVariables(textAt(value) ?? '', values)
-    values.set(textAt(name) ?? '', resolved)
+    const resolved = isObject(valueFrom) ? textAt(pod, ...fieldPath) : expandVariables(textAt(value) ?? '', environment)
+    environment.set(textAt(name) ?? '', resolved)
   }
-  return values
+  return environment
 }
 
 /** Replaces `$(NAME)` with the variable's value, and `$$` with `$`. Returns undefined if a variable is unknown. */
-function expandVariables(text: string, values: ReadonlyMap<string, string | undefined>): string | undefined {
+function expandVariables(text: string, environment: ReadonlyMap<string, string | undefined>): string | undefined {
   // `split` keeps what the pattern captures, so literal text and references alternate: `a$(B)c$$d` becomes
   // `['a', '(B)', 'c', '$', 'd']`.
   const parts = text.split(/\$(\$|\([\w.-]+\))/).map((part, i) => {
     const isLiteral = i % 2 === 0 || part === '$'
-    return isLiteral ? part : values.get(part.slice(1, -1))
+    return isLiteral ? part : environment.get(part.slice(1, -1))
   })
   return parts.includes(undefined) ? undefined : parts.join('')
 }

@@ -28,7 +28,10 @@ const segmentBytes = 1024 * 1024
 const pollMs = 10
 const portMax = 65_535
 
-/** Starts and stops the nodes of `synod chain dev`, and explains why one cannot start. */
+/**
+ * Starts and stops the nodes of `synod chain dev`, and explains why one cannot start. The `founders` are the nodes with
+ * which every chain begins, and the `joiners` are those that the user may add later.
+ */
 export class Launcher {
   private readonly parts: LauncherParts
   /**

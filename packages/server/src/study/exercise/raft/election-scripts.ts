@@ -134,6 +134,7 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
       script.deliverLate(script.sent('b', 'RequestVoteReply', 'a'))
 
       script.note('e stands in the same term, and reaches c and d.')
+      // If a has counted b's vote twice, it believes that it has three of five. The term then gets two leaders.
       elect(script, 'e', 'c', 'd')
     },
   },
@@ -151,6 +152,7 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
       script.deliverLate(script.sent('b', 'RequestVoteReply', 'a'))
 
       script.note('c stands in that term too, and reaches b.')
+      // If a has counted the old vote, this term gets two leaders.
       elect(script, 'c', 'b')
     },
   },
@@ -166,6 +168,8 @@ export const electionScripts: readonly Scripted<State, Message>[] = [
       }
 
       script.note('e stands in that term too, and reaches b and d.')
+      // If a has added up the votes of both terms, it believes that it has three of five. This term then gets two
+      // leaders.
       elect(script, 'e', 'b', 'd')
     },
   },

@@ -29,6 +29,7 @@ type Internal =
 
 type Message = RegisterMessage<Internal>
 
+/** Each server is an acceptor. A server that receives a put also becomes the leader of a ballot. */
 interface State {
   /** The highest ballot that this server has begun or promised. */
   ballot: Ballot
@@ -140,10 +141,11 @@ export class PaxosRegister implements Protocol<State, Message, never> {
     if (compare(ballot, state.ballot) !== 0) return
 
     state.prepares = { ...state.prepares, [from]: accepted ?? null }
-    const answers = Object.values(state.prepares)
-    if (answers.length !== this.majority) return
+    const promises = Object.values(state.prepares)
+    // Only the promise that completes the majority has an effect. A later one must not change the proposal.
+    if (promises.length !== this.majority) return
 
-    const highest = answers.reduce(laterAccepted)
+    const highest = promises.reduce(laterAccepted)
     const proposal = highest?.proposal ?? present(state.proposal, 'a process that prepared has something to propose')
     state.proposal = proposal
     state.accepted = { ballot, proposal }

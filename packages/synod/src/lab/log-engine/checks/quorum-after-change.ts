@@ -50,9 +50,9 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
       if (fault !== undefined) faults.set(id, fault)
     }
 
-    // Tell the simulator if this request puts the check to the test, which needs a member with a fault. A machine whose
-    // `life` is 0 has never been started, so it is down without being a member.
-    const hasFaultyMember = [...faults.keys()].some((id) => this.world.node(id).life > 0)
+    // A run's report says which checks it has put to the test. For this check, that needs a member with a fault.
+    const hasEverStarted = (id: NodeId): boolean => this.world.node(id).life > 0
+    const hasFaultyMember = [...faults.keys()].some(hasEverStarted)
     if (voterChanges.length > 0 && hasFaultyMember) this.check.markInForce()
 
     const request = { changes: voterChanges, faults }
@@ -102,37 +102,46 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
 
   /** Returns a fault that keeps this machine from acknowledging entries now, or undefined if it has none. */
   private faultOf(id: NodeId): KnownFault | undefined {
+    // No time has passed yet, so `lasts` just says whether the machine has the fault.
+    return this.possibleFaults(id).find((fault) => fault.lasts())
+  }
+
+  /**
+   * Returns each fault that a machine can have, with a test of whether it has had that fault from now until the test.
+   *
+   * Seeing the fault at both times is not enough. A machine that is down at both may have run in between, for example.
+   * So each test also makes sure that the machine has made no progress, by comparing a counter with its present value.
+   */
+  private possibleFaults(id: NodeId): KnownFault[] {
     const { world } = this
     const node = world.node(id)
 
-    // A fault could end and return between two looks at it. So each `lasts` also compares counters with their values at
-    // this moment. `life` increases at every start and crash, `syncs` counts the disk's syncs, and `received` counts
-    // the messages from each peer. `shortage` is the error of a full disk, and undefined while there is space.
-    const { life: lifeBefore, syncs: syncsBefore, disk } = node
+    // `life` increases at every start and crash.
+    const lifeBefore = node.life
+    const isSameLife = (): boolean => node.life === lifeBefore
+
+    const syncsBefore = node.syncs
+    const hasNotSynced = (): boolean => node.syncs === syncsBefore
+
+    // `shortage` is the error of a full disk, and undefined while there is space.
+    const { disk } = node
     const shortageBefore = disk.shortage
+    const isDiskStillFull = (): boolean => shortageBefore !== undefined && disk.shortage === shortageBefore
+
+    // `received` counts the messages from each peer.
     const receivedCounts = (): string => [...node.received.values()].join()
     const receivedBefore = receivedCounts()
-
-    const isSameLife = (): boolean => node.life === lifeBefore
-    const hasNotSynced = (): boolean => node.syncs === syncsBefore
+    const hasReceivedNothing = (): boolean => receivedCounts() === receivedBefore
     const isCutOff = (): boolean => [...node.links.keys()].every((peer) => world.link(`${peer}>${id}`).isCut)
 
-    const possibleFaults: KnownFault[] = [
+    return [
       { text: 'is down', lasts: () => !world.isUp(id) && isSameLife() },
       { text: 'is paused', lasts: () => node.stalled && hasNotSynced() },
       { text: 'has a disk that hangs', lasts: () => node.diskStalledUntil > world.now && hasNotSynced() },
-      {
-        text: 'has a full disk',
-        lasts: () => shortageBefore !== undefined && disk.shortage === shortageBefore && isSameLife(),
-      },
-      // A leader that becomes the only voter works without any peer. So being cut off counts only while nothing is
-      // synced.
-      {
-        text: 'receives no messages',
-        lasts: () => isCutOff() && receivedCounts() === receivedBefore && hasNotSynced(),
-      },
+      { text: 'has a full disk', lasts: () => isDiskStillFull() && isSameLife() },
+      // A machine that is cut off may still work: a leader that has become the only voter needs no messages to commit
+      // entries. It would sync those entries, so this fault counts only while the machine syncs nothing.
+      { text: 'receives no messages', lasts: () => isCutOff() && hasReceivedNothing() && hasNotSynced() },
     ]
-    // Right now the counters are unchanged, so `lasts` just says whether the machine has the fault.
-    return possibleFaults.find((fault) => fault.lasts())
   }
 }

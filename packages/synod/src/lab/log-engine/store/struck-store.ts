@@ -104,7 +104,10 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
     this.tails.get(id)?.lose(this.world.node(id).disk, syncs)
   }
 
-  /** Called when a disk is copied. Returns a function that says whether the simulator may revert to that copy now. */
+  /**
+   * Called when a strike has stopped a member and copied its disk. Returns a function that says whether the simulator
+   * may revert to that copy now.
+   */
   diskCopied(id: NodeId): () => boolean {
     return this.reverts.diskCopiedWhileDown(id)
   }
