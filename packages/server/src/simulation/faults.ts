@@ -72,7 +72,7 @@ export interface Fault {
 }
 
 /**
- * A seed draws its random faults in three independent sequences:
+ * Random faults are drawn from the run's seed, in three independent sequences:
  *
  * - `timed` faults begin at random times.
  * - `aimed` faults begin at some moment of a client's call.
@@ -87,7 +87,7 @@ interface FaultContext {
   readonly operator: Operator
   /** Ends the fault before its duration is up. */
   readonly end: () => void
-  /** Only for a fault that `lingers`: reports that its effects have stopped. */
+  /** Reports that the fault's effects have stopped. Only a fault whose effects outlast its end (`lingers`) calls it. */
   readonly markEffectsOver: () => void
 }
 
@@ -95,8 +95,8 @@ interface FaultContext {
 interface FaultKind {
   readonly affects: 'process' | 'links' | 'disk' | 'cluster'
   /**
-   * `timed` (the default) or `extra`: the sequence that draws this type at random times. Many such types are also aimed
-   * at calls. `aimed`: the type is only ever aimed at a call.
+   * The sequence that draws this type. Default: `timed`. The `aimed` sequence also draws many types that belong to the
+   * other two, so the value `aimed` means that no other sequence draws the type.
    */
   readonly sequence?: Sequence
   /** The number of members that the cluster must have for it. */
@@ -165,7 +165,8 @@ const lostResponse: FaultKind = {
 
 const clockDrift: FaultKind = {
   affects: 'process',
-  // A client trusts its lease only if clocks differ by less than 10%. Even with one 4% slow and one 4% fast, they do.
+  // A client relies on its lease under the assumption that the speeds of two clocks differ by less than 10%. A clock
+  // that is 4% slow and one that is 4% fast are still within that limit.
   drawDetails: (fault, random) => ({ ...fault, rate: between(random, 0.96, 1.04) }),
   begin: ({ target, rate = 1 }) => target.drift(rate),
 }
@@ -266,6 +267,7 @@ export const faultKinds: Readonly<Record<FaultType, FaultKind>> = {
   'drop-incoming': networkFault(['to']),
   'drop-outgoing': networkFault(['from']),
   firewall: networkFault(['opener']),
+  // The network varies each packet's delay by ±50%, so 660 ms can become almost a second.
   'slow-network': networkFault(['from', 'to'], (random) => between(random, 20, 660)),
   'half-open': { affects: 'links', hidesEnd: true, begin: severConnections },
   'slow-reader': { affects: 'process', begin: readSlowly },

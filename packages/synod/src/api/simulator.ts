@@ -51,8 +51,8 @@ export { VirtualNode } from '../simulator/virtual/virtual-node.ts'
 export { VirtualSignatures } from '../simulator/virtual/virtual-signatures.ts'
 export { World, type WorldOptions } from '../simulator/world.ts'
 
-// These are not deprecated. They come from `legacy` because they make `respond` optional, which environments built for
-// an earlier release lack.
+// These two types are not deprecated. An environment that was built for an earlier release has no `respond` method.
+// The versions in `legacy` make that method optional, so that such a program still compiles.
 export type { ProtocolDescription, Responds } from './legacy/adapters/protocol-description.ts'
 
 // Deprecated names that earlier releases exported.

@@ -1,11 +1,13 @@
 import { present, Subprotocol } from '../core/index.ts'
 
 // Two producers can extend the same block, so the blocks that a node knows form a tree, whose root is the genesis
-// block. Blocks also arrive in any order. Each block that the node has received is in one of three places:
+// block. Blocks can be received in any order. Each block that the node has received is in one of three places:
 //
 // - It is an orphan while its parent is missing.
 // - It has an entry once it is connected, which means that it was found valid on top of a parent that has an entry.
 // - It is marked invalid if it or one of its ancestors breaks a rule.
+//
+// The connected blocks are numbered in the order in which they were connected. A block's number is its `arrival`.
 
 /** A block's hash, in hexadecimal. */
 export type BlockId = string
@@ -24,7 +26,7 @@ export type TreeEntry<Block, Derived = unknown> = Derived & {
   readonly block: Block
   /** The distance from the genesis block. */
   readonly height: number
-  /** The block's position in the order of connection: 0 for the genesis block, 1 for the next one, and so on. */
+  /** 0 for the genesis block, 1 for the first block that was connected to it, and so on. */
   readonly arrival: number
 }
 
@@ -35,7 +37,7 @@ export interface BlockTreeState<Block, Derived> {
   arrivals: number
   /** Maps an `arrival` to the ID of that block. It omits the genesis block, and is created with the first other one. */
   order?: Record<number, BlockId>
-  /** Blocks whose parent has not arrived yet, oldest first. */
+  /** Blocks whose parent is missing, oldest first. */
   orphans: readonly Block[]
   /** Blocks that break a rule, and their descendants. */
   invalid: Record<BlockId, true>
@@ -70,7 +72,7 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     return this.state.entries[id]
   }
 
-  /** Whether the block and all its ancestors have arrived. Invalid blocks count, so they are not requested again. */
+  /** Whether the block is connected or marked invalid. An invalid block counts, so that it is not requested again. */
   has(id: BlockId): boolean {
     return id in this.state.entries || id in this.state.invalid
   }
@@ -123,11 +125,14 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     return children
   }
 
-  /** Validates a block whose parent has arrived. Returns its entry, or marks it as invalid and returns undefined. */
+  /**
+   * Validates a block whose parent is connected or invalid. Returns the block's entry, or marks the block as invalid
+   * and returns undefined.
+   */
   private connect(block: Block): TreeEntry<Block, Derived> | undefined {
     const { state, rules } = this
 
-    // A parent that has arrived but has no entry is invalid, and so is this block.
+    // A parent without an entry is invalid, and so is this block.
     const parent = state.entries[block.parent]
     const derived = parent && rules.derive(block, parent)
     if (parent !== undefined && derived !== undefined) return this.addEntry(block, parent.height + 1, derived)
@@ -158,8 +163,10 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     invalid[id] = true
 
     // Visit the block and all that were connected after it, which include its descendants. Parents come first, so the
-    // mark spreads down each branch. If the block has no entry, the start at infinity makes the loop visit nothing.
-    for (const { block } of this.arrivedSince(entries[id]?.arrival ?? Infinity)) {
+    // mark spreads down each branch.
+    const entry = entries[id]
+    if (entry === undefined) return
+    for (const { block } of this.arrivedSince(entry.arrival)) {
       if (block.parent in invalid) invalid[block.id] = true
       if (block.id in invalid) delete entries[block.id]
     }
@@ -175,7 +182,8 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     for (let arrival = first; arrival < arrivals; arrival++) {
       const id = order[arrival]
       const entry = id === undefined ? undefined : this.get(id)
-      // A block that was removed and connected again is listed in `order` twice. Yield it only at its current arrival.
+      // `invalidate` leaves its blocks in `order`. If `forget` later clears the marks, such a block can be connected
+      // again, and is then listed twice. Yield it only at its current arrival.
       if (entry?.arrival === arrival) yield entry
     }
   }
@@ -193,7 +201,10 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     this.forget(Object.keys(this.state.entries).filter((id) => !kept.has(id)))
   }
 
-  /** Removes blocks that can never be part of the chain again. Also clears the set of invalid blocks. */
+  /**
+   * Removes these blocks, as if they had never been received. It also forgets which blocks are invalid, so those are
+   * validated anew if they are received again.
+   */
   forget(ids: Iterable<BlockId>): void {
     const { state } = this
     for (const id of ids) {

@@ -8,7 +8,7 @@ const hexByByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).pad
 const codeOfZero = '0'.charCodeAt(0)
 const codeOfA = 'a'.charCodeAt(0)
 /** The character codes of '0' to '9' are below this one, and those of 'a' to 'f' are above it. */
-const firstLetterCode = 0x40
+const codeBetweenDigitsAndLetters = 0x40
 
 /** Converts a digest to bytes. Each pair of hexadecimal digits gives one byte. */
 export function digestBytes(digest: Digest): Uint8Array {
@@ -20,7 +20,7 @@ export function digestBytes(digest: Digest): Uint8Array {
 /** The value, from 0 to 15, of the hexadecimal digit at this position. */
 function digitAt(digest: Digest, position: number): number {
   const code = digest.charCodeAt(position)
-  return code < firstLetterCode ? code - codeOfZero : code - codeOfA + 10
+  return code < codeBetweenDigitsAndLetters ? code - codeOfZero : code - codeOfA + 10
 }
 
 /** Converts the eight output words of SHA-256 to a digest. */

@@ -44,6 +44,12 @@ export interface LedgerBlock {
   readonly payments: readonly PaymentOrder[]
 }
 
+/** The payer's and recipient's accounts after a payment. If an account pays itself, `to` is its final state. */
+export interface Transfer {
+  readonly from: Account
+  readonly to: Account
+}
+
 /** The reason why the ledger rejected a payment. */
 export type PaymentRefusal = 'other-chain' | 'expired' | 'wrong-sequence' | 'overspends'
 
@@ -102,6 +108,7 @@ export class Ledger extends Subprotocol<LedgerState> {
   transfer(payment: PaymentOrder, accountOf: (id: NodeId) => Account): Transfer | PaymentRefusal {
     const { from, to, amount, sequence } = payment
     if (payment.chain !== this.state.chain) return 'other-chain'
+    // `expiry` is the last height that may include the payment, and the next block has the height `state.height + 1`.
     if (payment.expiry <= this.state.height) return 'expired'
 
     const payer = accountOf(from)
@@ -174,10 +181,4 @@ export class Ledger extends Subprotocol<LedgerState> {
       else this.state.accounts[id] = account
     }
   }
-}
-
-/** The payer's and recipient's accounts after a payment. If an account pays itself, `to` is its final state. */
-export interface Transfer {
-  readonly from: Account
-  readonly to: Account
 }

@@ -5,7 +5,10 @@ import { zeros } from './memory.ts'
  * many states together is faster, because the memory accesses overlap.
  *
  * A state is an array of integers. To avoid an object for each of millions of states, their contents are concatenated
- * in `words`, and each of the other arrays has one element per state.
+ * in `words`, and each of the other arrays has one element per state. The states [7, 8] and [9] are stored as the
+ * `words` [7, 8, 9] and the `ends` [2, 3].
+ *
+ * `push` fills `words`, `ends` and `parents`. The lookup later fills `numbers` and `highs`.
  */
 export class Batch {
   /** The number of states in the buffer. */
@@ -14,15 +17,18 @@ export class Batch {
   words: Int32Array = new Int32Array(1024)
   /** For each state, the offset in `words` just after its end. */
   ends: Int32Array = new Int32Array(64)
-  /**
-   * For each state, the result of its lookup: its index among the visited states if it is new, or else a negative
-   * number. The lookup uses a state's 64-bit hash, and first borrows this array for the low half of that hash.
-   */
-  numbers: Int32Array = new Int32Array(64)
-  /** For each state, the high half of its hash. */
-  highs: Int32Array = new Int32Array(64)
   /** For each state, the index of the visited state from which it was generated. */
   parents: Int32Array = new Int32Array(64)
+  /**
+   * After the lookup, for each state: the index that it was given among the visited states, or a negative number if it
+   * had been visited before.
+   */
+  numbers: Int32Array = new Int32Array(64)
+  /**
+   * Scratch space for the lookup, which first computes a 64-bit hash of each state. It keeps the high 32 bits here, and
+   * the low 32 bits in `numbers` until the result replaces them.
+   */
+  highs: Int32Array = new Int32Array(64)
 
   clear(): void {
     this.count = 0
@@ -40,7 +46,7 @@ export class Batch {
     this.ends[this.count++] = end
   }
 
-  /** Returns the offset in `words` at which a state begins. */
+  /** Returns the offset in `words` at which the state with this index begins. */
   from(index: number): number {
     return index === 0 ? 0 : (this.ends[index - 1] ?? 0)
   }
@@ -54,8 +60,8 @@ export class Batch {
   }
 }
 
-function copyWithLength(words: Int32Array, length: number): Int32Array {
-  const long = zeros(length)
-  long.set(words)
-  return long
+function copyWithLength(array: Int32Array, length: number): Int32Array {
+  const longer = zeros(length)
+  longer.set(array)
+  return longer
 }

@@ -2,27 +2,27 @@ import { present } from '../core/index.ts'
 import { encode } from './encoding.ts'
 
 /**
- * Assigns IDs from 0 to values, the same one to equal values. The model checker's states hold these IDs instead of the
- * values, because millions of states share only thousands of values.
+ * Numbers values from 0, and gives equal values the same number. The model checker's states hold these numbers instead
+ * of the values, because millions of states share only thousands of values.
  */
 export class Interner<T> {
-  /** Maps each value's text to its ID. */
-  private readonly idByText = new Map<string, number>()
-  /** The values, indexed by ID. */
+  /** Maps each value's text to its number. */
+  private readonly numberByText = new Map<string, number>()
+  /** The values, indexed by their numbers. */
   private readonly values: T[] = []
-  /** The IDs of frozen objects, for `cachedNumber`. */
-  private readonly idByFrozenObject = new WeakMap<object, number>()
+  /** The numbers of frozen objects, for `cachedNumber`. */
+  private readonly numberByFrozenObject = new WeakMap<object, number>()
 
   get size(): number {
     return this.values.length
   }
 
-  /** Returns the value's ID, which is assigned on first use. Values with the same `text` count as equal. */
+  /** Returns the value's number, which is assigned on first use. Values with the same `text` count as equal. */
   number(value: T, text: string = encode(value)): number {
-    const known = this.idByText.get(text)
+    const known = this.numberByText.get(text)
     if (known !== undefined) return known
 
-    this.idByText.set(text, this.values.length)
+    this.numberByText.set(text, this.values.length)
     this.values.push(value)
     return this.values.length - 1
   }
@@ -34,15 +34,15 @@ export class Interner<T> {
   cachedNumber(value: T): number {
     if (typeof value !== 'object' || value === null || !Object.isFrozen(value)) return this.number(value)
 
-    let number = this.idByFrozenObject.get(value)
+    let number = this.numberByFrozenObject.get(value)
     if (number === undefined) {
       number = this.number(value)
-      this.idByFrozenObject.set(value, number)
+      this.numberByFrozenObject.set(value, number)
     }
     return number
   }
 
-  /** Returns the value with this ID. */
+  /** Returns the value with this number. */
   value(number: number): T {
     return present(this.values[number], 'the ID must belong to an interned value')
   }

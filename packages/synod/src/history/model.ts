@@ -62,11 +62,11 @@ export interface Model<Operation, Result, State> {
   /** Describes a state for reports. Default: its encoding. */
   describeState?(state: State): string
   /**
-   * Preprocesses the whole history before the search. It may drop unknown calls whose effects no response showed, and
-   * may add fields to calls.
+   * Preprocesses the whole history before the search. It may add fields to calls. It may also drop a call whose outcome
+   * is unknown, if no response shows an effect of that call.
    *
-   * It must ignore the `result` of a call whose outcome is unknown. `explain` marks completed calls as unknown to find
-   * out what would be known without their responses, and those calls still carry their results.
+   * A call whose outcome is marked as unknown may still carry a `result`, which this method must ignore. Such calls
+   * arise when a violation is explained: completed calls are marked as unknown to find out which responses matter.
    */
   prepare?(calls: readonly Call<Operation, Result>[]): readonly Call<Operation, Result>[]
   /** Converts an observation to an instantaneous operation. Without this method, observations are ignored. */

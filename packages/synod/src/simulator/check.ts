@@ -21,7 +21,8 @@ export interface Check {
  * of runs can name the checks that were never in force.
  */
 export function declareCheck(context: CheckContext, name: string): Check {
-  // Maps each check's name to whether it has been in force. A repeated declaration must not reset that.
+  // `checks`, if the context has it, maps each check's name to whether that check has been in force. A repeated
+  // declaration must not reset an entry.
   const { checks } = context
   if (checks?.has(name) === false) checks.set(name, false)
 

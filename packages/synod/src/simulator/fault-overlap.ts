@@ -7,9 +7,9 @@ import type { World } from './world.ts'
  */
 export class FaultOverlap<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
-  /** The number of faults that had taken effect when the work began. Undefined until it does. */
+  /** The number of faults that came before the work. Undefined until the work begins. */
   private faultsBeforeWork: number | undefined
-  /** Whether a new decision has followed a fault. Undefined until the first decision. */
+  /** Whether a fault took effect between the beginning of the work and the latest decision. Undefined without one. */
   private hasDecidedAfterFault: boolean | undefined
 
   constructor(world: World<Simulated>) {
@@ -20,7 +20,8 @@ export class FaultOverlap<Simulated extends SimulatedNode> {
   inputAccepted(): void {
     if (this.faultsBeforeWork !== undefined) return
 
-    // If a node is still down, the fault that stopped it reaches into the work, so it does not count as an earlier one.
+    // A fault whose node is still down reaches into the work. So if three faults have taken effect, and one node is
+    // still down, only two faults came before the work.
     const { world } = this
     const downNodes = [...world.nodes.keys()].filter((id) => !world.isUp(id))
     this.faultsBeforeWork = this.countFaults() - downNodes.length
@@ -30,17 +31,20 @@ export class FaultOverlap<Simulated extends SimulatedNode> {
   newDecision(): void {
     // A protocol that decides without an input has been working since its start.
     this.faultsBeforeWork ??= 0
-    this.hasDecidedAfterFault ||= this.countFaults() > this.faultsBeforeWork
+    this.hasDecidedAfterFault ||= this.hasFaultSinceWorkBegan()
   }
 
   /**
-   * Returns whether a fault took effect during the work. Returns undefined if the protocol has finished without any
-   * decision, because the end of its work is then unknown.
+   * Returns whether a fault took effect during the work. `isUnfinished` says that the work was still going on when the
+   * run ended. Returns undefined if the protocol has finished without any decision, because the end of its work is then
+   * unknown.
    */
   overlapped(isUnfinished: boolean): boolean | undefined {
-    // While the work goes on, every fault since its beginning is within it.
-    if (isUnfinished) return this.countFaults() > (this.faultsBeforeWork ?? 0)
-    return this.hasDecidedAfterFault
+    return isUnfinished ? this.hasFaultSinceWorkBegan() : this.hasDecidedAfterFault
+  }
+
+  private hasFaultSinceWorkBegan(): boolean {
+    return this.countFaults() > (this.faultsBeforeWork ?? 0)
   }
 
   /** The number of faults that have taken effect so far. Clock skew is left out, because it lasts for the whole run. */

@@ -32,7 +32,7 @@ export interface OutageContext<Simulated extends SimulatedNode> {
   readonly faults: readonly LastingFault[]
   /** The time scale, which is close to the election timeout. */
   readonly pace: Milliseconds
-  /** The time limit of the liveness check. The outage's limits derive from it. */
+  /** How long the run allows a cluster without faults to make progress. The outage's time limits derive from it. */
   readonly patience: Milliseconds
   /** Runs the world for `duration`, or until `done` returns true after an event. Returns whether `done` ended it. */
   advance(duration: Milliseconds, done: () => boolean): boolean
@@ -49,6 +49,10 @@ export interface OutageContext<Simulated extends SimulatedNode> {
  *   succeed promptly.
  * - After the faults are removed, every member recovers without a restart.
  *
+ * The faults last for three phases of equal length, and the writes must make progress in all of them. The first two
+ * phases leave time for the failover, and for a member with a full disk to use up the space that its journal has
+ * reserved. So the health reports are checked only in the third.
+ *
  * Returns the minority. It is empty if earlier faults have left the cluster without a member to spare.
  */
 export function runOutage<Simulated extends SimulatedNode>(context: OutageContext<Simulated>): readonly NodeId[] {
@@ -56,6 +60,7 @@ export function runOutage<Simulated extends SimulatedNode>(context: OutageContex
   // Members that were cut off or down reconnect first.
   context.advance(patience / 4, () => false)
 
+  // `spare` is the number of members that may fail while the others still form a quorum.
   const service = awaitStableCluster(context)
   if (service === undefined || service.spare < 1) return []
   return new Outage(context, service).run()
@@ -70,7 +75,7 @@ function awaitStableCluster<Simulated extends SimulatedNode>(context: OutageCont
   const isReady = (): boolean => {
     service = context.subjectRun.service?.()
     if (service?.leader === undefined) return false
-    // `spare` members may fail while the others still form a quorum. If none may, there is no outage to wait for.
+    // If no member may fail, the outage will be skipped, so there is no need to wait any longer.
     if (service.spare < 1) return true
 
     const appliedIndexes = new Set(service.members.map((id) => service?.applied(id)))
@@ -84,7 +89,9 @@ function awaitStableCluster<Simulated extends SimulatedNode>(context: OutageCont
 /** One outage: it injects the faults, checks the cluster while they last, removes them, and checks the recovery. */
 class Outage<Simulated extends SimulatedNode> {
   private readonly context: OutageContext<Simulated>
+  /** The cluster, as its clients see it. */
   private readonly service: Service
+  /** The minority, each member with its fault. */
   private readonly faulty = new Map<NodeId, LastingFault>()
   private readonly healthy: readonly NodeId[]
   /**
@@ -98,8 +105,9 @@ class Outage<Simulated extends SimulatedNode> {
   private readonly lastWriteWasPrompt = new Set<NodeId>()
   /** Whether healthy members must report no problem now: the failover is over, and the faults are still in place. */
   private isHealthRequired = false
-  /** Clearing these flags ends the loops `keepWriting` and `keepPollingHealth`. */
+  /** The loop `keepWriting` runs until the third phase is over. */
   private isWriting = true
+  /** The loop `keepPollingHealth` runs until the recovery is over too. */
   private isPollingHealth = true
 
   constructor(context: OutageContext<Simulated>, service: Service) {
@@ -107,7 +115,8 @@ class Outage<Simulated extends SimulatedNode> {
     this.service = service
     const { members, leader, spare } = service
 
-    // Give each fault to a random member that has the fault's role, or else to any member that has no fault yet.
+    // Each fault is meant for either the leader or a follower. Give it to a random member with that role. If no such
+    // member is free of faults, any other will do.
     const order = shuffled(context.world.draws.for('the minority'), members)
     for (const fault of context.faults.slice(0, spare)) {
       const free = order.filter((id) => !this.faulty.has(id))
@@ -122,8 +131,6 @@ class Outage<Simulated extends SimulatedNode> {
 
   run(): readonly NodeId[] {
     const { world, patience } = this.context
-    // The faults last for three phases. The first two leave time for the failover, and for a member with a full disk to
-    // use up the space that its journal has reserved. In the third, the members' health reports must be true.
     const phaseTime = patience / 2
     const removals = [...this.faulty].map(([id, fault]) => this.inject(id, fault, world.now + 3 * phaseTime))
     // The time that a client has waited for an acknowledgement is measured from now.
@@ -131,7 +138,7 @@ class Outage<Simulated extends SimulatedNode> {
     for (const id of this.healthy) this.keepWriting(id)
     this.keepPollingHealth()
 
-    const hasServed = this.runAndCheckWrites(2 * phaseTime) && this.runAndCheckHealthReports(phaseTime)
+    const hasServed = this.runAndCheckWrites(2 * phaseTime) && this.runThirdPhase(phaseTime)
     this.isWriting = false
     if (hasServed) {
       for (const remove of removals) remove()
@@ -143,7 +150,7 @@ class Outage<Simulated extends SimulatedNode> {
   }
 
   /** Checks all members' reports while the clients go on writing. Returns false if the majority made no progress. */
-  private runAndCheckHealthReports(duration: Milliseconds): boolean {
+  private runThirdPhase(duration: Milliseconds): boolean {
     const appliedBefore = this.appliedByMajority
 
     this.isHealthRequired = true
@@ -157,18 +164,18 @@ class Outage<Simulated extends SimulatedNode> {
   /** Gives a member a lasting fault, and returns a function that removes it. `end` is when the last phase ends. */
   private inject(id: NodeId, { type }: LastingFault, end: Milliseconds): () => void {
     const node = this.context.world.node(id)
-    const { faults } = node.disk
+    const diskFaults = node.disk.faults
     const others = [...this.context.world.nodes.keys()].filter((other) => other !== id)
     switch (type) {
       case 'fullDisk':
-        faults.capacity = 0
+        diskFaults.capacity = 0
         return () => {
-          faults.capacity = undefined
+          diskFaults.capacity = undefined
         }
       case 'noDescriptors':
-        faults.noDescriptors = true
+        diskFaults.noDescriptors = true
         return () => {
-          faults.noDescriptors = false
+          diskFaults.noDescriptors = false
         }
       case 'stalledDisk':
         // The disk recovers by itself, just after the end, so that the last reports are checked while it still hangs.
@@ -194,7 +201,7 @@ class Outage<Simulated extends SimulatedNode> {
     }
   }
 
-  /** Acts as a client of this member, which sends one write after another. */
+  /** Acts as a client of this member, and sends one write after another. `world.act` runs a call on its machine. */
   private keepWriting(id: NodeId): void {
     const { world, pace } = this.context
     if (!this.isWriting) return
@@ -244,9 +251,12 @@ class Outage<Simulated extends SimulatedNode> {
   }
 
   /**
-   * Whether every healthy member must be in touch with a leader all the time, once the failover is over. That is not so
-   * in a partial partition. Nor is it if the plan has long stragglers, which are rare slow messages: each holds up its
-   * whole connection, and several can depose the leader.
+   * Whether every healthy member must be in touch with a leader all the time, once the failover is over. There are two
+   * cases in which it need not be:
+   *
+   * - There is a partial partition.
+   * - The network has `stragglers`, which are rare slow messages, and their delay (`straggle`) exceeds the longest
+   *   supported round trip. Each holds up its whole connection, and several can depose the leader.
    */
   private get isLeaderCertain(): boolean {
     const { latency } = this.context
@@ -254,6 +264,7 @@ class Outage<Simulated extends SimulatedNode> {
     return !hasLongDelays && !this.isPartialPartition
   }
 
+  /** The longest round trip between members that the system under test supports. */
   private get roundTripMax(): Milliseconds {
     return this.context.subjectRun.roundTripMax ?? Infinity
   }
@@ -271,6 +282,7 @@ class Outage<Simulated extends SimulatedNode> {
     else this.lastWriteWasPrompt.delete(id)
   }
 
+  /** Fails the check if this healthy member reports a problem during the third phase. */
   private checkReportsNoProblem(id: NodeId): void {
     if (!this.isHealthRequired) return
 
@@ -286,12 +298,13 @@ class Outage<Simulated extends SimulatedNode> {
   private checkFaultyMembersReport(appliedAPhaseAgo: number): void {
     const { service, context } = this
 
-    const silent: NodeId[] = []
+    const unreported: NodeId[] = []
     for (const [id, { type }] of this.faulty) {
       const cannotServe = type === 'deaf' || type === 'mute' || service.applied(id) < appliedAPhaseAgo
-      if (cannotServe && service.problem(id) === undefined && service.hasLeader(id)) silent.push(id)
+      if (cannotServe && service.problem(id) === undefined && service.hasLeader(id)) unreported.push(id)
     }
-    if (silent.length > 0) this.fail(context.checks.health, 'a member that cannot serve reports no problem', silent)
+    if (unreported.length > 0)
+      this.fail(context.checks.health, 'a member that cannot serve reports no problem', unreported)
   }
 
   private checkRecovery(): void {
@@ -304,10 +317,11 @@ class Outage<Simulated extends SimulatedNode> {
     const hasRecovered = (id: NodeId): boolean => service.applied(id) >= target && service.problem(id) === undefined
     if (this.context.advance(limit, () => service.members.every(hasRecovered))) return
 
-    const left = service.members.filter((id) => !hasRecovered(id))
-    this.fail(checks.recovery, `a member has not recovered ${limit} ms after the faults were removed`, left)
+    const unrecovered = service.members.filter((id) => !hasRecovered(id))
+    this.fail(checks.recovery, `a member has not recovered ${limit} ms after the faults were removed`, unrecovered)
   }
 
+  /** Reports a violation, with the injected faults and with what each of these members is waiting for. */
   private fail(check: Check, what: string, members: readonly NodeId[]): void {
     const faults = [...this.faulty].map(([id, fault]) => `${id}: ${lastingFaultText(fault)}`)
     const states = members.map((id) => {

@@ -24,7 +24,7 @@ export async function save(
   value: Base64,
   revision: string,
 ): Promise<boolean> {
-  if (await saveOnce(api, key, value, revision)) return true
+  if (await putIfUnchanged(api, key, value, revision)) return true
 
   const { kvs: [kv] = [] } = await api.range({ key })
   // The key has changed, but perhaps by the user's own earlier attempt, whose response was lost. So if the key already
@@ -59,7 +59,7 @@ export async function attempt(
   }
 }
 
-async function saveOnce(api: Pick<Api, 'txn'>, key: Base64, value: Base64, revision: string): Promise<boolean> {
+async function putIfUnchanged(api: Pick<Api, 'txn'>, key: Base64, value: Base64, revision: string): Promise<boolean> {
   // Without `ignore_lease`, a put would detach the key from its lease. A new key has no lease.
   const lease = revision === '0' ? {} : { ignore_lease: true }
   const success = [{ request_put: { key, value, ...lease } }]

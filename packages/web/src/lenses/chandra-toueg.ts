@@ -32,6 +32,8 @@ const whyDecided = phrase`A majority has adopted this value, so every later coor
 const chandraTouegLens: Lens<ParticipantNode<ChandraTouegState>, ChandraTouegLook> = {
   title: 'Chandra-Toueg',
   picture: 'detectors',
+  // The table has a row for each member. The last three fields are its legend: what a final cell means, what any other
+  // cell means, and what the small note in a cell is.
   table: {
     title: 'What each knows',
     columns: ['estimate', 'suspects', 'decided'],
@@ -39,6 +41,7 @@ const chandraTouegLens: Lens<ParticipantNode<ChandraTouegState>, ChandraTouegLoo
     open: 'in memory only',
     note: 'small: the round',
   },
+  // The headline before the first event.
   beginning: {
     phrase: phrase`Nothing is proposed yet`,
     why: phrase`Each round has a coordinator. A failure detector says when to give up on it, and may be wrong.`,
@@ -53,6 +56,7 @@ const chandraTouegLens: Lens<ParticipantNode<ChandraTouegState>, ChandraTouegLoo
   ],
   describe: inputText,
   quorum: majority,
+  // The student's writes propose colors.
   write: askColor,
 }
 
@@ -79,28 +83,38 @@ function lookOf({ state, durable }: ParticipantNode<ChandraTouegState>, members:
 
   return {
     ...statusOf(state, proposal),
+    // The short text beside the status.
     number: isActive && proposal === '' ? `round ${round}` : '',
-    // The member's row in the table above. `cell` takes a text, whether to draw it as final, and a small note.
+
+    // The member's row in the table, from its first column on. `cell` takes a text, whether to draw it as final, and a
+    // small note.
     cells: [
       cell(estimate, isEstimateOnDisk, timestamp === 0 ? '' : String(timestamp)),
       cell(suspected.join(', '), /* isFirm */ false),
       cell(decided, isDecisionOnDisk),
     ],
     firstCell: 0,
+
     // What the student sees when inspecting the member, under the paper's names.
     fields: { round, estimate, ts: timestamp, suspected: suspected.join(', ') },
-    // The rows that the picture draws below the suspicions.
+
+    // The rows that the picture draws below the member's suspicions.
     consensus: {
       round: cell(round === 0 ? '' : String(round), /* isFirm */ false, `led by ${coordinator}`),
       estimate: cell(estimate, /* isFirm */ false, timestamp === 0 ? '' : `round ${timestamp}`),
       decided: cell(decided, /* isFirm */ true),
     },
+
     // A lesson can outline the members that share one of these facts.
     facts: [`adopted ${timestamp}`, `round ${round}`],
+    // The responses that a coordinator has counted toward a majority.
     tally: isActive ? tallyOf(state, members) : undefined,
-    // The member is drawn in the color of `value`, and `tells` is its response to its client.
+    // The member is drawn in the color of this value.
     value: valueText(state.decided ?? state.proposal),
+    // What the member tells its client.
     tells: decided,
+
+    // The fields from which `narrate` works out what has happened.
     round,
     suspected,
     proposal: isActive ? proposal : '',
@@ -131,7 +145,10 @@ function valueLabel(name: string, command: Command | undefined): Pick<Meaning, '
   return { text: value === '' ? `no ${name}` : `${name} ${value}`, value }
 }
 
-/** Labels a message. `kind` chooses its style, and `isOnce` has its retransmissions drawn like heartbeats. */
+/**
+ * Labels a message. `kind` chooses the style: `asks` for collecting support, and `gives` for handing out a value. With
+ * `isOnce`, only the first such message on a link is drawn in full, and its retransmissions look like heartbeats.
+ */
 function meaningOf(message: Message): Meaning {
   switch (message.type) {
     case 'estimate':

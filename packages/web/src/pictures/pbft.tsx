@@ -43,8 +43,8 @@ export function Picture(props: PictureProps): JSX.Element {
   // `progress` has the sequence number, its messages by band, and the requests that replicas have accepted for it.
   const progress = progressAt(record, at)
   // The legend explains the label "other" only if a message names a request that no replica has accepted.
-  const hasUnacceptedRequest = progress.bands.some(({ sent }) =>
-    sent.some(
+  const hasUnacceptedRequest = progress.bands.some(({ arrows }) =>
+    arrows.some(
       ({ message, digest }) => digest !== undefined && !progress.requests.has(digest) && hasArrived(message, at),
     ),
   )
@@ -204,7 +204,7 @@ function Messages(props: MessagesProps): JSX.Element {
 
   return (
     <g class={band.phase}>
-      {band.sent.map(({ message }) => (
+      {band.arrows.map(({ message }) => (
         <Arrow {...props} message={message} from={[x1, yOf(message.from)]} to={[x2, yOf(message.to)]} />
       ))}
       {[...labels].map(([id, text]) => (
@@ -235,9 +235,9 @@ function labelsOf({ record, at, band, progress }: MessagesProps, isAtReceivers: 
 
   // Prepares and commits need labels only if they name different requests.
   const isVote = band.phase === 'prepare' || band.phase === 'commit'
-  if (isVote && new Set(band.sent.map(({ digest }) => digest)).size < 2) return labels
+  if (isVote && new Set(band.arrows.map(({ digest }) => digest)).size < 2) return labels
 
-  for (const { message, digest } of band.sent) {
+  for (const { message, digest } of band.arrows) {
     // A faulty replica may vote differently to each receiver, so no single label fits it.
     if (isVote && record.liars.includes(message.from)) continue
 

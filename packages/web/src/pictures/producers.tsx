@@ -31,9 +31,12 @@ const turnsMax = 8
  *
  * Each panel draws the longest chain that a member has, which `chainAt` returns. Its last block is called the tip.
  *
- * `part(...names)` names an element, and returns a CSS class if the lesson highlights it. The names are `voters`,
- * `candidate ID votes-N` (with `elected` or `out`), `turn-SLOT ID` (with `filled` or `missed`), `stage-N IDS` and
- * `schedule`.
+ * `part(...names)` names an element, and returns a CSS class if the lesson highlights it. A lesson can refer to:
+ * - `voters`: the bar with all stakes.
+ * - `candidate ID votes-N`, followed by `elected` or `out`: a candidate's row.
+ * - `turn-SLOT ID`, followed by `filled` or `missed`: a slot and its producer.
+ * - `stage-N IDS`: a stage and the producers that count toward it.
+ * - `schedule`: the list of producers.
  */
 export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ election: Election, turns: Turns, stages: Stages }} />

@@ -162,7 +162,7 @@ test('a relayed new-view message is not drawn if the primary’s has arrived', a
 
   const band = progressAt(run.record, at).bands.find(({ phase }) => phase === 'new-view')
   // Only the new primary, b, is drawn as a sender: once for each of the other three replicas.
-  expect(band?.sent.map(({ message }) => message.from)).toEqual(['b', 'b', 'b'])
+  expect(band?.arrows.map(({ message }) => message.from)).toEqual(['b', 'b', 'b'])
 })
 
 test('the PBFT client has the replies that the lesson speaks of', async () => {

@@ -5,7 +5,7 @@ import { Banners } from './banners.tsx'
 
 interface StageProps extends Omit<PictureProps, 'width' | 'height' | 'isPhone' | 'part'> {
   readonly picture: Picture
-  /** The rules that were already off when the run was opened. */
+  /** A student can switch off rules of the protocol. These were already off when the run was opened. */
   readonly omitted: readonly string[]
   /** The parts of the picture to highlight, such as `member a`. */
   readonly focus: readonly string[]
@@ -20,34 +20,34 @@ const frameInset = 16
  */
 export function Stage({ picture: Drawing, omitted, focus, ...pictureProps }: StageProps): JSX.Element {
   const { record, at } = pictureProps
-  const holder = useRef<HTMLDivElement>(null)
+  const frameRef = useRef<HTMLDivElement>(null)
   const [size, setSize] = useState({ width: 0, height: 0, isPhone: false })
 
   // A picture lays itself out for the size of its frame.
   useLayoutEffect(() => {
-    const element = holder.current
-    if (element === null) return undefined
+    const frame = frameRef.current
+    if (frame === null) return undefined
 
     const measure = (): void =>
       setSize({
-        width: element.clientWidth - frameInset,
-        height: element.clientHeight - frameInset,
+        width: frame.clientWidth - frameInset,
+        height: frame.clientHeight - frameInset,
         isPhone: matchMedia('(max-width: 760px)').matches,
       })
     const observer = new ResizeObserver(measure)
-    observer.observe(element)
+    observer.observe(frame)
     measure()
     return () => observer.disconnect()
   }, [])
 
   useLayoutEffect(() => {
-    const element = holder.current
-    if (element === null || focus.length === 0) return
+    const frame = frameRef.current
+    if (frame === null || focus.length === 0) return
 
-    scrollToHighlights(element)
+    scrollToHighlights(frame)
 
     // When a lesson compares two runs, both stages are inside an outer frame, which scrolls too.
-    const comparison = element.closest('.comparison')
+    const comparison = frame.closest('.comparison')
     if (comparison !== null) scrollToHighlights(comparison)
   }, [focus, size])
 
@@ -59,7 +59,7 @@ export function Stage({ picture: Drawing, omitted, focus, ...pictureProps }: Sta
     <div class="stage">
       <Banners record={record} at={at} omitted={omitted} />
       <div
-        ref={holder}
+        ref={frameRef}
         class="picture"
         role="group"
         aria-label={record.lens.title}

@@ -56,17 +56,24 @@ export async function downloadSnapshot(file: string, options: DownloadOptions): 
 
   // A `LocalClient` can log in at a member that has no quorum.
   return withLocalClient(options, async (client) => {
-    // First pass: look for a current snapshot. All probes start at once, but the endpoints are used in order.
+    // First pass: look for a current snapshot. All probes start at once, but the endpoints are used in order. If a
+    // stale snapshot is acceptable, the probes do not wait for a member to find a leader.
     const probes = client.endpoints.map(async (endpoint) => probe(client, endpoint, { failFast: acceptsStale }))
     const failed: Candidate[] = []
     for (const pendingProbe of probes) {
       const candidate = await pendingProbe
-      const sizeOrFailure = candidate.failure ?? (await downloadFrom(client, candidate.endpoint, file, {}))
+      if (candidate.failure !== undefined) {
+        failed.push(candidate)
+        continue
+      }
+
+      const sizeOrFailure = await downloadFrom(client, candidate.endpoint, file, {})
       if (typeof sizeOrFailure === 'number') return { bytes: sizeOrFailure, endpoint: candidate.endpoint.url }
       failed.push({ ...candidate, failure: sizeOrFailure })
     }
 
-    // Second pass, only with `serializable`: settle for a snapshot that may be stale.
+    // Second pass, only with `serializable`: settle for a snapshot that may be stale. `acceptStale` is the request
+    // metadata that tells the member so.
     const failureByUrl = new Map(failed.map(({ endpoint, failure }) => [endpoint.url, failure]))
     const fallbacks = acceptsStale ? respondingNewestFirst(failed) : []
     for (const { endpoint, status } of fallbacks) {
@@ -76,6 +83,7 @@ export async function downloadSnapshot(file: string, options: DownloadOptions): 
       failureByUrl.set(endpoint.url, sizeOrFailure)
     }
 
+    // Every endpoint has failed. Report the latest failure of each.
     const lines = [...failureByUrl].flatMap(([url, failure]) => (failure ? `${url}: ${explained(failure)}` : []))
     if (!acceptsStale && failed.some(lacksQuorum)) lines.push(noQuorumAdvice)
     throw new CommandError(lines.join('\n'))
@@ -110,8 +118,9 @@ async function probe(client: LocalClient, endpoint: Endpoint, { failFast }: { fa
 
     return { endpoint, status, failure: undefined }
   } catch (error) {
-    // If another endpoint has already delivered the snapshot, the client is closed, and this probe fails as `Rejected`.
-    // Nothing awaits the probe any more, so throwing would cause an unhandled rejection.
+    // As soon as one endpoint has delivered the snapshot, the client is closed, which makes the probes that are still
+    // running fail as `Rejected`. Nothing awaits those any more, so they must not throw: that would be an unhandled
+    // rejection. Any other error is returned if it is a `GrpcError`, and rethrown by `grpcErrorOnly` if it is not.
     if (error instanceof Rejected) {
       const mayHaveBeenSent = false
       return { endpoint, status, failure: new GrpcError(error.code, error.message, mayHaveBeenSent) }

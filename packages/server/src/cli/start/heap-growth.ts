@@ -4,8 +4,8 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 // Makes full garbage collections less frequent.
 //
 // V8 begins a full collection when memory has grown by a certain percentage of the live heap. A member keeps its store,
-// its log and its socket buffers outside the heap, so its heap is small. But their growth counts toward the limit too.
-// With V8's default percentage, a few values of 1 MiB thus cause a collection, which has to mark the whole heap.
+// its log and its socket buffers outside the heap, so its heap is small. But memory outside the heap counts as growth
+// too. With V8's default percentage, a few values of 1 MiB thus cause a collection, which has to mark the whole heap.
 
 /** Lets the heap reach three times its live size. V8 by itself allows at most four times, but usually far less. */
 const usualPercent = 200

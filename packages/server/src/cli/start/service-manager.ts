@@ -34,6 +34,7 @@ export class ServiceManager {
   /** Settles when the latest message is done. The next waits for it, so READY=1 cannot arrive after STOPPING=1. */
   private lastMessage: Promise<unknown> = Promise.resolve()
   private nextMessageTimer: NodeJS.Timeout | undefined
+  /** How many attempts to send a message have failed since the last one that succeeded. */
   private failuresInARow = 0
   private isStopping = false
 
@@ -53,6 +54,7 @@ export class ServiceManager {
    * where a script restarts the next member as soon as `systemctl restart` returns.
    *
    * After `limitMs`, it reports readiness anyway. Otherwise systemd would keep restarting a member that has no quorum.
+   * The default is what is left of `joinLimitMs`, since `performance.now()` counts from the start of the process.
    */
   async readyAfter(
     joined: Promise<void>,

@@ -7,9 +7,11 @@ import { checkEveryMember } from './links.ts'
 import { isFailure, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-// A check of `synod simulate server`. The leader does not write every renewal of a lease to the log. It records the
-// leases' remaining times only now and then, in "checkpoints". A new leader must nevertheless keep each lease for as
-// long as its predecessor has promised.
+// A check of `synod simulate server`: a new leader must keep each lease for as long as its predecessor has promised.
+//
+// The leader does not write every renewal of a lease to the log. It records the renewals only now and then, in
+// "checkpoints". While a lease is young, the leader acknowledges a renewal at once. Once two checkpoints have been
+// taken since the grant, a first renewal has to wait until a further checkpoint has recorded it.
 
 /**
  * A new leader adds a grace period to each lease, which would hide a small error. With this long TTL, checkpoints are
@@ -19,6 +21,8 @@ const ttlSeconds = 100
 const leaseCount = 8
 /** The pause between two renewals. The renewals of all leases together span more than two checkpoints. */
 const pauseMs = 3000
+/** How long the leader stays without power. */
+const outageMs = 3000
 
 /** An acknowledged renewal: the lease must last until this simulated time. */
 interface Renewal {
@@ -33,8 +37,8 @@ export async function checkRenewals(trial: Trial): Promise<void> {
   const client = trial.connectAdmin(pick(draws, world.members))
   const leaseIds = await Promise.all(Array.from({ length: leaseCount }, async () => tryGrant(client)))
 
-  // All leases have the same age. Renewing them one after another covers both cases: some renewals are acknowledged
-  // before they are recorded, and others have to wait for a checkpoint.
+  // All leases were granted together, and are now renewed one after another. That covers both cases: the first
+  // renewals are acknowledged at once, and the last ones have to wait for a checkpoint.
   const renewals: Renewal[] = []
   let leader = await world.leader()
   for (const id of leaseIds) {
@@ -48,10 +52,12 @@ export async function checkRenewals(trial: Trial): Promise<void> {
     if (response !== undefined) renewals.push({ id, until: sentAt + 1000 * response.ttl })
   }
 
-  // The leader loses power at the instant of the last acknowledgement. Then wait until the cluster has recovered.
+  // The leader loses power at the instant of the last acknowledgement.
   const restart = world.inject('power-failure', leader)
-  await sleep(pauseMs)
+  await sleep(outageMs)
   restart()
+
+  // Wait until all members follow one leader again.
   await world.followedBy(world.members.length)
   await checkEveryMember(trial)
 

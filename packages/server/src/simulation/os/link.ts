@@ -38,7 +38,7 @@ export class Link extends ScheduledEvent {
     this.speed = speed
   }
 
-  /** Gives the sender turns until it has sent everything. On a link without a bandwidth limit, nobody calls this. */
+  /** Gives the sender turns until it has sent everything. Call this only if the link's bandwidth is limited. */
   serve(sender: Sender): void {
     if (sender === this.current) return
 

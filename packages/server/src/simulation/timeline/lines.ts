@@ -45,7 +45,8 @@ export function linesOf(entries: readonly TimelineEntry[]): Line[] {
     }
 
     begun.add(entry)
-    // If one of the test's own processes serves the request, its work would otherwise appear before its cause.
+    // The request may be served by one of the test's own processes, whose work has lines too. Without a line for the
+    // request's beginning, those lines would appear before the request that caused them.
     const endsAtOnce = entries[i + 1] === entry
     const enclosesServersWork = entry.request.isServedByUser === true && !endsAtOnce
     return isSlow(entry) || enclosesServersWork ? beginningLine(entry) : []

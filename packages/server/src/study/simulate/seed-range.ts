@@ -17,7 +17,7 @@ export function isFirstLook({ seeds, seed, hours, scenario, artefact, svg, json 
  * The seeds that `synod simulate` runs. `argument` is the protocol's name or file.
  *
  * A first look should finish quickly, so each built-in protocol has an introduction that sets its own number of seeds.
- * Everything else keeps the usual number, on which scripts rely that read `--json` or test their own protocol.
+ * Any other command keeps the usual number, because scripts that read `--json` or test their own protocol rely on it.
  */
 export function seedRangeOf(argument: string, options: SimulateOptions): SeedRange {
   const { seeds, seed, hours } = options

@@ -39,6 +39,7 @@ export interface Result {
   readonly violation: Violation | undefined
   /** A hash of all events of the run. Two runs with the same hash were identical. */
   readonly trace: string
+  /** The number of events that were simulated. */
   readonly events: number
   /** The simulated time, in milliseconds. */
   readonly simulated: number
@@ -56,7 +57,7 @@ export interface Result {
   readonly silent: readonly string[]
   /** Whether a fault took effect between the first input and the last decision. Undefined if that was not measured. */
   readonly faultsOverlapped?: boolean | undefined
-  /** The result of the liveness check, if it was passed. */
+  /** Which nodes the liveness check waited for, and how long they took. Undefined unless that check passed. */
   readonly progress: Outcome['progress']
   /** The protocol's own measurements. */
   readonly figures: Outcome['figures']
@@ -65,7 +66,7 @@ export interface Result {
   readonly timeline: readonly TimelineEntry[]
 }
 
-/** A failing run from which as many events as possible were removed. `runs` is how many attempts that took. */
+/** A failing run whose plan has as few faults and operations as possible. `runs` is how many attempts that took. */
 export interface ShrunkRun {
   readonly plan: Plan
   readonly violation: Violation
@@ -74,7 +75,7 @@ export interface ShrunkRun {
   readonly stoppedEarly: boolean
 }
 
-/** A thread's replies. `smaller` reports progress during shrinking. */
+/** A thread's replies. `smaller` reports progress during shrinking: its `events` are the items left in the plan. */
 export type Reply =
   | { readonly type: 'ran'; readonly result: Result }
   | { readonly type: 'smaller'; readonly events: number; readonly runs: number }

@@ -43,12 +43,19 @@ export const failedAssertion = 'assertions'
  *
  * One protocol instance serves all images. Each run assigns it a copy of the image's state and calls the handler, in an
  * environment that only records what the handler asks for.
+ *
+ * An image describes the disk with these fields:
+ *
+ * - `durable` is the state that a restart would rebuild from the synced records.
+ * - `unsynced` lists the records that a crash may still lose, and `held` the messages that wait for their sync.
+ * - `journal` and `beforeDamage` serve searches in which a disk is _damaged_, so that it loses even synced records.
+ *   `journal` lists the synced records until then, and `beforeDamage` keeps the previous `durable` afterwards.
  */
 export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly system: System<P, Env, History>
   private readonly self: NodeId
   private readonly environment: Recorder<P>
-  private readonly node: P
+  private readonly protocol: P
   /** The protocol's state before any record is restored. */
   private readonly blank: StateOf<P>
   /** How many times a handler has run. */
@@ -61,13 +68,14 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     // `Env` may have methods beyond the standard ones. The recorder adds those at run time, from the names in
     // `abilities`, so the compiler cannot verify that it has them all.
     const environment: EnvironmentOf<P> = this.environment
-    this.node = system.make(environment as Env, self)
-    this.blank = copy(this.node.state)
+    this.protocol = system.make(environment as Env, self)
+    this.blank = copy(this.protocol.state)
   }
 
   /** The image of a node before its first start. */
   neverStarted(): ImageOf<P> {
-    const durable = this.restoreRecords(this.blank, this.system.bootstrap?.(this.node) ?? [])
+    // `bootstrap` returns the records, if any, that are on the disk from the beginning.
+    const durable = this.restoreRecords(this.blank, this.system.bootstrap?.(this.protocol) ?? [])
 
     // Only a node whose disk may be damaged keeps a journal of its records, from which `damaged` later omits some.
     const mayBeDamaged = this.system.bounds?.damage?.node === this.self
@@ -84,8 +92,11 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
 
     if (image.phase === 'down') return []
     if (event.type === 'crash') return this.crashOutcomes(image)
+    // With `damage`, the node goes down, loses records, and restarts, all in one event.
     if (event.type === 'damage') return this.runAllChoices(this.bootedFrom(this.damaged(image, event)), event)
     if (event.type === 'sync') return [this.checkStep(image, { ...this.synced(image), outputs: [] }, event)]
+
+    // What remains is a delivery, a timeout or an input, each of which calls a handler.
     return this.runAllChoices(image, event)
   }
 
@@ -136,15 +147,16 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
    * result has no journal, because a node is damaged only once.
    */
   private damaged(disk: DiskOf<P>, { count, later }: LostRecords): DiskOf<P> {
-    const { node } = this
+    const { protocol } = this
     const { report } = present(this.system.bounds?.damage, 'only `bounds.damage` allows a loss of records')
     const journal = present(disk.journal, 'a node that may lose records keeps its journal')
     const gapEnd = journal.length - later
 
     const beforeGap = this.restoreRecords(this.neverStarted().durable, journal.slice(0, gapEnd - count))
-    node.state = copy(beforeGap)
-    notPromise(report(node), 'the bound', 'damage.report')
-    const durable = this.restoreRecords(node.state, journal.slice(gapEnd))
+    protocol.state = copy(beforeGap)
+    // Here and below, `notPromise` throws if the protocol's code returns a promise, because it must be synchronous.
+    notPromise(report(protocol), 'the bound', 'damage.report')
+    const durable = this.restoreRecords(protocol.state, journal.slice(gapEnd))
 
     return { durable, beforeDamage: disk.durable }
   }
@@ -153,10 +165,10 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
   private restoreRecords(durable: StateOf<P>, records: readonly DurableOf<P>[]): StateOf<P> {
     if (records.length === 0) return durable
 
-    const { node } = this
-    node.state = copy(durable)
-    for (const record of records) notPromise(node.restore(copy(record)), 'the handler', 'restore')
-    return copy(node.state)
+    const { protocol } = this
+    protocol.state = copy(durable)
+    for (const record of records) notPromise(protocol.restore(copy(record)), 'the handler', 'restore')
+    return copy(protocol.state)
   }
 
   /**
@@ -175,9 +187,9 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
 
   /** Runs the handler once. Its first random choices follow `choices`, and any further ones take alternative 0. */
   private run(image: Up<P>, event: NodeEvent<MessageOf<P>>, choices: readonly Choice[]): OutcomeOf<P> {
-    const { node, environment } = this
+    const { protocol, environment } = this
     this.runs++
-    node.state = copy(image.state)
+    protocol.state = copy(image.state)
     environment.begin(image, choices)
 
     try {
@@ -187,7 +199,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
       return this.failed(failedAssertion, error.message, image)
     }
 
-    const after: Up<P> = { ...image, ...environment.pendingEffects(), state: node.state }
+    const after: Up<P> = { ...image, ...environment.pendingEffects(), state: protocol.state }
     // With `sync: 'at once'`, the new records become durable within this event, which releases the held messages.
     const settled = this.system.sync === 'at once' ? this.synced(after) : { image: after, sends: [] }
     const sends = [...environment.sent, ...settled.sends]
@@ -213,23 +225,23 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
   }
 
   private callHandler(event: NodeEvent<MessageOf<P>>): void {
-    const { node } = this
+    const { protocol } = this
     switch (event.type) {
       case 'deliver':
-        notPromise(node.receive(event.message, event.from), 'the handler', 'receive')
+        notPromise(protocol.receive(event.message, event.from), 'the handler', 'receive')
         break
       case 'timeout':
         this.environment.clearTimer(event.timer)
-        notPromise(node.timeout(event.timer), 'the handler', 'timeout')
+        notPromise(protocol.timeout(event.timer), 'the handler', 'timeout')
         break
       case 'input': {
         const input = this.system.bounds?.inputs?.[event.input]
-        if (input !== undefined) notPromise(input.call(node), 'the input', input.name)
+        if (input !== undefined) notPromise(input.call(protocol), 'the input', input.name)
         break
       }
       case 'restart':
       case 'damage':
-        notPromise(node.start(), 'the handler', 'start')
+        notPromise(protocol.start(), 'the handler', 'start')
         break
       // These two involve only the disk, and have no handler.
       case 'sync':
@@ -238,6 +250,7 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     }
   }
 
+  /** The outcome in which the node has violated this property. */
   private failed(property: string, text: string, image: Up<P>): OutcomeOf<P> {
     const failure = { phase: 'failed', property, text: `${this.self}: ${text}` } as const
     return { image: { ...diskOf(image), ...failure }, sends: [], outputs: [] }

@@ -75,8 +75,8 @@ const consistent = {
       : undefined,
 } as const
 
-function allManagersAre(state: Manager): (world: State) => boolean {
-  return ({ processes }) => processes.every((process) => process === state)
+function allManagersAre(wanted: Manager): (state: State) => boolean {
+  return ({ processes }) => processes.every((process) => process === wanted)
 }
 
 /** Gives each resource manager i the number `order[i]`. The specification treats them all alike, so this is safe. */

@@ -58,8 +58,9 @@ export function readCases(value: unknown): History[] {
       if (problem !== undefined) throw new MalformedHistory(`case ${i + 1}, operation ${j + 1}: ${problem}`)
     }
 
-    // Both sorts are stable. If a client's call returns at the instant of its next invocation, the first sort puts the
-    // two calls in order, and the second keeps that response ahead of that invocation.
+    // Order the events by time. Ties matter: if a client's call returns at time 5 and its next call begins at time 5,
+    // the response must come first. So first order the operations, each of which yields its invocation and then its
+    // response. The second sort is stable, and keeps that order among events with equal times.
     const byInvocation = operations.toSorted((a, b) => a.call - b.call || a.return - b.return)
     const events = byInvocation.flatMap(eventsOf).toSorted((a, b) => a.time - b.time)
     return { name, model, initial, events }

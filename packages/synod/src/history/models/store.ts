@@ -20,9 +20,11 @@ export interface StoreInitial {
 }
 
 /**
- * Returns the model of Synod's and etcd's key-value store. It shares no code with either. Every response includes the
- * store's revision, which orders the writes and makes checking nearly linear. Leases, watches and sessions are not
- * modeled.
+ * Returns the model of Synod's and etcd's key-value store: a specification, which shares no code with either. The
+ * linearizability checker searches for an order of the clients' operations in which `step` accepts every result.
+ *
+ * Every response includes the store's revision, which orders the writes and makes checking nearly linear. Leases,
+ * watches and sessions are not modeled.
  */
 export function store(
   { revision, kvs }: StoreInitial = { revision: 1, kvs: [] },
@@ -36,32 +38,44 @@ export function store(
     // writes that led to a state, which is cheaper than encoding all keys. Nothing is lost: another order of writes
     // gives the keys other revisions, so it never leads to the same state.
     encode: 'lineage',
-    // Whether the operation leaves the state unchanged. A write does so if its result shows that it changed no key.
-    isPure({ type }, result) {
-      if (type === 'observe' || type === 'get') return true
-      return result !== undefined && type !== 'compact' && !hasWritten(result)
-    },
-    // Whether it is useless for the search to postpone an operation with this result beyond `state`.
-    isPast(state, result) {
-      // An error has no revision to judge by.
-      if (result.type === 'error') return false
-      // Revisions only grow, so later states are even further from the result.
-      if (result.revision < state.revision) return true
-      // If the store is at the result's revision, a later write would create a higher one, and an observation can be
-      // checked right now.
-      return result.revision === state.revision && (result.type === 'observe' || hasWritten(result))
-    },
+    isPure,
+    isPast,
     // An estimate in bytes: the state's own fields, and a reference to each key, whose contents are shared.
     sizeOf: (state) => 200 + 8 * state.kvs.length,
     describe,
     describeState,
+    // A write without a response could have happened at any time, or never. Before the search, this works out which
+    // revisions each such write can have created, and wraps the write in a `within` operation that lists them.
     prepare: (calls) => narrowUnknownCalls(calls, revision),
     // Turns an observation, such as a watch event, into an operation that `step` can check.
-    observe: ({ revision: seen, changes }) => ({
-      operation: { type: 'observe', seen: [{ revision: seen, changes }] },
-      result: { type: 'observe', revision: seen },
+    observe: (event) => ({
+      operation: { type: 'observe', seen: [{ revision: event.revision, changes: event.changes }] },
+      result: { type: 'observe', revision: event.revision },
     }),
   }
+}
+
+/** Whether the operation certainly leaves the state unchanged. The search then need not try it in several positions. */
+function isPure({ type }: StoreOperation, result: StoreResult | undefined): boolean {
+  if (type === 'observe' || type === 'get') return true
+  // A write with an unknown outcome may have changed keys. A compaction changes none, but makes revisions unreadable.
+  if (result === undefined || type === 'compact') return false
+  // A write may have had no effect, like the deletion of a missing key.
+  return !hasWritten(result)
+}
+
+/**
+ * Whether an operation with this result must be tried in `state` at the latest. If it does not fit here, it will not
+ * fit after further writes either, so the search can give up this order.
+ */
+function isPast(state: StoreState, result: StoreResult): boolean {
+  // An error has no revision to judge by.
+  if (result.type === 'error') return false
+  // The store is already beyond the result's revision, and revisions only grow.
+  if (result.revision < state.revision) return true
+  // The store is exactly at the result's revision. A write can no longer create that revision, and an observation of
+  // it can be checked right now.
+  return result.revision === state.revision && (result.type === 'observe' || hasWritten(result))
 }
 
 /**
@@ -74,7 +88,7 @@ function step(state: StoreState, operation: StoreOperation, result: StoreResult 
       // The observed revisions must exist by now, with the observed changes.
       return hasRevisions(state, operation.seen) ? state : undefined
     case 'within': {
-      // `prepare` wraps each write of unknown outcome like this. It must change nothing, or create a listed revision.
+      // A write with an unknown outcome (see `prepare`). It must change nothing, or create one of the listed revisions.
       const { after } = run(state, operation.request)
       return after === state || operation.revisions.includes(after.revision) ? after : undefined
     }

@@ -24,8 +24,8 @@ export class AdoptionWatch {
    */
   adopted({ applied }: State, kept: number, count: number): string | undefined {
     // A block's ID depends on all blocks before it, so it is enough to compare the last block that is kept.
-    const keepsTooMuch = this.reported[kept - 1] !== applied[kept - 1]?.id
-    if (keepsTooMuch) return `reports that its first ${kept} blocks are unchanged, but they are not`
+    const hasKeptPartChanged = this.reported[kept - 1] !== applied[kept - 1]?.id
+    if (hasKeptPartChanged) return `reports that its first ${kept} blocks are unchanged, but they are not`
     if (kept + count !== applied.length) return `reports ${kept + count} blocks, but has ${applied.length}`
 
     this.reported.length = kept

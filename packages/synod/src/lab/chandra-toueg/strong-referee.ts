@@ -28,7 +28,7 @@ export class StrongReferee implements Referee<StrongMessage, never> {
   /** The latest round in which the node has sent a message. */
   private round: Round = 0
 
-  /** `mustWaitFor` returns true for a node that this node's detector certainly does not suspect now. */
+  /** `mustWaitFor(other)` is true if the watched node's failure detector certainly does not suspect `other` now. */
   constructor(id: NodeId, nodes: readonly NodeId[], mustWaitFor: (id: NodeId) => boolean, check: Check) {
     this.id = id
     this.nodes = nodes

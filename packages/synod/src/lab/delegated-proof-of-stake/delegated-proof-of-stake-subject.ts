@@ -88,8 +88,9 @@ export function producerOptions(settings: Json, nodes: readonly NodeId[]): Deleg
 
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   // Most runs have nodes without a seat, so that elections have a choice.
-  const seats = pick(stream, [1, 2, 3, 4, 4, 4, 4, 5, 7])
-  const producers = Math.min(seats, nodes.length)
+  const drawnSeats = pick(stream, [1, 2, 3, 4, 4, 4, 4, 5, 7])
+  // The size of the first schedule.
+  const seated = Math.min(drawnSeats, nodes.length)
 
   // Unequal stakes let one holder decide an election. Equal ones cause ties, and shares of exactly a third.
   const amounts = pick(stream, [[1], [0, 1, 1], [1, 1, 10], [1, 2, 3, 30]])
@@ -97,7 +98,7 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
 
   // The protocol's own options. Some runs have a spare seat, and some have limits so small that they are reached.
   const delegatedProofOfStake = {
-    producers: producers + pick(stream, [0, 0, 0, 1]),
+    producers: seated + pick(stream, [0, 0, 0, 1]),
     maturity: pick(stream, [0, 3, 100]),
     paymentsMax: pick(stream, [1, 5, 1000]),
     orphansMax: pick(stream, [1, 100]),
@@ -106,10 +107,10 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
 
   // Safety needs fewer than a third of every schedule to be Byzantine. So a run with liars must have full slates, which
   // keep the schedule from getting smaller.
-  const liarCount = chance(stream, 0.6) ? faultsTolerated(producers) : 0
+  const liarCount = chance(stream, 0.6) ? faultsTolerated(seated) : 0
   const liars = nodes.slice(0, liarCount)
   const fullSlates = liars.length > 0 || chance(stream, 0.7)
-  return { delegatedProofOfStake, stakes, seated: producers, liars, fullSlates }
+  return { delegatedProofOfStake, stakes, seated, liars, fullSlates }
 }
 
 /**
@@ -122,8 +123,8 @@ function drawFavorites(stream: RandomState): Json {
   return Array.from({ length: count }, (_, i) => first + i)
 }
 
-function faultsTolerated(producers: number): number {
-  return Math.floor((producers - 1) / 3)
+function faultsTolerated(scheduleSize: number): number {
+  return Math.floor((scheduleSize - 1) / 3)
 }
 
 /** Returns a lower bound for the size of any schedule in a run. */

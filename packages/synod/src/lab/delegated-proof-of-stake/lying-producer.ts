@@ -20,7 +20,7 @@ type Content = Omit<Block, 'id' | 'signature'>
 /** Signs in the name of other nodes. A Byzantine node has only its own key, so these signatures are empty. */
 const forger: Signs = { sign: () => new Uint8Array(), verify: () => true }
 
-/** The chain's height from which forgeries are sent. */
+/** Forgeries are sent only once the chain has reached this height. */
 const forgingHeight = 8
 
 /**
@@ -40,7 +40,8 @@ export class LyingProducer extends SimulatedProducer {
   override timeout(timer: TimerName): void {
     super.timeout(timer)
 
-    // An invalid block can serve as evidence against its signer too, so wait for a few blocks before sending any.
+    // A forged block can become evidence against its signer too. So wait for a few blocks, in order not to be exposed
+    // right at the start.
     const head = present(this.chain.tree.get(this.chain.head), 'the head is in the tree')
     if (head.height < forgingHeight) return
 
@@ -48,7 +49,12 @@ export class LyingProducer extends SimulatedProducer {
     const forgeries = [...this.forgedBlocks(head), ...this.forgedVotes(head).map((choice) => ({ choice }))]
     const forgery = present(forgeries[this.env.choose(forgeries.length)], 'there are forgeries')
     if ('choice' in forgery) tellOthers(this, { type: 'choice', choice: forgery.choice })
-    else tellOthers(this, { type: 'blocks', blocks: [forgery], wanted: forgery.id })
+    else this.announce(forgery)
+  }
+
+  /** Sends a block to all other nodes. As it is also the `wanted` block, they request any ancestors that they lack. */
+  private announce(block: Block): void {
+    tellOthers(this, { type: 'blocks', blocks: [block], wanted: block.id })
   }
 
   /** Signs more blocks for this block's slot: a sibling, and a child of every other branch's tip. */
@@ -61,7 +67,7 @@ export class LyingProducer extends SimulatedProducer {
 
     for (const parent of [block.parent, ...tips]) {
       const rival = this.signAsSelf(this.emptyBlock(parent, block.producer, block.slot))
-      if (super.take(rival)) tellOthers(this, { type: 'blocks', blocks: [rival], wanted: rival.id })
+      if (super.take(rival)) this.announce(rival)
     }
 
     // The honest code has now collected evidence against this very producer. Keep it out of the producer's own blocks.
@@ -89,7 +95,7 @@ export class LyingProducer extends SimulatedProducer {
     const theft = paymentOf(this, forger, { to: 0, amount: 1 }, victim)
 
     const broken: Content[] = [
-      // Out of turn.
+      // Out of turn. If the current slot happens to be this producer's own, use the one before it.
       { ...ownBlock, slot: slotOwner === env.self ? currentSlot - 1 : currentSlot },
       // Not later than its parent.
       { ...ownBlock, slot: head.block.slot },
@@ -139,7 +145,8 @@ export class LyingProducer extends SimulatedProducer {
 
   private emptyBlock(parent: BlockId, producer: NodeId, slot: number): Content {
     // Confirm everything above the producer's last block on this branch, whatever it has confirmed on other branches.
-    const confirmsFrom = (this.chain.tree.get(parent)?.last[producer]?.height ?? 0) + 1
+    const lastOwnBlock = this.chain.tree.get(parent)?.last[producer]
+    const confirmsFrom = (lastOwnBlock?.height ?? 0) + 1
     return { parent, producer, slot, confirmsFrom, payments: [], choices: [], equivocations: [] }
   }
 

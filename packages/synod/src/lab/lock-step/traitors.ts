@@ -18,7 +18,7 @@ export interface Conspiracy {
   readonly choose: (alternatives: number) => number
 }
 
-/** A traitor's message. */
+/** A traitor's message. It may be a valid one, such as a properly signed second value. */
 export interface Lie<Message> extends Outgoing<Message> {
   /** Why an honest node must ignore the message. Undefined if it is valid. */
   readonly flaw?: string

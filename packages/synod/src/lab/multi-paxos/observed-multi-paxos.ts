@@ -15,6 +15,9 @@ import type { KnownMemberships } from '../log-engine/store/decided-membership.ts
 import { EngineObserver, type MemberEnvironment } from '../log-engine/engine-observer.ts'
 import type { ObservedEngine } from '../log-engine/tested-engine.ts'
 
+/** A log index that is never committed. */
+const neverCommitted = Infinity
+
 /**
  * While the voters change, a membership is "joint": it has both the new voters and the `outgoing` ones. Returns the
  * membership as it will be when the change is complete.
@@ -35,11 +38,8 @@ export class ObservedMultiPaxos
   implements MultiPaxosNode, ObservedEngine<Message, Durable, ObservedMultiPaxos>
 {
   private readonly options: MultiPaxosOptions
-  /** The fields that `changed` compares, as they were at its previous call. */
-  private lastSeen: { readonly numbers: readonly number[]; readonly values: readonly unknown[] } = {
-    numbers: [],
-    values: [],
-  }
+  /** The values that `changed` compares, as they were at its previous call. */
+  private lastSeen: readonly unknown[] = []
 
   constructor(id: NodeId, options: MultiPaxosOptions) {
     super(id, initialState)
@@ -52,27 +52,31 @@ export class ObservedMultiPaxos
   }
 
   /**
-   * The memberships that this member knows, from which the liveness check works out whose quorums it may need. The
-   * check takes a membership as decided if its index is at most `commitIndex`. So the index Infinity lists voters that
-   * may still be needed, without ever making them the decided ones.
+   * The memberships that this member knows, each with its log index. The liveness check uses them to work out which
+   * voters the cluster needs for progress: those of the newest decided membership, and those of all later ones.
+   *
+   * The check takes a membership as decided if its index is at most `commitIndex`. To tell it that some voters are
+   * still needed, without making them the decided ones, this lists their membership at the index `neverCommitted`.
    */
   get known(): KnownMemberships {
     const { activeMembership, decided, log, compacted } = this.state
-    const { index, membership } = activeMembership
+    const { index, membership: active } = activeMembership
 
-    // The newest chosen membership is decided. While it is joint, the previous voters are still needed as well.
-    const memberships = [{ index, membership: withoutOutgoing(membership) }]
-    if (isJoint(membership)) memberships.push({ index: Infinity, membership })
+    // The active membership is the newest one that is known to be chosen. While it is joint, the outgoing voters are
+    // still needed, but they are not part of what has been decided.
+    const memberships = [{ index, membership: withoutOutgoing(active) }]
+    if (isJoint(active)) memberships.push({ index: neverCommitted, membership: active })
 
-    // Add the memberships that this member has accepted, but does not know to be chosen.
+    // Add the memberships that this member has accepted, but does not know to be chosen. `log` begins after the slot
+    // `compacted`.
     for (let slot = decided + 1; slot <= compacted + log.length; slot++) {
       const accepted = log[slot - compacted - 1]?.value.membership
       if (accepted === undefined) continue
 
       memberships.push({ index: slot, membership: accepted })
-      // The change may have been chosen, and the only member that knew may have restarted. The present voters then have
-      // to choose it again, so they are still needed.
-      memberships.push({ index: Infinity, membership })
+      // The check may take the accepted membership as decided, because another member once knew it to be chosen. If
+      // that member has since restarted, the active voters have to choose it again, so they are still needed.
+      memberships.push({ index: neverCommitted, membership: active })
     }
 
     return { memberships, commitIndex: decided }
@@ -93,8 +97,7 @@ export class ObservedMultiPaxos
     this.applyDurable()
     const { role, promised, decided, stable, activeMembership, nextSlot, repair, reads, transfer, leader, snapshot } =
       this.state
-    // The two lists are compared in the same way. The first has only numbers, and the second has mixed types.
-    const numbers = [
+    const seen = [
       this.incarnation,
       this.persisted,
       this.diskChanges,
@@ -102,8 +105,6 @@ export class ObservedMultiPaxos
       decided,
       stable,
       activeMembership.index,
-    ]
-    const values = [
       role,
       leader,
       transfer,
@@ -115,8 +116,8 @@ export class ObservedMultiPaxos
     ]
 
     const before = this.lastSeen
-    this.lastSeen = { numbers, values }
-    return !haveSameItems(numbers, before.numbers) || !haveSameItems(values, before.values)
+    this.lastSeen = seen
+    return !haveSameItems(seen, before)
   }
 
   /**
@@ -135,7 +136,8 @@ export class ObservedMultiPaxos
 
   /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
   engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): MultiPaxos {
-    // Gives the recovered state to the base class, which then follows the records that `recording` passes to it.
+    // The base class needs two things: the state that the engine has recovered, which `started` gives it, and each
+    // record that the engine writes from then on, which it sees through the environment that `recording` returns.
     const onStart = ({ state }: MultiPaxos): void => this.started(state, durablePart(state), durableCount)
     return new StartedMultiPaxos(this.recording(env), this.options, onStart)
   }

@@ -40,7 +40,7 @@ export interface PaxosBounds {
   readonly lateDisk: boolean
 }
 
-/** The history that is kept with each state: all values that any node has decided, each as the name of its proposer. */
+/** The history that is kept with each state: the values that any node has decided. A value is its proposer's name. */
 export interface PaxosPast {
   readonly decided: readonly string[]
 }

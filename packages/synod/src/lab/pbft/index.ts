@@ -12,8 +12,8 @@ export { pbftJudgedBy, type PbftSettings } from './pbft-subject.ts'
 export { LyingPbft } from './simulated-pbft.ts'
 
 /**
- * A sample of the `liars` setting, which maps each Byzantine replica to its attack. The sample shows the command line
- * which settings a plan may have. It lists every node name, a to z, so that a plan may make any replica faulty.
+ * The `liars` setting maps each Byzantine replica to its attack. The command line validates a plan's settings against
+ * a sample, and accepts only the keys that the sample has. So this sample lists every node name, a to z.
  */
 const liars = Object.fromEntries(nodeNames(26).map((id) => [id, 'equivocate']))
 

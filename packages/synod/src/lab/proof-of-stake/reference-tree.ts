@@ -16,8 +16,15 @@ type Entry = TreeEntry<Block, Branch>
  * An independent, simple implementation of proof of stake's rules for a tree of blocks: who leads each slot, and which
  * block is the head. The simulator's checks compare the protocol with it. An instance serves one run.
  *
- * A block's "branch" is the state that results from the block and its ancestors: the stakes, and the justified and
- * finalized checkpoints. In a node's state, `ledger.chain` is the ID of the genesis block.
+ * Time is divided into _slots_, each with one leader that may produce a block, and the slots are grouped into _epochs_.
+ * A _checkpoint_ is an epoch together with a block. Enough votes make a checkpoint _justified_, and later _finalized_.
+ * Checkpoints and votes name their block in a field called `root`.
+ *
+ * Each block has a `ReferenceBranch`, its _branch_ for short. That is the result of applying the block's ancestors and
+ * the block itself: the stakes, and the justified and finalized checkpoints.
+ *
+ * The methods take a node's `state` only to look up what that node knows. `state.ledger.chain` is the genesis block's
+ * ID.
  */
 export class ReferenceTree {
   private readonly options: ProofOfStakeOptions
@@ -76,8 +83,9 @@ export class ReferenceTree {
   }
 
   /**
-   * The block's branch in the node's current epoch, in which the votes of all ended epochs are counted. Two epochs
-   * after the block, all of its votes are counted, so there is no need to advance further.
+   * The block's branch as of the node's current epoch. A vote is counted only when an epoch ends, so this may have a
+   * later justified checkpoint than `branchOf`. Two epochs after the block, all votes in its branch have been counted,
+   * so there is no need to advance further.
    */
   countedBranch(state: ProofOfStakeState, id: BlockId): ReferenceBranch {
     const { slotsPerEpoch } = this.options
@@ -87,20 +95,17 @@ export class ReferenceTree {
 
   /**
    * Returns the head that the fork choice rule selects. From the finalized block, it descends to the child whose
-   * subtree has the most votes, among those that lead to the latest justified checkpoint.
+   * subtree has the most votes. It considers only _viable_ blocks: the tips (blocks without children) whose branch has
+   * the latest justified checkpoint, and the ancestors of those tips.
    */
   head(state: ProofOfStakeState): BlockId {
-    const root = state.finalized.root
-    const children = childrenBelow(root, state)
+    const finalizedBlock = state.finalized.root
+    const children = childrenBelow(finalizedBlock, state)
 
-    // Only the tips with the latest justified checkpoint, and their ancestors, are viable.
     const tips = [...children].flatMap(([id, childIds]) => (childIds.length === 0 ? [id] : []))
-    const justifiedBy = (tip: BlockId): Checkpoint => justifiedOf(this.countedBranch(state, tip))
-    const ranked = tips.map(justifiedBy).toSorted((a, b) => a.epoch - b.epoch || (a.root < b.root ? -1 : 1))
-    const justified = present(ranked.at(-1), 'a tree has a tip')
+    const { justified, viableTips } = this.latestJustified(state, tips)
 
-    const viable = new Set(tips.filter((tip) => textOf(justifiedBy(tip)) === textOf(justified)))
-
+    const viable = new Set(viableTips)
     const weights = this.directWeights(state, justified)
     const weightOf = (id: BlockId): number => weights.get(id) ?? 0
 
@@ -112,13 +117,29 @@ export class ReferenceTree {
     }
 
     // Descend to the heaviest viable child. The larger ID wins a tie.
-    let head = root
+    let head = finalizedBlock
     for (;;) {
       const choices = (children.get(head) ?? []).filter((id) => viable.has(id))
       const best = choices.toSorted((a, b) => weightOf(a) - weightOf(b) || (a < b ? -1 : 1)).at(-1)
       if (best === undefined) return head
       head = best
     }
+  }
+
+  /**
+   * Returns the latest checkpoint that the branch of any tip has justified, and the tips whose branches have it. Within
+   * one epoch, the checkpoint with the larger block ID counts as the later one.
+   */
+  private latestJustified(
+    state: ProofOfStakeState,
+    tips: readonly BlockId[],
+  ): { justified: Checkpoint; viableTips: BlockId[] } {
+    const justifiedBy = (tip: BlockId): Checkpoint => justifiedOf(this.countedBranch(state, tip))
+    const ranked = tips.map(justifiedBy).toSorted((a, b) => a.epoch - b.epoch || (a.root < b.root ? -1 : 1))
+    const justified = present(ranked.at(-1), 'a tree has a tip')
+
+    const viableTips = tips.filter((tip) => textOf(justifiedBy(tip)) === textOf(justified))
+    return { justified, viableTips }
   }
 
   /**
@@ -131,9 +152,11 @@ export class ReferenceTree {
       weights.set(id, (weights.get(id) ?? 0) + weight)
     }
 
+    // Votes are weighted by the stakes as they were at the justified block.
+    const { stakes } = entryIn(state, justified.root)
     let total = 0
-    for (const [id, stake] of Object.entries(entryIn(state, justified.root).stakes)) {
-      // A validator with slashing evidence against it has no weight.
+    for (const [id, stake] of Object.entries(stakes)) {
+      // A validator has no weight if the node has a proof that it has cast conflicting votes.
       if (id in state.proofs) continue
       total += stake
       // The stake of a validator that has not voted goes to the empty ID, which no block has.
@@ -149,8 +172,9 @@ export class ReferenceTree {
 
 /** Derives a number below `total` from the hash of a slot, such that all numbers are equally likely. */
 function drawTicket(chain: BlockId, slot: number, total: number): number {
-  // A draw has 48 bits (12 hex digits), or five more if the total needs them.
-  const range = total > 2 ** 48 ? 2 ** 53 : 2 ** 48
+  // A draw normally has 48 bits, the first 12 hex digits of the hash. For a larger total, it has 53 bits.
+  const needsMoreBits = total > 2 ** 48
+  const range = needsMoreBits ? 2 ** 53 : 2 ** 48
   // A draw beyond the last multiple of the total would favor the low tickets, so it is repeated.
   const fairLimit = Math.floor(range / total) * total
 
@@ -158,17 +182,18 @@ function drawTicket(chain: BlockId, slot: number, total: number): number {
   for (let attempt = 0; draw >= fairLimit; attempt++) {
     const digest = sha256(encodeUtf8(`${chain} ${slot} ${attempt}`))
     draw = Number(`0x${digest.slice(0, 12)}`)
-    if (range > 2 ** 48) draw = 32 * draw + (Number(`0x${digest.slice(12, 14)}`) % 32)
+    // Append five bits (2⁵ = 32) from the next byte of the hash.
+    if (needsMoreBits) draw = 32 * draw + (Number(`0x${digest.slice(12, 14)}`) % 32)
   }
   return draw % total
 }
 
-/** Maps `root` and each of its descendants to their children. Parents come before their children in the map. */
-function childrenBelow(root: BlockId, state: ProofOfStakeState): Map<BlockId, BlockId[]> {
-  const children = new Map<BlockId, BlockId[]>([[root, []]])
+/** Maps `ancestor` and each of its descendants to their children. Parents come before their children in the map. */
+function childrenBelow(ancestor: BlockId, state: ProofOfStakeState): Map<BlockId, BlockId[]> {
+  const children = new Map<BlockId, BlockId[]>([[ancestor, []]])
 
   // `open` lists the blocks that are not final yet, parents first. So if a block's parent is not in the map by now, the
-  // block does not descend from the root.
+  // block does not descend from `ancestor`.
   for (const id of new Set(state.open)) {
     const siblings = children.get(state.tree.entries[id]?.block.parent ?? '')
     if (siblings === undefined) continue

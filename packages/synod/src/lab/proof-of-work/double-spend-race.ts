@@ -13,7 +13,7 @@ export interface DoubleSpendAttack {
 }
 
 /** The attacker gives up once its chance of success is below one in this number. */
-const oddsMax = 1e5
+const hopelessOneIn = 1e5
 
 /**
  * Simulates one attempt to spend the same money twice, and returns whether it succeeded. The attacker pays a merchant,
@@ -35,7 +35,8 @@ export function doubleSpendSucceeds(attempt: DoubleSpendAttack, stream: RandomSt
     else honest++
   }
 
-  // The merchant sees the honest branch first, and the production fork choice decides whether it switches.
+  // The attacker has won the race. To test the production fork choice, let it decide whether the attack has worked: the
+  // merchant's node receives the honest branch first, and then the attacker's.
   const merchant = new RaceTree()
   for (let height = 1; height <= honest; height++) merchant.add(racingBlock('honest', height))
   for (let height = 1; height <= hidden; height++) merchant.add(racingBlock('attacker', height))
@@ -56,7 +57,7 @@ function hopelessLeadFor(share: number): number {
   const odds = share / (1 - share)
   let lead = 0
   // An attacker with half of the hash power or more is never hopeless, so the lead is capped.
-  for (let chance = 1; chance > 1 / oddsMax && lead < 10_000; chance *= odds) lead++
+  for (let chance = 1; chance > 1 / hopelessOneIn && lead < 10_000; chance *= odds) lead++
 
   leads.set(share, lead)
   return lead

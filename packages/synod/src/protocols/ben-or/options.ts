@@ -35,7 +35,10 @@ export type Coin =
 /** Defaults for every option except `f`, which depends on the number of nodes. */
 export const defaultBenOrOptions: Omit<BenOrOptions, 'f'> = { faults: 'crash', coin: { type: 'local' }, repeat: 200 }
 
-/** How many votes each step needs. */
+/**
+ * A round consists of _exchanges_, in each of which every node sends a vote to all nodes. These are the vote counts at
+ * which a node acts.
+ */
 export interface Thresholds {
   /** The number of votes to wait for, n - f. The faulty nodes may never send theirs. */
   readonly enough: number

@@ -66,7 +66,10 @@ function capped(interval: Milliseconds, recent: readonly Milliseconds[], { expec
   return Math.min(interval, outageFactor * Math.max(median, expected))
 }
 
-/** Moves the last heartbeat forward `by` a period in which this process could not receive anything. */
+/**
+ * Discounts a period of `by` milliseconds in which the detector could not receive anything. The last heartbeat is taken
+ * to have arrived that much later, so that the period does not count as silence.
+ */
 export function later(arrivals: Arrivals, by: Milliseconds): Arrivals {
   return { ...arrivals, last: arrivals.last + by }
 }

@@ -31,6 +31,7 @@ export function interactiveConsistency(sender: NodeId): readonly FinalProperty<u
     {
       name: 'IC1: all honest nodes decide the same',
       broken: (finished) => {
+        // The paper states IC1 only for the nodes that receive the value. IC2 compares them with the sender.
         const [first, ...rest] = finished.filter(({ id }) => id !== sender)
         const other = rest.find(({ decision }) => decision !== first?.decision)
         if (first === undefined || other === undefined) return undefined
@@ -88,7 +89,7 @@ export function lockStepInvariants<State, Message>(
         return late && `${node.id} is in round ${node.state.round}, but still holds a message from round ${late.round}`
       },
     },
-    // A node must have stored that it joined before it sends. Otherwise it could join again after a crash.
+    // A node must store that it has joined the run before it sends. Otherwise it could take part again after a crash.
     {
       name: 'durable before sent',
       watch: () => (node, nodes) => {

@@ -4,9 +4,13 @@ import { proofOfStakeBlocks as blocks } from './block.ts'
 import type { Durable, Message } from './messages.ts'
 import { readCheckpoint, readVote, writeCheckpoint, writeVote } from './vote.ts'
 
-/** Encodes and decodes the messages and journal records of `ProofOfStake`. */
+/**
+ * Encodes and decodes the messages and journal records of `ProofOfStake`. Each type has a `number`, which is its code
+ * in the encoding. Messages and records are numbered separately, each after the types that all blockchains share.
+ */
 export const proofOfStakeCodec: Codec<Message, Durable> = chainCodec<Message, Durable>(
   'proof-of-stake',
+  // The messages.
   {
     ...exchangeForms(blocks),
     vote: {
@@ -15,6 +19,7 @@ export const proofOfStakeCodec: Codec<Message, Durable> = chainCodec<Message, Du
       read: (input) => ({ type: 'vote', vote: readVote(input) }),
     },
   },
+  // The journal records.
   {
     ...blockForms(blocks),
     signed: {

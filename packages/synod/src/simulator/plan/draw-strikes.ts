@@ -48,6 +48,7 @@ export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptio
   const chosenPatterns = [
     // One pattern is always chosen, so that the list is never empty.
     pick(random, allowedPatterns),
+    // Add every pattern that waits for a membership change, and each of the others with a chance of one half.
     ...allowedPatterns.filter(({ changes: needsMembershipChange }) => needsMembershipChange || chance(random, 0.5)),
   ]
 

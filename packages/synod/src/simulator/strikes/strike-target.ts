@@ -36,9 +36,9 @@ export interface StrikeTarget {
    */
   loseSyncs(id: NodeId, syncs: number): void
   /**
-   * Reports that a member's process has just ended and that its disk has been copied. Later, the strike may want to
-   * take the disk back to that copy. It then calls the returned function, once, to ask whether the system can tolerate
-   * that.
+   * Reports that a member's process has just ended and that its disk has been copied. A later step of the strike may
+   * want to put that old copy back, which the system survives only in some situations. The strike therefore calls the
+   * returned function, once, and puts the copy back only if the result is true.
    */
   diskCopied(id: NodeId): () => boolean
 }

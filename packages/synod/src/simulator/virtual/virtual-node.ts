@@ -7,7 +7,7 @@ import type { SimulatedNode } from '../simulated-node.ts'
 
 /**
  * One simulated machine of a `World`: a disk and a clock that survive restarts, its outgoing links, and the process
- * that runs on it. Each start of that process is a new incarnation, whose number is called `life`.
+ * that runs on it. Each run of that process, from a start to its end, is an _incarnation_.
  */
 export class VirtualNode<Simulated extends SimulatedNode> {
   readonly id: NodeId
@@ -16,11 +16,14 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   readonly disk: VirtualDisk
   readonly clock: VirtualClock
   readonly links: Map<NodeId, VirtualLink> = new Map()
-  /** The machine's process, or undefined if it was killed or has never started. */
+  /** The process, which is a member of the cluster. Undefined if it was killed or has never started. */
   member: Simulated | undefined
   /** The reason why the process stopped by itself, if it did. */
   halted: Halt | undefined
-  /** The incarnation number, which increases at every start and kill. Events of earlier incarnations are dropped. */
+  /**
+   * Identifies the current incarnation. It increases at every start and kill. Each event carries the `life` for which
+   * it is meant, and is dropped if that is over.
+   */
   life = 0
   /** The number of operations that have changed the disk, in all incarnations. */
   operations = 0
@@ -28,13 +31,18 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   syncs = 0
   /** The number of frames (encoded messages) that the machine has handled from each peer, in all incarnations. */
   readonly received: Map<NodeId, number> = new Map()
-  /** @internal The number of the simulation event that sent the last frame that this machine has handled. */
+  /**
+   * @internal When the frame that this machine handled last was sent. The simulation numbers all its events in order,
+   * and this is the number of the event in which the sender sent that frame.
+   */
   lastFrameSent = 0
   /** The peers that have accepted this incarnation's handshake. It can send only to these. */
   readonly welcomedBy: Set<NodeId> = new Set()
   /** The peers to connect to, with their metadata. Undefined while the process is reading its disk. */
   contacts: Readonly<Record<NodeId, string>> | undefined
-  /** Whether the process has asked for its `flush` method to be called once it has handled the current event. */
+  /**
+   * Whether the process has asked to finish its _turn_, the handling of one event, with a call of its `flush` method.
+   */
   turnAsked = false
   /** No event is handled before this time, because the machine is paused or still handling an event. */
   busyUntil: Milliseconds = 0
@@ -42,7 +50,7 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   waiting: NodeEvent<Simulated>[] = []
   /** Whether `busyUntil` is due to a pause of the whole machine, and not to an event that takes long. */
   stalled = false
-  /** The time that each event takes, in milliseconds. */
+  /** How long a turn takes, in milliseconds. */
   turnTime: Milliseconds = 0
   /** No disk operation completes before this time. */
   diskStalledUntil: Milliseconds = 0
@@ -55,12 +63,15 @@ export class VirtualNode<Simulated extends SimulatedNode> {
     this.clock = new VirtualClock(schedule, skew, ring)
   }
 
-  /** Whether the disk has had a fault that justifies it if the process stops by itself. */
+  /**
+   * A process that stops by itself normally reveals a bug. This tells whether its disk has had a fault that excuses
+   * such a stop.
+   */
   get mayFailByDisk(): boolean {
-    // Two faults justify a stop at any time. One is a failed sync. The other, `hasRefusedMissed`, is a write that
-    // failed on a bad block, which the process believed it had repaired, but whose repair landed on the wrong sector.
-    const { suffered, hasRefusedMissed } = this.disk
-    if (suffered.has('failingSync') || hasRefusedMissed) return true
+    // Two faults excuse a stop at any time. One is a failed sync. The other is a failed repair: the process rewrote a
+    // bad block, but the disk put that write in the wrong place, so that a later write to the block failed.
+    const { suffered, hasRefusedMissed: hasFailedAfterRepair } = this.disk
+    if (suffered.has('failingSync') || hasFailedAfterRepair) return true
 
     // A lack of space or of file descriptors may prevent a start, but a running member must carry on. A member has no
     // `diskId` while it is still starting.
@@ -76,7 +87,7 @@ export class VirtualNode<Simulated extends SimulatedNode> {
 
 /** Delivers an event to its node when the node is free. */
 export interface NodeEventTarget<Simulated extends SimulatedNode> {
-  deliver(visit: NodeEvent<Simulated>): void
+  deliver(event: NodeEvent<Simulated>): void
 }
 
 /**

@@ -50,7 +50,7 @@ export interface SimulatedReplicasOptions<State, Command, Result, Piece, Effect 
   readonly limits?: SystemLimits
 }
 
-/** Any state machine that a member can be started with. */
+/** Any state machine that a member can be started with. The public signatures spell this type out. */
 type AnyMachineCode = Machine<unknown, never, unknown> | StorageMachine<unknown, never, unknown, unknown>
 
 /** The checksum of one member's state. */
@@ -64,7 +64,7 @@ const epoch = 1_893_456_000_000
 /** How often the simulation checks whether the members have reached the state that it waits for. */
 const pollEveryMs = 20
 /**
- * Slow links and disks, so that most faults hit commands in flight. Most delays are 1 to 10 ms, and a few much longer.
+ * Slow links and disks, so that most crashes hit commands in flight. Most delays are 1 to 10 ms, and a few much longer.
  */
 const slowLinksAndDisks = {
   latency: { kind: 'stragglers', min: 1, max: 10, straggle: 100 },
@@ -94,8 +94,12 @@ const bottleneckLimits = { apply: 12, sync: 5, roundTrip: 0 }
  * A simulated cluster that replicates a state machine, as passed to a `simulateReplicas` scenario. It runs the
  * production code, with clocks, links and disks driven by a seed.
  *
- * The `world` simulates the machines, links and disks, event by event. The scenario's `clock` follows the world's time,
- * but skips ahead while the cluster is idle. An _incarnation_, or `life`, is one run of a member from start to stop.
+ * The `world` simulates the members' computers, links and disks, event by event. The scenario's `clock` follows the
+ * world's time, but skips ahead while the cluster is idle. An _incarnation_ is one run of a member from start to stop,
+ * and the world numbers it with a `life`.
+ *
+ * The random crashes and partitions are called _disturbances_. A _fault_, in this class, is a bug that the run has
+ * found.
  */
 export class SimulatedReplicas<
   State,
@@ -108,7 +112,7 @@ export class SimulatedReplicas<
   readonly members: readonly NodeId[]
   /** A description of the first bug that was found in the state machine or a member. It makes the run fail. */
   fault: string | undefined
-  /** The exception from `apply`, kept for its stack trace. */
+  /** If that bug is an exception from the state machine's `apply`, the exception, for its stack trace. */
   private faultCause: Error | undefined
   private readonly options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>
   private readonly world: World<MachineMember>
@@ -181,6 +185,7 @@ export class SimulatedReplicas<
     // A contact normally holds a member's name and addresses. The simulated network needs no addresses.
     const contacts = this.members.map((name) => [name, writeContact({ name })])
     const membership = simpleMembership(this.members, Object.fromEntries(contacts) as Record<NodeId, string>)
+    // Any cluster ID will do, as long as all members have the same.
     const identity = { self, cluster: '00000000000000c1', membership, diskId }
 
     // Of all that a replica logs, only a failed migration matters here. No other error has a `version` field.
@@ -213,7 +218,7 @@ export class SimulatedReplicas<
   }
 
   /**
-   * Returns the clocks, timers and random numbers of a replica's simulated machine. The host belongs to the member's
+   * Returns the clocks, timers and random numbers of a replica's simulated computer. The host belongs to the member's
    * current incarnation. Once that has ended, the host ignores calls into the member, and its timers do not ring.
    */
   private hostOf(self: NodeId, ports: Ports): MemberHost {
@@ -222,10 +227,11 @@ export class SimulatedReplicas<
     const seeds = world.draws.for(`seeds of ${self}`)
     return {
       runtime: 'the simulator',
-      // `world.act` runs the call as an event of the member's machine.
+      // `world.act` runs the call as an event of the member's computer.
       enter: (call) => {
         if (world.node(self).lives(life)) world.act(self, call)
       },
+      // The replica lives on the scenario's time: its computer's clock, plus the idle time that has been skipped.
       now: () => ports.clock.now() + clock.skipped,
       startTimer: (delay, ring) =>
         clock.start('alarm', delay, () => {
@@ -314,7 +320,7 @@ export class SimulatedReplicas<
     this.clockErrors.set(member, milliseconds)
   }
 
-  /** Kills a member. Unless `power` is false, its machine also loses power, and with it unsynced writes. */
+  /** Kills a member. Unless `power` is false, its computer also loses power, and with it unsynced writes. */
   crash(member: NodeId, power = true): void {
     this.checkMember(member)
     this.idleTime.changed()
@@ -325,8 +331,9 @@ export class SimulatedReplicas<
     if (!this.world.isUp(member)) return
     if (power) this.world.powerCut(member)
     else this.world.kill(member)
-    // Tell the replica, so that its pending calls fail. It has no reason to report, since it did not stop by itself.
-    this.replicas.get(member)?.stopped(undefined)
+    // Tell the replica, so that its pending calls fail. Only a member that stops by itself has a halt reason.
+    const haltReason = undefined
+    this.replicas.get(member)?.stopped(haltReason)
   }
 
   /** Restarts a member. Does nothing if it is running. */
@@ -380,7 +387,7 @@ export class SimulatedReplicas<
     }
   }
 
-  /** Ends all random faults, starts every member, and waits until all have the same state. */
+  /** Ends all random crashes and partitions, starts every member, and waits until all have the same state. */
   async heal(): Promise<void> {
     this.disturbances?.end()
     for (const member of this.members) this.start(member)
@@ -410,7 +417,8 @@ export class SimulatedReplicas<
   private async compareStates(): Promise<void> {
     this.disturbances?.end()
 
-    // Let lagging members catch up. This wait bypasses `sleep`, so that it does not count as polling by the scenario.
+    // Let lagging members catch up. This uses the clock directly, because `idleTime` counts the calls of `sleep` to
+    // detect a scenario that polls forever, and these waits are not the scenario's.
     const commandCounts = (): number[] => this.runningReplicas().map(([, { machine }]) => machine.state.commands)
     const until = this.world.now + catchUpMs
     while (this.world.now < until && new Set(commandCounts()).size > 1)
@@ -440,7 +448,10 @@ export class SimulatedReplicas<
     })
   }
 
-  /** Starts the scenario, and handles one simulated event after another until it has ended or there is a `fault`. */
+  /**
+   * Starts the scenario, and handles one simulated event after another until it has ended or there is a `fault`. Throws
+   * if neither has happened by the world's time `until`.
+   */
   private async run(scenario: (replicas: this) => Promise<void>, until = scenarioMsMax): Promise<void> {
     // The scenario cannot be awaited, because it makes progress only while the loop below runs events. Instead, it sets
     // `outcome` when it ends: to an empty object if it has succeeded, or else to its error.
@@ -456,6 +467,7 @@ export class SimulatedReplicas<
       for (let turn = 0; turn < microtasksPerEvent; turn++) await Promise.resolve()
       if (outcome !== undefined || this.fault !== undefined) break
 
+      // Skip ahead if the cluster is idle, and then handle the next event, unless none is due before `until`.
       this.idleTime.review()
       const hasStepped = schedule.step(until)
       if (!hasStepped)

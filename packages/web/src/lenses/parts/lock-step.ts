@@ -66,7 +66,10 @@ function relayedText({ value, chain, isSigned }: Relayed): string {
   return `${quoted.join(' said that ')} said: ${value}`
 }
 
-/** Labels a message. The sender's own messages in round 1 get another style (`kind`) than the relayed ones. */
+/**
+ * Labels a message. Its `kind` only chooses a style: the sender's own messages, in round 1, are drawn like data
+ * (`gives`), and the relayed ones like votes (`asks`).
+ */
 export function meaningOf(said: NonNullable<LockStepMeaning['said']>): LockStepMeaning {
   const { round, value, chain, isSigned } = said
   const fields = { round, value, [isSigned ? 'signatures' : 'path']: chain.join(', ') }
@@ -95,30 +98,16 @@ function lockStepLens<State, Message>(
   return {
     title: algorithm.title,
     picture: 'rounds',
+    // The table has a row for each member, with numbered columns. `firm` and `open` are the legend's words for final
+    // and provisional cells. Here every cell is final.
     table: { title: 'What each has heard', columns: undefined, firm: 'heard', open: '', note: '' },
+    // The headline before the first event.
     beginning: {
       phrase: phrase`No round has begun`,
       why: phrase`All messages arrive within a known time, so a missing message proves a fault. Write to the sender to begin.`,
       tone: 'calm',
     },
-    look: ({ state: { round, place: algorithmState, decision }, decided: reportedDecisions }) => {
-      const knows = algorithmState === undefined ? [] : algorithm.heard(algorithmState)
-      // A member that has decided has no `decision` if it has fallen back to the default value.
-      const hasDecided = reportedDecisions.length > 0
-      const status: Status = hasDecided
-        ? { role: 'follows', words: 'decided', number: decision ?? 'default' }
-        : undecidedStatus(round, rounds)
-
-      return {
-        ...status,
-        cells: knows.map((text) => ({ text, note: '', isFirm: true })),
-        firstCell: 0,
-        fields: { 'values accepted': knows.join(', ') || 'none' },
-        round,
-        knows,
-        decision: hasDecided ? (decision ?? 'the default') : undefined,
-      }
-    },
+    look: (node) => lookOf(node, algorithm, rounds),
     read: (frame): LockStepMeaning => {
       const message = algorithm.codec.readMessage(openFrame(frame, crc32))
       if (message.type === 'begin') return { kind: 'other', text: 'begin' }
@@ -131,14 +120,44 @@ function lockStepLens<State, Message>(
       const opening: readonly Event[] = past.isNew('begin') ? [firstRoundEvent(id)] : []
       return [...opening, ...memberEvents(id, now, before, algorithm.rule)]
     },
+    // Once an invariant is violated, this shows the harm: honest members that have decided differently.
     damage: (seen) => splitDecision(seen, ({ decision = '' }) => decision),
+    // The text for a client's input, and the input that the student's write number `count` sends.
     describe: inputText,
     write: (count) => ({ propose: algorithm.values[(count - 1) % algorithm.values.length] }),
     liars: ({ settings }) => (settings as Partial<LockStepSettings>).liars ?? [],
   }
 }
 
-/** A member's style, its status text, and the short text beside that. */
+function lookOf<State, Message>(
+  { state, decided: reportedDecisions }: ParticipantNode<LockStepState<State, Message>>,
+  algorithm: RoundsLens<State, Message>,
+  rounds: number,
+): LockStepLook {
+  const { round, place: algorithmState, decision } = state
+  const knows = algorithmState === undefined ? [] : algorithm.heard(algorithmState)
+
+  // `decision` is undefined both before the member decides, and if it decides the default value. So only its reports
+  // tell whether it has decided.
+  const hasDecided = reportedDecisions.length > 0
+  const status: Status = hasDecided
+    ? { role: 'follows', words: 'decided', number: decision ?? 'default' }
+    : undecidedStatus(round, rounds)
+
+  return {
+    ...status,
+    // The member's row in the table, from its first column on.
+    cells: knows.map((text) => ({ text, note: '', isFirm: true })),
+    firstCell: 0,
+    // What the student sees when inspecting the member.
+    fields: { 'values accepted': knows.join(', ') || 'none' },
+    round,
+    knows,
+    decision: hasDecided ? (decision ?? 'the default') : undefined,
+  }
+}
+
+/** How a member is drawn: `role` chooses its style, `words` is its status, and `number` is a short text beside that. */
 type Status = Pick<Look, 'role' | 'words' | 'number'>
 
 function undecidedStatus(round: number, lastRound: number): Status {

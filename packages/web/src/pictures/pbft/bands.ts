@@ -9,8 +9,8 @@ import { lastLookAt, type Recorded } from '../../recording/recording.ts'
 import { firstAfter, timeOf } from '../../recording/sorted.ts'
 import { hasArrived } from '../lanes/lanes.tsx'
 
-/** A message, and the digest of the request that it names for the sequence number shown. */
-export interface Sent {
+/** A message that is drawn, and the digest of the request that it names for the sequence number shown. */
+export interface BandArrow {
   readonly message: Message
   readonly digest: string | undefined
 }
@@ -19,7 +19,7 @@ export interface Sent {
 export interface Band {
   readonly phase: Phase
   readonly view: number
-  readonly sent: readonly Sent[]
+  readonly arrows: readonly BandArrow[]
 }
 
 /** The picture follows one sequence number. */
@@ -33,7 +33,7 @@ export interface Progress {
 }
 
 /** How many of the latest messages, and of each replica's latest states, are searched. */
-const searched = 1500
+const searchDepth = 1500
 
 export function progressAt(record: Recorded, at: number): Progress {
   const { members, lens, plan } = record
@@ -44,8 +44,9 @@ export function progressAt(record: Recorded, at: number): Progress {
   const view = viewToShow(looks)
   const requests = requestsAt(record, at, sequence)
 
+  // The latest messages that were sent up to this moment. A message's `sent` is the time at which it left.
   const sentCount = firstAfter(record.messages, at, ({ sent }) => sent)
-  const messages = record.messages.slice(Math.max(0, sentCount - searched), sentCount)
+  const messages = record.messages.slice(Math.max(0, sentCount - searchDepth), sentCount)
   const bandsOf = (shownView: number): Band[] => {
     const phases = phaseBands(record, messages, at, sequence, shownView)
     // Only view 0 begins with the client's request.
@@ -54,7 +55,7 @@ export function progressAt(record: Recorded, at: number): Progress {
 
   // The previous view is shown too if its primary had proposed a request for this sequence number.
   const previousBands = view > 0 ? bandsOf(view - 1) : []
-  const wasProposedBefore = previousBands.some(({ phase, sent }) => phase === 'pre-prepare' && sent.length > 0)
+  const wasProposedBefore = previousBands.some(({ phase, arrows }) => phase === 'pre-prepare' && arrows.length > 0)
   return { sequence, quorum, requests, bands: [...(wasProposedBefore ? previousBands : []), ...bandsOf(view)] }
 }
 
@@ -85,7 +86,7 @@ function requestsAt(record: Recorded, at: number, sequence: number): ReadonlyMap
   const requests = new Map<string, string>()
   for (const samples of record.members.map((id) => record.samples(id))) {
     const end = firstAfter(samples, at, timeOf)
-    for (const { look } of samples.slice(Math.max(0, end - searched), end)) {
+    for (const { look } of samples.slice(Math.max(0, end - searchDepth), end)) {
       const accepted = (look as PbftLook | undefined)?.slots.find((slot) => slot.sequence === sequence)?.accepted
       if (accepted !== undefined) requests.set(accepted.digest, accepted.text)
     }
@@ -103,7 +104,7 @@ function requestBand(messages: readonly Message[], texts: readonly string[]): Ba
   )
   const [first] = requests
   const broadcast = requests.filter(({ from, sent }) => from === first?.from && sent === first.sent)
-  return { phase: 'request', view: 0, sent: broadcast.map((message) => ({ message, digest: undefined })) }
+  return { phase: 'request', view: 0, arrows: broadcast.map((message) => ({ message, digest: undefined })) }
 }
 
 /** The bands of one view for one sequence number, in the order of the phases. */
@@ -114,40 +115,7 @@ function phaseBands(
   sequence: number,
   view: number,
 ): Band[] {
-  // Whether a message has arrived and was still of use. A commit is usable in any view, and any other message only
-  // until its receiver moves on to a later view.
-  const wasUsable = (message: Message, phase: Phase): boolean => {
-    if (!hasArrived(message, at)) return false
-    if (phase === 'commit') return true
-
-    const receiver = lastLookAt(record, message.to, message.arrives ?? at) as PbftLook | undefined
-    return (receiver?.view ?? 0) <= view
-  }
-
-  const band = (phase: Phase): Band => {
-    const isViewChangePhase = phase === 'view-change' || phase === 'new-view'
-    const arrows = new Map<string, Sent>()
-
-    // A message on the network may bundle several of the paper's messages, which are its statements.
-    for (const message of messages)
-      for (const statement of message.statements ?? []) {
-        if (statement.phase !== phase || statement.view !== view) continue
-
-        // The messages of a view change are shown even if they do not mention this sequence number.
-        const digest = statement.proposals.find((proposal) => proposal.sequence === sequence)?.digest
-        if (digest === undefined && !isViewChangePhase) continue
-
-        // Each link gets one arrow. Backups relay the new-view message, so there each receiver gets only one.
-        const key = phase === 'new-view' ? message.to : `${message.from}>${message.to}`
-
-        // The arrow shows the first message. If that has not arrived, a usable retransmission replaces it.
-        const earlier = arrows.get(key)?.message
-        if (earlier === undefined || (!hasArrived(earlier, at) && wasUsable(message, phase)))
-          arrows.set(key, { message, digest })
-      }
-
-    return { phase, view, sent: [...arrows.values()] }
-  }
+  const band = (phase: Phase): Band => collectBand(record, messages, at, { sequence, view, phase })
 
   const votes = [band('prepare'), band('commit')]
   if (view === 0) return [band('pre-prepare'), ...votes]
@@ -155,6 +123,47 @@ function phaseBands(
   // If the new-view message carries a request over for this sequence number, it takes the place of the pre-prepare.
   // Otherwise the new primary sends an ordinary pre-prepare.
   const newView = band('new-view')
-  const needsPrePrepare = newView.sent.length > 0 && newView.sent.every(({ digest }) => digest === undefined)
+  const needsPrePrepare = newView.arrows.length > 0 && newView.arrows.every(({ digest }) => digest === undefined)
   return [band('view-change'), newView, ...(needsPrePrepare ? [band('pre-prepare')] : []), ...votes]
+}
+
+/** The band of one phase of one view, for one sequence number. */
+function collectBand(
+  record: Recorded,
+  messages: readonly (Message & PbftMeaning)[],
+  at: number,
+  { sequence, view, phase }: { readonly sequence: number; readonly view: number; readonly phase: Phase },
+): Band {
+  // Whether a message has arrived in time to be of use. A commit is of use in any view. Any other message is useless
+  // once its receiver has moved on to a later view.
+  const hasArrivedInTime = (message: Message): boolean => {
+    if (!hasArrived(message, at)) return false
+    if (phase === 'commit') return true
+
+    const receiver = lastLookAt(record, message.to, message.arrives ?? at) as PbftLook | undefined
+    return (receiver?.view ?? 0) <= view
+  }
+
+  const isViewChangePhase = phase === 'view-change' || phase === 'new-view'
+  const arrows = new Map<string, BandArrow>()
+
+  // A message on the network may bundle several of the paper's messages, which are its statements.
+  for (const message of messages)
+    for (const statement of message.statements ?? []) {
+      if (statement.phase !== phase || statement.view !== view) continue
+
+      // The messages of a view change are shown even if they do not mention this sequence number.
+      const digest = statement.proposals.find((proposal) => proposal.sequence === sequence)?.digest
+      if (digest === undefined && !isViewChangePhase) continue
+
+      // Each link gets one arrow. A new-view message is also relayed by the backups, so it gets one per receiver.
+      const key = phase === 'new-view' ? message.to : `${message.from}>${message.to}`
+
+      // The arrow shows the first message, unless that has not arrived and a retransmission has.
+      const shown = arrows.get(key)?.message
+      if (shown === undefined || (!hasArrived(shown, at) && hasArrivedInTime(message)))
+        arrows.set(key, { message, digest })
+    }
+
+  return { phase, view, arrows: [...arrows.values()] }
 }

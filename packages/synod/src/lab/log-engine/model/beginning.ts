@@ -3,13 +3,16 @@ import type { RepeatedEvents } from '../../../explorer/index.ts'
 
 // A small language for the "beginnings" of model checker searches: scripted events that run before the search starts.
 // The model checker describes each event in a line of text, such as `a: the timer election fires`, and a step selects
-// an event by substrings of that line. For example, `[fires('a'), exchange('a', 'b')]` lets a time out, and then
-// delivers all messages between a and b.
+// an event by substrings of that line. For example, `[fires('a'), exchange('a', 'b')]` fires the election timer of node
+// a, and then delivers all messages between nodes a and b.
 
 /** Substrings that identify an event. */
 export type Words = readonly string[]
 
-/** Selects one event, or (as `RepeatedEvents`) runs `each` matching event until none is left, `except` for some. */
+/**
+ * `Words` run the one event that they identify. `RepeatedEvents` have the form `{ each, except }`: they keep running
+ * events that match `each` and nothing in `except`, until none is left.
+ */
 export type Step = Words | RepeatedEvents
 
 /** A fixed prefix of events, which lets a search start close to a distant state. */

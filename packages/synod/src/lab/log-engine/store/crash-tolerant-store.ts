@@ -24,7 +24,8 @@ type SharedField =
 export const crashTolerantStore: Pick<Subject, SharedField> = {
   // Each plan picks one of these cluster sizes. The usual sizes are repeated to make them more likely.
   sizes: [1, 2, 3, 3, 3, 4, 5, 5, 7],
-  // The time scale, which is one second. Network latencies and the durations of faults are derived from it.
+  // The time scale: one second, like production's election timeout. Latencies and the durations of faults derive from
+  // it.
   pace,
   // The nodes have disks, so the simulator also injects power failures and disk faults.
   durable: true,

@@ -57,8 +57,8 @@ export function drawPriorities(
 ): { readonly leaderPriorities?: Record<NodeId, number> } {
   if (!chance(stream, 1 / 3)) return {}
 
-  const entries = [...nodes, 'n1'].map((id) => [id, pick(stream, [0, 1, 2])] as const)
-  return { leaderPriorities: Object.fromEntries(entries) }
+  const priorities = [...nodes, 'n1'].map((id) => [id, pick(stream, [0, 1, 2])] as const)
+  return { leaderPriorities: Object.fromEntries(priorities) }
 }
 
 /**

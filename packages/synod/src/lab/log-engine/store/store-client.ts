@@ -44,7 +44,8 @@ interface StoreAccess {
  *
  * The checker has its own "model" of the store, with strings as keys and values, and the clients use that model's types
  * (`StoreOperation`, `StoreResult`). The real store uses bytes (`Operation`, `OperationResult`). The functions after
- * this class translate between the two.
+ * this class translate between the two. On both sides, a _response_ is what one get, put, delete or transaction
+ * returns, also inside a transaction. A _result_ belongs to a whole operation, and adds the revision or is an error.
  */
 export class StoreClients {
   readonly recorder: Recorder<StoreOperation, StoreResult> = new Recorder('store')
@@ -61,54 +62,67 @@ export class StoreClients {
   }
 
   /**
-   * Sends an operation to a member (`access`), whose store is `machine`. Calls `answer` at most once, with the outcome
-   * (`ok`, `rejected` or `unknown`), and the result as JSON or an error message. If `lease` is not 0, the operation's
-   * puts attach their keys to that lease.
+   * Sends an operation to a member (`access`), whose store is `machine`. If `lease` is not 0, the operation's puts
+   * attach their keys to that lease.
+   *
+   * Calls `onOutcome` at most once. The outcome is `ok`, with the result as JSON in `text`, or else `rejected` or
+   * `unknown`, with an error message.
    */
   submit(
     access: StoreAccess,
     machine: ReplicatedStore,
     client: string,
     operation: StoreOperation,
-    answer: (outcome: Answer, response: string) => void,
+    onOutcome: (outcome: Answer, text: string) => void,
     lease: bigint = 0n,
   ): void {
     this.recorder.invoke(client, this.now(), operation)
 
-    // Records the outcome in the history, and passes it on to the client.
-    const settle = (outcome: Answer, response: string, record: () => void): void => {
-      // If the client has stopped waiting, this operation's `context` (below) is no longer registered for it.
-      if (this.waiting.get(client) !== context) return
-      this.waiting.delete(client)
-      record()
-      answer(outcome, response)
+    // Each of these three records an outcome in the history, and passes it on to the client.
+    const reportOk = (result: StoreResult): void => {
+      if (!this.endWait(client, context)) return
+      this.recorder.ok(client, this.now(), result)
+      onOutcome('ok', JSON.stringify(result))
     }
-    const ok = (result: StoreResult): void =>
-      settle('ok', JSON.stringify(result), () => this.recorder.ok(client, this.now(), result))
-    const rejected = (response: string, reason: string): void =>
-      settle('rejected', response, () => this.recorder.rejected(client, this.now(), reason))
+    const reportRejected = (message: string, code: string): void => {
+      if (!this.endWait(client, context)) return
+      this.recorder.rejected(client, this.now(), code)
+      onOutcome('rejected', message)
+    }
+    const reportUnknown = (error: Failure): void => {
+      if (!this.endWait(client, context)) return
+      this.recorder.unknown(client, this.now(), error.detail.code)
+      onOutcome('unknown', error.message)
+    }
 
     // The member calls one of these: `applied` for a write, `readable` when a read may be served, or `failed`.
     const context: StoreContext = {
       applied: (result) => {
         // The model has no leases. A put whose lease has expired changes nothing, so record it as rejected.
-        if (result === errors.leaseNotFound) rejected(errors.leaseNotFound.message, 'lost-lease')
-        else ok(resultOf(result))
+        if (result === errors.leaseNotFound) reportRejected(errors.leaseNotFound.message, 'lost-lease')
+        else reportOk(resultOf(result))
       },
       readable: () => {
         assert(operation.type === 'get', 'only a get uses the read path')
-        ok(readFromStore(machine.store, operation))
+        reportOk(readFromStore(machine.store, operation))
       },
       failed: (error: Failure) => {
         // Only `Rejected` promises that the operation had no effect.
-        if (error instanceof Rejected) rejected(error.message, error.detail.code)
-        else settle('unknown', error.message, () => this.recorder.unknown(client, this.now(), error.detail.code))
+        if (error instanceof Rejected) reportRejected(error.message, error.detail.code)
+        else reportUnknown(error)
       },
     }
 
     this.waiting.set(client, context)
     if (operation.type === 'get') access.read(context)
     else access.submit(encoded(operation, lease), context)
+  }
+
+  /** Ends the client's wait for the operation with these callbacks. Returns false if that wait is already over. */
+  private endWait(client: string, context: StoreContext): boolean {
+    if (this.waiting.get(client) !== context) return false
+    this.waiting.delete(client)
+    return true
   }
 
   /** Records that a client has stopped waiting, so the outcome of its operation is unknown. */

@@ -30,8 +30,8 @@ export interface Dangers {
 }
 
 /**
- * How often each kind of thing happened in a run, by name, such as `crash`. Tests use it to show that a run did
- * something.
+ * The situations that a run has met: how often each happened, by name, such as `crash`. Tests use it to show that a run
+ * did something.
  */
 export type Met = Record<string, number>
 
@@ -83,7 +83,7 @@ class RandomRun<State, Message, Durable, Node> {
   private readonly world: EngineWorld<State, Message, Durable, Node>
   private readonly stream: RandomState
   /** All nodes that are, were, or may become members. */
-  private readonly machines: NodeId[]
+  private readonly knownNodes: NodeId[]
   private readonly dangers: Dangers
   /** The member whose disk may lose durable records. */
   private readonly damaged: NodeId | undefined
@@ -95,18 +95,18 @@ class RandomRun<State, Message, Durable, Node> {
     this.world = world
     // The multiplier only keeps this stream apart from the others that derive from the same seed.
     this.stream = seeded(seed * 7907 + 1)
-    this.machines = [...members]
+    this.knownNodes = [...members]
     this.dangers = dangers
     this.damaged = dangers.damage === true ? members[choose(this.stream, members.length)] : undefined
     world.startAll()
   }
 
-  private countGoal(what: string): void {
+  private countMet(what: string): void {
     this.met[what] = (this.met[what] ?? 0) + 1
   }
 
   private anyNode(): NodeId {
-    return present(this.machines[choose(this.stream, this.machines.length)], 'the world must have a node')
+    return present(this.knownNodes[choose(this.stream, this.knownNodes.length)], 'the world must have a node')
   }
 
   /** Injects one event, and lets up to 60 ms pass. */
@@ -117,8 +117,8 @@ class RandomRun<State, Message, Durable, Node> {
   }
 
   /**
-   * Draws a node and an event. Some events need the node to be `up`. If it is down, the draw falls through to the next
-   * branch that does not.
+   * Draws a node and an event. Some events need the node to be `up`. If it is down, stopped nodes are started instead
+   * of a crash, and nothing happens instead of a compaction, a transfer or a resignation.
    */
   private injectEvent(): void {
     const { world, stream } = this
@@ -130,7 +130,7 @@ class RandomRun<State, Message, Durable, Node> {
     if (percent < 45) this.proposeSome(leader)
     else if (percent < 60) this.read(choose(stream, 2) === 0 ? leader : id)
     else if (percent < 70 && up) this.crash(id)
-    else if (percent < 80) this.startSome(() => true)
+    else if (percent < 80) this.startAll()
     else if (percent < 85) this.partition()
     else if (percent < 88) this.cutLinkFrom(id)
     else if (percent < 93) world.heal()
@@ -147,26 +147,26 @@ class RandomRun<State, Message, Durable, Node> {
   private proposeSome(leader: NodeId): void {
     const count = 1 + choose(this.stream, 4)
     for (let i = 0; i < count; i++) {
-      if (this.world.propose(leader, this.nextSequence())) this.countGoal('proposed')
+      if (this.world.propose(leader, this.nextSequence())) this.countMet('proposed')
     }
   }
 
   private read(id: NodeId): void {
-    if (this.world.read(id, this.nextSequence())) this.countGoal('read')
+    if (this.world.read(id, this.nextSequence())) this.countMet('read')
   }
 
   private crash(id: NodeId): void {
     const unsyncedRecordsKept = choose(this.stream, 3)
     this.world.crash(id, unsyncedRecordsKept)
-    this.countGoal('crash')
+    this.countMet('crash')
     if (id === this.damaged) this.damage(id)
   }
 
   private partition(): void {
-    const left = this.machines.filter(() => choose(this.stream, 2) === 0)
-    const right = this.machines.filter((id) => !left.includes(id))
+    const left = this.knownNodes.filter(() => choose(this.stream, 2) === 0)
+    const right = this.knownNodes.filter((id) => !left.includes(id))
     this.world.partition(left, right)
-    this.countGoal('partition')
+    this.countMet('partition')
   }
 
   private cutLinkFrom(from: NodeId): void {
@@ -174,6 +174,7 @@ class RandomRun<State, Message, Durable, Node> {
     if (to !== from) this.world.cut.add(`${from}>${to}`)
   }
 
+  /** Takes a snapshot of the node's state machine, unless that has applied nothing since the previous one. */
   private compact(id: NodeId): void {
     const { machine, engine } = this.world.member(id)
     const { compacted, snapshot } = engine.status
@@ -181,44 +182,48 @@ class RandomRun<State, Message, Durable, Node> {
 
     const entriesKept = choose(this.stream, 3)
     this.world.compact(id, entriesKept)
-    this.countGoal('compaction')
+    this.countMet('compaction')
   }
 
   private transfer(leader: NodeId): void {
-    if (this.world.engine(leader).transfer()) this.countGoal('transfer')
+    if (this.world.engine(leader).transfer()) this.countMet('transfer')
+  }
+
+  private startAll(): void {
+    this.startSome(() => true)
   }
 
   private startSome(isSelected: (id: NodeId) => boolean): void {
-    for (const id of this.machines) if (!this.world.member(id).up && isSelected(id)) this.world.start(id)
+    for (const id of this.knownNodes) if (!this.world.member(id).up && isSelected(id)) this.world.start(id)
   }
 
   /** Requests one to three changes at once, for current members and for new nodes. */
   private requestChanges(): void {
-    const { world, stream, machines } = this
+    const { world, stream, knownNodes } = this
     const leader = world.leader()
     if (leader === undefined) return
 
-    const nodes = [...new Set([...machines, ...spareNames])]
+    const nodes = [...new Set([...knownNodes, ...spareNames])]
     const types = ['addVoter', 'addVoter', 'addLearner', 'promote', 'demote', 'remove', 'update'] as const
     const changes: MembershipChange[] = []
     const count = 1 + choose(stream, 3)
     for (let i = 0; i < count; i++) {
       const id = present(nodes[choose(stream, nodes.length)], 'the drawn index is within the nodes')
       const type = present(types[choose(stream, types.length)], 'the drawn index is within the types')
-      // The metadata only has to be different each time.
+      // `contact` is the member's metadata, which only has to be different each time.
       changes.push({ type, id, contact: `${this.sequence}` })
       this.sequence++
     }
 
     const outcome = world.change(leader, ...changes)
     // A refused change has an error code.
-    this.countGoal('code' in outcome ? outcome.code : 'changed')
+    this.countMet('code' in outcome ? outcome.code : 'changed')
     if ('code' in outcome) return
 
-    // Create the machines that the change adds. They stay down until a later event starts them.
+    // Create the nodes that the change adds. They stay down until a later event starts them.
     for (const { type, id } of changes) {
-      if (!type.startsWith('add') || machines.includes(id)) continue
-      machines.push(id)
+      if (!type.startsWith('add') || knownNodes.includes(id)) continue
+      knownNodes.push(id)
       world.add(id)
     }
   }
@@ -231,7 +236,7 @@ class RandomRun<State, Message, Durable, Node> {
     // Few members get as far as a snapshot, so one that has a snapshot loses it three times in four.
     if (choose(stream, 4) < 3 && member.engine.status.snapshot !== undefined) {
       member.snapshotUnreadable = true
-      this.countGoal('snapshot lost')
+      this.countMet('snapshot lost')
     } else if (choose(stream, 2) === 0) {
       // Lose one to three consecutive records. The journal's first record is spared.
       const first = 1 + choose(stream, Math.max(1, member.journal.length - 1))
@@ -239,7 +244,7 @@ class RandomRun<State, Message, Durable, Node> {
       for (let position = last; position >= first; position--) {
         if (position < member.journal.length) member.unreadable.add(position)
       }
-      this.countGoal('records lost')
+      this.countMet('records lost')
     } else if (choose(stream, 3) === 0) {
       // A transient fault ends, and the records become readable again.
       member.unreadable.clear()
@@ -254,12 +259,12 @@ class RandomRun<State, Message, Durable, Node> {
     const { world } = this
     world.heal()
     world.options = { ...world.options, lost: 0, duplicated: 0 }
-    this.startSome(() => true)
+    this.startAll()
 
     const hasDecided = this.decideProbe()
     if (this.lacksQuorum()) {
       // No progress can be expected.
-      this.countGoal('hopeless')
+      this.countMet('hopeless')
       return
     }
     assert(hasDecided, 'liveness: once healed, the cluster elects a leader and decides')
@@ -282,7 +287,7 @@ class RandomRun<State, Message, Durable, Node> {
     this.met['dropped'] = world.dropped.size
     this.met['installed'] = world.installed
     // "Whole" means that the damaged member ends the run fully repaired.
-    if (this.damaged !== undefined && !world.engine(this.damaged).status.repairing) this.countGoal('whole')
+    if (this.damaged !== undefined && !world.engine(this.damaged).status.repairing) this.countMet('whole')
   }
 
   /** The leader's status. While there is no leader, that of node a stands in for it. */
@@ -299,7 +304,7 @@ class RandomRun<State, Message, Durable, Node> {
     const { world } = this
     let probe: number | undefined
 
-    // A machine lists a command as its origin, which is one letter, followed by its number.
+    // A state machine lists a command as its origin, which is one letter, followed by its number.
     const hasAppliedProbe = (id: NodeId): boolean =>
       world.member(id).machine.commands.some((command) => command.slice(1) === `${probe}`)
     const isEverywhere = (): boolean => probe !== undefined && this.currentMembers().every(hasAppliedProbe)
@@ -328,7 +333,7 @@ class RandomRun<State, Message, Durable, Node> {
     const { world } = this
     const leader = world.leader()
     if (leader === undefined) {
-      this.startSome(() => true)
+      this.startAll()
       return
     }
 
@@ -343,7 +348,9 @@ class RandomRun<State, Message, Durable, Node> {
     const { damaged, world } = this
     if (damaged === undefined || !world.engine(damaged).status.repairing) return false
 
-    const others = Object.fromEntries(this.machines.filter((id) => id !== damaged).map((id) => [id, true]))
-    return [...world.members.values()].some(({ engine }) => voteResult(engine.status.membership, others) !== 'won')
+    // Hold a vote in which every other node says yes. If some node's membership would not let that vote win, the
+    // damaged member is needed.
+    const votes = Object.fromEntries(this.knownNodes.filter((id) => id !== damaged).map((id) => [id, true]))
+    return [...world.members.values()].some(({ engine }) => voteResult(engine.status.membership, votes) !== 'won')
   }
 }

@@ -4,15 +4,19 @@ import type { LessorMember } from '../../../store/index.ts'
 
 // Checks, in a simulated run, that a lease which nobody renews expires even if the leader keeps changing.
 //
-// Only a working leader counts a lease's time down. It writes "checkpoints" of that time to the log, so that the next
-// leader can continue from there. The check therefore cannot use the clock. Instead, each leader submits a "probe", an
-// empty command, at regular intervals. As long as its probes are applied in time, it is evidently working. Once leaders
-// have worked for longer than a lease's TTL, the lease must be gone.
+// Leases run on a clock of their own, the _lease clock_, which only a working leader advances. Now and then the leader
+// writes that clock's time to the log, in a _checkpoint_, so that the next leader can continue from there.
+//
+// A lease may thus outlive its TTL by any amount of real time, as long as no leader is working. So the check measures
+// the time for which leaders work. Each leader submits a _probe_, an empty command, at regular intervals. As long as
+// its probes are applied in time, it is evidently working. Once leaders have worked long enough, the lease must be
+// gone.
 
 /** The interval between two probes, in milliseconds. */
 export const probeInterval = 500
 /**
- * A leader change can lose the time since the last checkpoint. To allow for that, a streak's first probes do not count.
+ * When a leader is replaced, the time since its last checkpoint is lost to the lease clock. To make up for that, this
+ * many probes at the beginning of each streak do not count as working time.
  */
 const uncountedProbes = 3
 
@@ -28,11 +32,11 @@ interface Streak {
 /** A lease that nobody renews. */
 interface Abandoned {
   /** The newest term when the lease was abandoned. Its leader may have renewed the lease, so only later ones count. */
-  readonly term: number
+  readonly abandonedInTerm: number
   /** The lease must be gone once leaders have worked for this long. */
   readonly limit: Milliseconds
-  /** The time for which they have worked so far. */
-  counted: Milliseconds
+  /** The time for which leaders have worked so far. */
+  worked: Milliseconds
 }
 
 /** Probes the leaders, and adds up their working time for each abandoned lease. */
@@ -40,10 +44,8 @@ export class AbandonedLeases {
   private readonly check: Check
   private readonly abandoned = new Map<bigint, Abandoned>()
   private readonly streaks = new WeakMap<LessorMember, Streak>()
-  /**
-   * The newest checkpoint that any probed leader has had: the term that wrote it, and the lease time that had passed.
-   */
-  private newestCheckpoint = { term: 0, time: 0 }
+  /** The latest reading of the lease clock at a working leader, and that leader's term. */
+  private latestReading = { term: 0, time: 0 }
 
   constructor(check: Check) {
     this.check = check
@@ -51,7 +53,7 @@ export class AbandonedLeases {
 
   /** Starts checking a lease whose holder has no request in flight, and will send no more. */
   add(id: bigint, term: number, limit: Milliseconds): void {
-    this.abandoned.set(id, { term, limit, counted: 0 })
+    this.abandoned.set(id, { abandonedInTerm: term, limit, worked: 0 })
   }
 
   /** Call this for every member, once per `probeInterval`. If the member is a working leader, it submits a probe. */
@@ -60,7 +62,8 @@ export class AbandonedLeases {
     const streak = this.streaks.get(member) ?? { term, length: 0, isInFlight: false }
     this.streaks.set(member, streak)
 
-    // The leases' time runs only if the store has been upgraded to keep checkpoints, and this leader has written one.
+    // The lease clock runs on two conditions. The store must have been upgraded to keep checkpoints. And this leader
+    // must have claimed the leases, with a log entry that sets `leases.term` to its own term.
     const isTimeRunning = (): boolean => member.store.hasRule('lease-checkpoints') && member.store.leases.term === term
     const mayProbe = leading && isTimeRunning() && !streak.isInFlight
 
@@ -74,7 +77,7 @@ export class AbandonedLeases {
     const finish = (isApplied: boolean): void => {
       streak.isInFlight = false
       streak.length = isApplied && isTimeRunning() ? streak.length + 1 : 0
-      if (streak.length > 0) this.noteCheckpoint(member)
+      if (streak.length > 0) this.readLeaseClock(member)
       if (streak.length > uncountedProbes) this.countInterval(member, term)
     }
 
@@ -82,27 +85,28 @@ export class AbandonedLeases {
   }
 
   /**
-   * Notes a leader's checkpoint. If the previous leader was replaced before its first checkpoint, the leases' time has
-   * gone back. In that case, the counts here start again.
+   * Reads the lease clock at a working leader. If a whole term has passed without a checkpoint, the store has discarded
+   * all earlier checkpoints and set the clock back to 0. The working time of every lease then starts again too.
    */
-  private noteCheckpoint({ store: { leases } }: LessorMember): void {
-    if (leases.term < this.newestCheckpoint.term) return
+  private readLeaseClock({ store: { leases } }: LessorMember): void {
+    if (leases.term < this.latestReading.term) return
 
-    const hasTimeGoneBack = leases.time < this.newestCheckpoint.time
-    if (hasTimeGoneBack) for (const lease of this.abandoned.values()) lease.counted = 0
-    this.newestCheckpoint = { term: leases.term, time: leases.time }
+    const hasTimeGoneBack = leases.time < this.latestReading.time
+    if (hasTimeGoneBack) for (const lease of this.abandoned.values()) lease.worked = 0
+    this.latestReading = { term: leases.term, time: leases.time }
   }
 
   /** Adds one probe interval to each lease that was abandoned before this leader's term, and checks its limit. */
   private countInterval({ store }: LessorMember, term: number): void {
     for (const [id, lease] of this.abandoned) {
-      if (term <= lease.term) continue
+      if (term <= lease.abandonedInTerm) continue
 
+      // Record, for the simulator's statistics, that this run has put the check to the test.
       this.check.markInForce()
-      lease.counted += probeInterval
+      lease.worked += probeInterval
       if (store.leases.get(id) === undefined) this.abandoned.delete(id)
-      else if (lease.counted > lease.limit)
-        this.check.fail(`lease ${id} still exists after leaders have worked for ${lease.counted} ms without a renewal`)
+      else if (lease.worked > lease.limit)
+        this.check.fail(`lease ${id} still exists after leaders have worked for ${lease.worked} ms without a renewal`)
     }
   }
 }

@@ -78,15 +78,16 @@ export class LockHolders {
 
   /** Writes until the lock is lost. `fence` is the revision at which this client acquired it. */
   private write(client: string, fence: number): void {
-    // Tell the simulator if this write puts the check to the test, which it does if the client has lost the lock.
-    if (fence < this.createdAt || this.createdAt === 0) this.world.check.markInForce()
+    // Only a write by a client that has lost the lock puts the check to the test. The simulator counts such runs.
+    const hasLostLock = fence < this.createdAt || this.createdAt === 0
+    if (hasLostLock) this.world.check.markInForce()
 
     const fencedWrite = ifCreatedAt(fence, { type: 'put', key: fencedKey, value: String(fence) })
     const noLease = 0n
     this.world.ask(client, fencedWrite, noLease, (outcome, response) => {
       // If the outcome is unknown, the client still believes that it holds the lock.
-      const isLost = resultOf(outcome, response)?.succeeded === false
-      if (isLost) this.afterPause(() => this.acquire(client))
+      const hasNoticedLoss = resultOf(outcome, response)?.succeeded === false
+      if (hasNoticedLoss) this.afterPause(() => this.acquire(client))
       else this.afterPause(() => this.write(client, fence))
     })
   }
