@@ -18,6 +18,7 @@ export function genericRecord(name: string): Record {
 
 /** Returns a built-in model of the model checker. Throws `ArtefactUnreadable` if there is none with this name. */
 export function modelNamed(name: string): Explorable {
+  // `ownModels` are those of Synod's own protocols, and `catalogue` has the models of published specifications.
   const found = [...ownModels, ...catalogue].find((model) => model.name === name)
   if (found === undefined) throw new ArtefactUnreadable(`there is no model ${name}`)
   return found

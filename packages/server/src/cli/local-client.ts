@@ -41,7 +41,7 @@ export class LocalClient extends Client {
     const { user: _user, ...anonymous } = options
     super(anonymous)
     this.credentials = credentialsOf(options)
-    // Apply the command timeout to each call, instead of to all calls together.
+    // By default all calls share one deadline, the command timeout. This gives each call that much time of its own.
     this.stopClock()
   }
 

@@ -30,7 +30,7 @@ export function backupOf(store: Store, bump: number): Backup {
   const header = {
     revision,
     compacted: revision,
-    // Nothing was written or deleted at the new revision, so there are no changes to keep for it.
+    // The state will not include the deletions of the compacted revision. None were made at the new revision anyway.
     hasCompactedRevision: false,
     leases: store.leases.count,
     users: store.users,

@@ -29,8 +29,8 @@ export interface SimulationSummary {
 
 /**
  * Runs `scenario` for each seed, against real Synod members on simulated networks, disks and clocks. The scenario
- * starts when the cluster has a leader, and random faults occur from then until it calls `world.heal`. Every
- * second minute is free of them.
+ * starts when the cluster has a leader, and random faults occur from then until it calls `world.heal`. Minutes with
+ * faults alternate with minutes without.
  *
  * Inside the scenario, timers, clocks and random numbers follow the simulation. Code outside it is not affected.
  *
@@ -56,7 +56,7 @@ export async function simulateCluster(
   try {
     if (signal?.aborted === true) throw abortedIn(firstSeed, signal)
 
-    // Both ways yield a result for each seed that passes, and throw at the first that fails.
+    // Both ways yield a result (a `Pass`) for each seed that passes, and throw at the first that fails.
     const passes =
       scenario instanceof URL
         ? playInThreads(options, scenario, tasks)

@@ -26,7 +26,7 @@
  *   )
  * })
  *
- * // a starts the agreement, but its messages to c are lost.
+ * // a starts the agreement. This algorithm ignores the proposed value. The messages from a to c are lost.
  * world.ask('a', (node) => node.propose(''))
  * for (const message of world.underWay.filter(({ to }) => to === 'c')) world.lose(message)
  * world.crash('a')

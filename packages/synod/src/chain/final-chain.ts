@@ -2,12 +2,18 @@ import { decideUpTo, reportAdopted, type ChainNode, type ChainNodeState } from '
 import type { BlockId, TreeEntry } from './block-tree.ts'
 import type { ChainBlock } from './chain.ts'
 
-// In a chain with finality, some blocks become final: the node will never follow a branch that lacks them. It can then
-// discard all branches that fork off below the last final block. The "main chain" is the branch that the node follows.
+// In a chain with finality, some blocks become final: the node will never follow a branch that lacks them. The branch
+// that the node follows is the "main chain". When a block becomes final, the node does two things:
+//
+// 1. It decides the main chain up to that block, which means that it reports those blocks to its host.
+// 2. It prunes its tree of blocks, by discarding all branches that fork off below that block.
 
 /** The state of a node in a chain with finality, where every later chain extends the finalized blocks. */
 export interface FinalChainState<Block, Derived> extends ChainNodeState<Block, Derived> {
-  /** The blocks that are not finalized yet, parents first. */
+  /**
+   * The blocks that are not known to be final, parents first. A restart puts all stored blocks into this list, and
+   * pruning takes the final ones out again.
+   */
   open: BlockId[]
 }
 
@@ -61,9 +67,8 @@ export function finalize<Block extends ChainBlock, Derived>(
   if (chain.at(height) !== final) return
   decideUpTo(node, height)
 
-  // Pruning removes the blocks up to `final` from `state.open`. So if even the oldest block in that list is higher than
-  // `final`, the work is already done. The decided height could not tell us that, because a restart puts all stored
-  // blocks back into the list, including those that were decided before.
+  // If even the oldest open block is higher than `final`, an earlier call has already pruned the tree. It would not be
+  // enough to ask whether `final` was decided before: after a restart it may be decided, and yet be in `state.open`.
   const [oldest] = state.open
   const isPruned = oldest === undefined || (chain.tree.get(oldest)?.height ?? 0) > height
   if (isPruned) return

@@ -22,9 +22,18 @@ const segmentBytes = 64 * 1024
  * One simulated run of a protocol that a user has passed to `describeProtocol`. The simulator calls the public methods
  * to start nodes, to submit the clients' operations, and to run the liveness check and the final checks.
  *
+ * A node appears here in three forms:
+ *
+ * - Its _member_ (`SimulatedParticipant`) is its current process, which is replaced at each restart.
+ * - Its `ObservedParticipant` records its state and decisions across restarts. The invariants check this view.
+ * - `world.node(id)` is the simulated machine on which it runs.
+ *
  * The liveness check begins when the faults have ended. It chooses a quorum of nodes, the _core_, which must then make
- * progress. If the protocol is a _log_, which makes a sequence of decisions, the core must decide a new request.
- * Otherwise each core node gets one more input, and must then decide, or satisfy the description's own `settled`.
+ * progress. What counts as progress depends on the protocol:
+ *
+ * - If the protocol is a _log_, which makes a sequence of decisions, the core must decide a new request.
+ * - Otherwise each core node gets one more input, and must then decide. The user can replace that condition with a
+ *   function of their own, `description.settled`.
  */
 export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Message, Durable> implements SubjectRun<
   SimulatedParticipant<P, Message, Durable>,
@@ -48,7 +57,10 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   private readonly askedOnceMore = new Set<NodeId>()
   /** The clients' requests and their results, if the description has `requests`. */
   private readonly requests: RequestHistory<SimulatedParticipant<P, Message, Durable>> | undefined
-  /** Finds out in a trial run whether the protocol decides more than one index. */
+  /**
+   * Finds out whether the protocol decides more than one index, by simulating a separate trial run. `isLog` resorts to
+   * this if neither the description nor the current run gives the answer.
+   */
   private readonly decidesRepeatedlyInTrial: () => boolean
   private acceptedInputs = 0
   /** Caches the answer of `isLog`, if the description does not give it. */
@@ -74,14 +86,16 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   }
 
   /**
-   * The attack of each Byzantine node, and the user's own settings. They are validated on first use, not in the
-   * constructor, because an exception while a node starts is reported as a violation of the run.
+   * The plan's settings, in two parts: `byzantine` has the attack of each Byzantine node, and `protocol` has the user's
+   * own settings. They are validated on first use rather than in the constructor. That use happens while a node starts,
+   * where the simulator catches an exception and reports it as a violation.
    */
   private get settings(): ByzantineSettings {
-    const { byzantine } = this.description
-    const { settings } = this.plan
+    const { description, plan } = this
     this.checkedSettings ??=
-      byzantine === undefined ? { byzantine: {}, protocol: settings as Json } : byzantineSettings(byzantine, settings)
+      description.byzantine === undefined
+        ? { byzantine: {}, protocol: plan.settings as Json }
+        : byzantineSettings(description.byzantine, plan.settings)
     return this.checkedSettings
   }
 
@@ -95,9 +109,9 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     observed.log = ports.log
 
     const { world } = this.context
-    // `life` numbers the incarnations of a node. This process is alive for as long as it does not change.
-    const node = world.node(id)
-    const { life } = node
+    // The machine's `life` changes at each restart. This process is alive only during the life in which it was created.
+    const machine = world.node(id)
+    const { life } = machine
     const parts = {
       id,
       ports,
@@ -107,7 +121,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       make,
       codec,
       segmentBytes,
-      alive: () => node.lives(life),
+      alive: () => machine.lives(life),
       // Counts a step, so that the simulator can detect an endless loop.
       goOn: () => world.schedule.goOn(),
     }
@@ -134,11 +148,11 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   private createProtocol(env: ParticipantEnvironment<Message, Durable> & Responds): P {
     const { description, plan, settings } = this
     const signer = this.signatures.port(env.self)
-    const make = (instanceEnv: typeof env): P =>
+    const makeHonest = (instanceEnv: typeof env): P =>
       withSynchronousHandlers(description.make(instanceEnv, plan.nodes, settings.protocol, signer))
 
     const attack = settings.byzantine[env.self]
-    if (attack === undefined) return make(env)
+    if (attack === undefined) return makeHonest(env)
 
     const { world } = this.context
     const stream = world.draws.for(`attack of ${env.self} in life ${world.node(env.self).life}`)
@@ -147,17 +161,20 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       attack,
       env,
       nodes: plan.nodes,
-      make,
+      make: makeHonest,
       forge: forge && ((message) => forge(message, stream, signer)),
       inputs: inputsOf(description),
       stream,
     })
   }
 
-  /** Whether the node is faulty neither through the simulator (`byzantine`) nor through the user's `make` (`liars`). */
+  /**
+   * A node can be dishonest in two ways. The simulator may run an attack on it, or the user's own code may make it lie,
+   * in which case `description.liars` names it.
+   */
   private isHonest(id: NodeId): boolean {
-    const { byzantine, protocol } = this.settings
-    return !(id in byzantine) && this.description.liars?.(protocol).includes(id) !== true
+    const { byzantine: attacks, protocol: userSettings } = this.settings
+    return !(id in attacks) && this.description.liars?.(userSettings).includes(id) !== true
   }
 
   /** Returns the invariants' view of a node, or undefined if it is Byzantine or has not read its disk yet. */
@@ -218,6 +235,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     return code === 'disk' && this.context.world.node(id).mayFailByDisk
   }
 
+  /** Whether a fault took effect while the protocol was at work. If none did, the run has tested little. */
   faultsOverlapped(): boolean | undefined {
     const isUnfinished = !this.haveFinished(this.honestNodes())
     return this.overlap.overlapped(isUnfinished)
@@ -248,11 +266,15 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     return rotated.slice(0, size).toSorted()
   }
 
+  /** Whether the node is running, so that it can be in the core. */
   takesPart(id: NodeId): boolean {
     return this.context.world.node(id).member?.phase === 'running'
   }
 
-  /** A node may be missing from the core without an error if the protocol is crash-stop, so that it never returns. */
+  /**
+   * Whether it is acceptable that a node is still down after the faults have ended. That is so only for a protocol
+   * whose nodes never recover from a crash.
+   */
   mayBeMissing(): boolean {
     return this.description.recovers === false
   }
@@ -266,8 +288,8 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   }
 
   /**
-   * The extra time that the core gets: one pace (the protocol's time scale) for each entry that its slowest node may
-   * lack. A simple log repairs only one entry per heartbeat: first back to where the logs match, and then forward.
+   * The extra time that the core gets. A simple log repairs only one entry per heartbeat. So for each entry that the
+   * slowest node may lack, this allows one `pace`, which is the protocol's time scale.
    */
   catchUpTime(core: readonly NodeId[]): Milliseconds {
     if (!this.isLog()) return 0
@@ -275,7 +297,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     return Math.max(0, this.acceptedInputs - fewestDecided) * paceOf(this.description)
   }
 
-  /** Whether the liveness check treats the protocol as a log. The user's own `settled` replaces that check. */
+  /** Whether the liveness check treats the protocol as a log. It never does if the user has defined progress. */
   private isLog(): boolean {
     const { settled, decidesOnce, requests } = this.description
     if (settled !== undefined) return false

@@ -57,7 +57,7 @@ export const tinyMemberOptions: Partial<MemberOptions> = {
 
 /**
  * A simulated cluster of production members, with any engine and any state machine. The base class simulates the
- * machines, links and disks. This class tells it how to build the member that runs on each machine.
+ * hosts, links and disks. This class tells it how to build the member that runs on each host.
  */
 export class MemberWorld<
   Message,
@@ -74,16 +74,19 @@ export class MemberWorld<
     const { nodes } = options
 
     // The initial nodes know the membership from the start.
-    const asInitial = { membership: simpleMembership(nodes) }
+    const initialNodeSettings = { membership: simpleMembership(nodes) }
     // A node that is added later knows no membership, and joins by contacting its `introducers`, the initial nodes.
     // Their addresses are empty, because the simulated network needs none.
-    const asAdded = { membership: simpleMembership([]), introducers: Object.fromEntries(nodes.map((id) => [id, ''])) }
+    const addedNodeSettings = {
+      membership: simpleMembership([]),
+      introducers: Object.fromEntries(nodes.map((id) => [id, ''])),
+    }
 
     super({
       ...options,
       // Called at each start of a node. `ports` are the node's simulated disk, network and clock.
       member: (self, ports, diskId) => {
-        const identity = { self, diskId, ...(nodes.includes(self) ? asInitial : asAdded) }
+        const identity = { self, diskId, ...(nodes.includes(self) ? initialNodeSettings : addedNodeSettings) }
         const memberParts = memberPartsOf({
           engine: { codec: parts.codec, create: (env) => parts.engine(env) },
           digests: parts.digests,

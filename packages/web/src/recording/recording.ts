@@ -40,7 +40,7 @@ import {
 import type { Event, Lens, Look, Looks, Past, Seen } from './lens.ts'
 import type { Meaning, Message } from './message.ts'
 import { phrase, plain } from './phrase.ts'
-import { isCheckShown, rulesOff, withRulesOff, type SwitchedPlan } from './rule-switch.ts'
+import { isCheckEnabled, rulesOff, withRulesOff, type SwitchedPlan } from './rule-switch.ts'
 import type { Scheduler } from './scheduler.ts'
 import { firstAfter, latest, timeOf } from './sorted.ts'
 import { StaleReads } from './stale-reads.ts'
@@ -240,7 +240,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
       worlds.push(context.world)
       return this.narratingAdminFailures(subject.play(played, context))
     }
-    const options = { isCheckEnabled: (name: string) => isCheckShown(plan, name) }
+    const options = { isCheckEnabled: (name: string) => isCheckEnabled(plan, name) }
 
     this.run = withRulesOff(plan, () => beginRun({ ...subject, play }, plan, options, this))
     this.clock = this.run

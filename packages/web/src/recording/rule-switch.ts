@@ -39,7 +39,7 @@ const earlyChecks: ReadonlySet<string> = new Set([
  * Whether the simulator runs the check with this name. A run without a rule is meant to show the damage that follows,
  * so it leaves out the checks that would end it at the broken rule itself.
  */
-export function isCheckShown(plan: SwitchedPlan, name: string): boolean {
+export function isCheckEnabled(plan: SwitchedPlan, name: string): boolean {
   return rulesOff(plan).length === 0 || !earlyChecks.has(name)
 }
 

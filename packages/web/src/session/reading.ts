@@ -23,8 +23,10 @@ export interface Shown {
  * page n + 1 is the last page, which leads to the challenge.
  *
  * Each step shows a scene: a moment of a simulated run. A lesson has its own run, and may have further ones, called
- * variants. When the student turns to the next step, the picture moves from the previous step's moment (`since`) to the
- * new one (`target`), and `at` is where that animation currently is.
+ * variants. A scene's field `run` is the name of its variant, or undefined for the lesson's own run.
+ *
+ * When the student turns to the next step, the picture moves from the previous step's moment (`since`) to the new one
+ * (`target`), and `at` is where that animation currently is.
  */
 export class Reading implements Shown {
   readonly name: string

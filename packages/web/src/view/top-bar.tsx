@@ -95,8 +95,8 @@ async function openChosenFile(session: Session, input: HTMLInputElement): Promis
 
   await session.openArtefact(await file.text(), file.name)
 
-  // A run from a file has no URL. If the address still named the previous page, a link to that page would do nothing,
-  // so the address gets a placeholder.
+  // A run from a file has no URL, so the address gets a placeholder. If it kept naming the previous page, a click on a
+  // link to that page would not change the address, and nothing would happen.
   history.pushState(null, '', openedLink)
 }
 

@@ -127,12 +127,11 @@ export function reportedHealth(
   statuses: readonly MemberStatus[],
   members: readonly Member[],
 ): ReportedHealth | undefined {
-  const responsesWithConditions = statuses
+  const reportsByTolerance = statuses
     .flatMap(({ response }) => response ?? [])
     .filter((report) => report.conditions.length > 0)
-  const medianResponse = responsesWithConditions.toSorted((a, b) => a.tolerance - b.tolerance)[
-    Math.floor(responsesWithConditions.length / 2)
-  ]
+    .toSorted((a, b) => a.tolerance - b.tolerance)
+  const medianResponse = reportsByTolerance[Math.floor(reportsByTolerance.length / 2)]
   if (medianResponse === undefined) return undefined
 
   let { tolerance } = medianResponse
@@ -148,8 +147,8 @@ export function reportedHealth(
       continue
     }
 
-    // This member runs an older release, which does not tell its peers how it is, so `tolerance` counts it as healthy.
-    // But it does tell clients, so look at its own status.
+    // The condition is unknown if the member runs an older release, which does not tell its peers how it is. The
+    // reported tolerance then counts it as healthy. But the member does tell clients, so look at its own status.
     const selfReport = statuses.find(({ response }) => response?.header.memberId === id)?.response
     if (selfReport === undefined) {
       unknown.push(title)

@@ -106,8 +106,9 @@ export class Volume {
 
   async clearForceRequest(): Promise<void> {
     return this.withCommandErrors(async () => {
-      // A member remembers a forced start and refuses a second one, in case the flag was left in its configuration by
-      // mistake. A request file is deleted here on every use, so it is always deliberate, and must not be refused.
+      // A member refuses to force a new cluster twice, in case the flag was left in its configuration by mistake. A
+      // request file cannot be left over like that, because it is deleted here. So make the member forget any earlier
+      // forced start.
       forgetForcedStart(this.directory)
       rmSync(join(this.directory, forceRequestFile))
       syncDirectory(this.directory)

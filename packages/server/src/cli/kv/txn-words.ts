@@ -31,7 +31,7 @@ export function wordsOf(line: string): Word[] {
   })
 }
 
-/** Control and formatting characters, except tabs and the joiners that some scripts and emoji need. */
+/** Control and formatting characters, except tabs and the two joiners (U+200C, U+200D) that scripts and emoji need. */
 const invisiblePattern = /(?![\t\u200C]|\u200D)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u
 
 /** Outside quotes, an invisible character would become part of a key without the user's knowledge. */

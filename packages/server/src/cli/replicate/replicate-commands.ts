@@ -62,7 +62,7 @@ export async function backup(file: string, options: AdminOptions): Promise<numbe
   if (file === '') throw new UsageError('the name of the backup file is empty')
 
   return withMembers(options, async (members) => {
-    // Members that are ready come first in the list.
+    // Take the backup from the first member. The list begins with those that are ready to serve requests.
     const [source] = members
     const download = async (signal: AbortSignal): Promise<number> =>
       saveBackup(file, source.stream('backup') as AsyncIterable<Uint8Array>, signal).catch((cause: unknown) => {
@@ -103,7 +103,8 @@ async function changeCluster(
       Promise.any(recipients.map(async (member) => member.call(operation, input))).catch(throwMostSerious),
     )
 
-    // The change is made. This flag keeps a later failure to print the result from exiting with "not applied".
+    // The change is made. Tell the handler for output errors, so that if printing the result fails, the command does
+    // not exit with the code for "not applied".
     reader.hasWrittenToCluster = true
     return statusBefore
   })
@@ -130,7 +131,7 @@ async function runUntilCtrlC<Result>(
   consequence: string,
   work: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  // An `Interruption` listens for Ctrl-C until it is released, and then calls the function given to `endBy`.
+  // Until it is released, an `Interruption` catches Ctrl-C, and reacts by calling the function given to `endBy`.
   const interruption = new Interruption()
   const controller = new AbortController()
   interruption.endBy(() => {

@@ -43,7 +43,7 @@ export class HttpCall implements Tap {
       isWrite,
       text,
       partialResult,
-      // The server is one of the test's own processes, rather than a cluster member.
+      // HTTP requests are served by the test's own processes, rather than by cluster members.
       isServedByUser: true,
       isAnsweredOn: (route) => this.isAnsweredOn(route),
     })

@@ -10,8 +10,11 @@ import { systemError } from './system-error.ts'
 // How a simulated process identifies itself, receives signals and ends.
 //
 // A simulation has three kinds of process: the cluster members, the scenario (the test's main function), and the user
-// processes that the scenario starts with `world.process`. In this file, a parameter named `process` is always a
-// simulated process, and hides Node.js's global of that name.
+// processes that the scenario starts with `world.process`.
+//
+// In this file, a parameter named `process` is a simulated process, and Node.js's own object is `globalThis.process`.
+// `redirect(object, name, handler)` replaces a function of Node.js. When a simulated process calls that function, the
+// handler runs instead, with the calling process as its first argument.
 
 /** The time from SIGTERM to SIGKILL, as in `docker stop`. */
 const graceMs = 10_000
@@ -35,8 +38,8 @@ const terminated = new WeakSet<Process>()
 export function redirectLifecycle(): void {
   redirectIdentity()
   redirectProcessEvents()
-  redirect(process, 'kill', killIn)
-  redirect(process, 'exit', exitIn)
+  redirect(globalThis.process, 'kill', killIn)
+  redirect(globalThis.process, 'exit', exitIn)
 }
 
 function redirectIdentity(): void {
@@ -45,14 +48,14 @@ function redirectIdentity(): void {
     lo: [networkInterface('127.0.0.1', { internal: true })],
     eth0: [networkInterface(host.address, { internal: false })],
   }))
-  redirectProperty(process, 'pid', (caller) => machineOf(caller).pid)
+  redirectProperty(globalThis.process, 'pid', (caller) => machineOf(caller).pid)
 }
 
 function redirectProcessEvents(): void {
   const adders = ['on', 'once', 'addListener', 'prependListener', 'prependOnceListener'] as const
   const others = ['off', 'removeListener', 'removeAllListeners', 'listeners', 'rawListeners', 'listenerCount'] as const
   for (const name of [...adders, ...others, 'emit'] as const) {
-    redirectMethod(process, name, ({ process: caller, self, original }, ...values: unknown[]) => {
+    redirectMethod(globalThis.process, name, ({ process: caller, self, original }, ...values: unknown[]) => {
       const event = String(values[0])
       if (!perProcessEvents.test(event)) return original(...values)
 

@@ -25,7 +25,7 @@ export interface SpeedOptions {
 export interface LinkSpeed {
   /** The one-way delay, in milliseconds. */
   readonly latency: number
-  /** True if the test has set the latency. Otherwise the network adds a random latency of its own. */
+  /** True if the test has set the latency. Otherwise the network adds a small random delay on top of `latency`. */
   readonly isExact: boolean
   readonly bytesPerMs: number
 }

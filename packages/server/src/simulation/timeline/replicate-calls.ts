@@ -57,6 +57,7 @@ function recordRemoteCalls(): void {
   record(Dispatcher.prototype, 'start', ({ values, site, process, proceed }) => {
     // `intent` says what kind of call this is, and `input` is its argument, already encoded.
     const [intent, input, resolve, reject] = values as Parameters<Dispatcher['start']>
+    // A `position` call is internal: a subscription makes it to ask for the position of the newest event.
     const isCommandOrQuery = intent.type !== 'position'
     if (!isCommandOrQuery) return proceed()
 

@@ -22,7 +22,10 @@ export interface CheckOptions {
   readonly json?: boolean
 }
 
-/** `synod check` uses the exit codes of other linearizability checkers, which differ from those of other commands. */
+/**
+ * The exit codes are 0 for linearizable, 1 for not linearizable, and 2 for no verdict, as in other checkers. Synod's
+ * other commands use 2 for a usage error, hence the name of that constant.
+ */
 const exitCodeByOutcome = {
   linearizable: exitCodes.ok,
   'not-linearizable': exitCodes.failed,
@@ -45,8 +48,8 @@ const searchBytesMin = 1_000_000
  * turned into a `UsageError`, which exits with 2.
  */
 export async function checkFile(file: string, options: CheckOptions): Promise<number> {
-  // Normally the program ends when the reader of its output goes away, as in `synod check … | head`. But the exit code
-  // is the result here, so the check must finish even then.
+  // Normally the program ends when its output is closed, as in `synod check … | head`. But the exit code is the result
+  // here. So declare that this command needs no reader of its output, which lets the check finish.
   reader.needed = false
   try {
     return await checkHistories(file, options)
@@ -59,8 +62,11 @@ export async function checkFile(file: string, options: CheckOptions): Promise<nu
 async function checkHistories(file: string, options: CheckOptions): Promise<number> {
   if (options.html !== undefined) checkOutputPath(options.html, file)
 
-  const name = file === '-' ? 'standard input' : basename(file)
-  const bytes = file === '-' ? await readStandardBytes(inputLimit) : readBytes(file, file, inputLimit)
+  const isStandardInput = file === '-'
+  // `title` heads the output. `origin` is how errors about reading the input refer to it.
+  const title = isStandardInput ? 'standard input' : basename(file)
+  const origin = isStandardInput ? 'standard input' : file
+  const bytes = isStandardInput ? await readStandardBytes(inputLimit) : readBytes(file, origin, inputLimit)
 
   // Running out of heap would crash the process. So estimate what the parsed history will take, and limit the search to
   // the rest.
@@ -72,8 +78,8 @@ async function checkHistories(file: string, options: CheckOptions): Promise<numb
   const wantedBytes = options.maxMemory === undefined ? searchBytesDefault : options.maxMemory * 1_000_000
   const limits = limitsOf(options, Math.min(wantedBytes, freeBytes))
 
-  const histories = parseFile(decodeText(bytes, file === '-' ? name : file), file)
-  const checked = histories.map((history) => checkHistory(history, name, options, limits, file))
+  const histories = parseFile(decodeText(bytes, origin), file)
+  const checked = histories.map((history) => checkHistory(history, title, options, limits, file))
   for (const result of checked) {
     if (options.json === true) printJson(asJson(result, file))
     else printLine(histories.length === 1 ? result.text : `${result.heading}\n${result.text}\n`)
@@ -88,7 +94,7 @@ async function checkHistories(file: string, options: CheckOptions): Promise<numb
   }
 
   const worst = worstOutcome(checked)
-  if (options.html !== undefined) writePage(options.html, name, checked)
+  if (options.html !== undefined) writePage(options.html, title, checked)
   else if (options.json !== true && worst === 'not-linearizable') printLine(`\n${timelineHint(file, options)}`)
 
   return exitCodeByOutcome[worst]
@@ -139,6 +145,7 @@ interface CheckedHistory extends Picture {
   readonly verdict: Verdict
   /** Why the history is not linearizable. Undefined for the other verdicts. */
   readonly explanation: Explanation | undefined
+  /** The name that the history has within its file, if any. */
   readonly name: string | undefined
   readonly model: string
   readonly milliseconds: number
@@ -147,15 +154,15 @@ interface CheckedHistory extends Picture {
 /** Drawing takes time, so this takes its place unless `--html` was given. */
 const noDrawing: Picture['drawing'] = { lanes: [], calls: [], partials: [], states: [], operations: 0 }
 
-/** Checks one history. Headings show `shortName`, the file's name without its directory, and errors show `path`. */
+/** Checks one history from `file`. Its heading shows the history's own name, or else `title`. */
 function checkHistory(
   history: History,
-  shortName: string,
+  title: string,
   options: CheckOptions,
   limits: Limits,
-  path: string,
+  file: string,
 ): CheckedHistory {
-  const where = history.name === undefined ? path : `${path}: ${printable(history.name)}`
+  const where = history.name === undefined ? file : `${file}: ${printable(history.name)}`
   if (history.events.length === 0)
     throw new UsageError(`${where}: there is nothing to check: the history has no events`)
 
@@ -167,7 +174,7 @@ function checkHistory(
   const explanation = verdict.outcome === 'not-linearizable' ? explain(verdict, model, limits) : undefined
   const sign = { linearizable: '✓', 'not-linearizable': '✗', unknown: '?' }[verdict.outcome]
   return {
-    heading: `${sign} ${printable(history.name ?? shortName)} (model: ${model.name})`,
+    heading: `${sign} ${printable(history.name ?? title)} (model: ${model.name})`,
     text: verdictText(verdict, model, explanation),
     outcome: verdict.outcome,
     drawing: options.html === undefined ? noDrawing : draw(history, model, verdict, explanation, limits),
@@ -188,12 +195,12 @@ function parseFile(content: string, file: string): readonly History[] {
 }
 
 /** Reports a malformed history as a usage error, without a stack trace. */
-function withUsageErrors<T>(file: string, run: () => T): T {
+function withUsageErrors<T>(where: string, run: () => T): T {
   try {
     return run()
   } catch (error) {
     if (!(error instanceof MalformedHistory)) throw error
-    throw new UsageError(`${file}: ${error.message}`)
+    throw new UsageError(`${where}: ${error.message}`)
   }
 }
 
@@ -215,10 +222,10 @@ function asJson({ verdict, explanation, name, model, milliseconds }: CheckedHist
 }
 
 /** Writes the page of `--html`. A failure is printed and not thrown, because the verdict's exit code is still valid. */
-function writePage(path: string, name: string, checked: readonly CheckedHistory[]): void {
+function writePage(path: string, title: string, checked: readonly CheckedHistory[]): void {
   const pictures = checked.map(({ heading, text, outcome, drawing }) => ({ heading, text, outcome, drawing }))
   try {
-    writeFileSync(path, checkPage(name, pictures))
+    writeFileSync(path, checkPage(title, pictures))
   } catch (error) {
     printError(`synod: the timeline cannot be written to ${path}: ${messageOf(error)}`)
   }

@@ -7,13 +7,19 @@ import type { Attempt, Environment, Failure, Finding, Typed } from './exercise.t
 import { Monitor, stormName } from './monitor.ts'
 import { Watchdog, watched, within } from './watchdog.ts'
 
-// The random checks of `synod exercise`, which run a student's solution in the simulator. Some terms:
+// The random checks of `synod exercise`, which run a student's solution in the simulator. The simulator needs a
+// _subject_, which is a protocol in the form that it can run, and a _plan_, which lists the nodes, faults and requests
+// of one run. The plan is drawn from a seed, and determines the run completely.
 //
-// - A plan lists the nodes, faults and requests of one run. It is drawn from a seed, and determines the run completely.
-// - A subject is a protocol in the form that the simulator can run.
-// - The monitor checks every step of the solution against the protocol's rules. Its first complaint is the finding.
-// - A violation is the simulator's own report of a failed run.
-// - `watched` runs the student's code under a watchdog, which turns an endless loop into an exception.
+// A mistake in the solution is described at three levels:
+//
+// 1. A `Violation` is the simulator's reason for stopping a run.
+// 2. A `Finding` explains the mistake to the student. It usually comes from the _monitor_, which checks every step of
+//    the solution against the protocol's rules. Otherwise it is derived from the violation.
+// 3. A `Failure` is the finding with the rest of the report: the faults that led up to it, and a replay file.
+//
+// The solution may also have an endless loop. `watched` runs it under a watchdog, which turns such a loop into an
+// exception. `within` just stops it after a time limit.
 
 const networkFaults: readonly FaultType[] = ['partition', 'loss', 'duplication', 'reordering', 'latency', 'stall']
 const crashFaults: readonly FaultType[] = ['crash', 'powerCut', 'blackout', 'slowDisk']
@@ -36,6 +42,7 @@ export async function runSeed<State, Message extends Typed>(
   seed: number,
 ): Promise<Failure | undefined> {
   const { exercise, stage } = attempt
+  // This subject never runs. It only tells `drawPlan` and the shrinker which plans are possible.
   const { subject } = monitoredSubject(attempt, new Watchdog())
   const duration = pacesPerRun * exercise.pace
   const requestsPerSecond = (requestsPerPace * 1000) / exercise.pace
@@ -46,7 +53,8 @@ export async function runSeed<State, Message extends Typed>(
   if (original === undefined) return undefined
 
   // Shrinking repeats the run many times. That would take too long if the solution loops or floods the network.
-  const isSlow = original.watchdog.hasFired || original.finding.name === stormName
+  const isFlooding = original.finding.name === stormName
+  const isSlow = original.watchdog.hasFired || isFlooding
   if (isSlow) return watched(() => failureOf(attempt, original))
 
   const smallerPlan = await shrinkPlan(attempt, subject, original)
@@ -79,11 +87,11 @@ function monitoredSubject<State, Message extends Typed>(
     decidesOnce,
     inputs: { propose: drawValue },
     faults: crashes ? [...networkFaults, ...crashFaults] : networkFaults,
-    // The simulator stops when an invariant's check returns a message, and `watch` creates that check. The monitor does
-    // the real checking, so these two only stop the run: at a finding, or when the solution has broken the `postponed`
-    // rule. That rule belongs to a later stage, and makes the run void rather than failed.
+    // The monitor does the real checking. These two invariants only make the simulator stop the run, which it does as
+    // soon as the function that `watch` creates returns a message.
     invariants: [
       { name: 'the rules of the paper', watch: () => () => monitor.finding?.happened },
+      // The `postponed` rule belongs to a later stage. Breaking it makes the run void: it ends, but does not fail.
       { name: 'a later stage', watch: () => () => (monitor.isVoid ? postponed?.text : undefined) },
     ],
   })
@@ -118,8 +126,8 @@ function describeViolation<State, Message extends Typed>(
   // the report shows them in a shorter form.
   const happened = `After the faults ended, ${message.replace(/: \w+ has .*/s, '')}.`
 
-  // The simulator may leave some nodes disconnected, and then names the others. Only their states can explain the
-  // stall.
+  // The simulator may leave some nodes disconnected. The message then names the connected ones, and only their states
+  // can explain the stall.
   const connected = /^nodes (.+?) made no progress/.exec(message)?.[1]?.split(', ')
   const states = [...monitor.latestStates()].filter(([id]) => connected === undefined || connected.includes(id))
   const hint = exercise.progressHint(new Map(states))

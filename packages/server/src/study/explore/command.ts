@@ -71,9 +71,11 @@ export async function explore(name: string | undefined, options: ExploreOptions)
 }
 
 /**
- * Explores a user's protocol. The user may have written an invariant that remembers earlier states of a run. That works
- * in the simulator, but the model checker shows it one state at a time, so such an invariant can raise a false alarm.
- * In that case this function starts over, with the invariant's name added to `skipped`.
+ * Explores a user's protocol, without the invariants that are named in `skipped`.
+ *
+ * The user may have written an invariant that remembers earlier states of a run. That works in the simulator, which
+ * follows one run. But the model checker jumps between runs, so such an invariant can report a violation that no run
+ * has. After such a false alarm, this function adds the invariant to `skipped`, and starts over.
  */
 async function exploreUserProtocol(
   protocolFile: string,
@@ -101,15 +103,16 @@ async function addRandomWalks(result: SearchResult, { seed = 1 }: ExploreOptions
   const { space, report, violation } = result
   if (violation !== undefined || report.complete || report.interrupted || report.outOfMemory) return result
 
-  const { report: walked, interrupted } = await runSearch(walking(space, { ...fallbackWalks, seed }))
+  const { report: walkReport, interrupted } = await runSearch(walking(space, { ...fallbackWalks, seed }))
   const knownProperties = new Set(report.findings.map(({ property }) => property))
-  const added = walked.findings.filter(({ property }) => !knownProperties.has(property))
+  const newFindings = walkReport.findings.filter(({ property }) => !knownProperties.has(property))
+  const findings = [...report.findings, ...newFindings]
 
   return {
     ...result,
-    report: { ...report, interrupted, outOfMemory: walked.outOfMemory, findings: [...report.findings, ...added] },
-    violation: added.find(({ kind }) => kind === 'always'),
-    walked,
+    report: { ...report, interrupted, outOfMemory: walkReport.outOfMemory, findings },
+    violation: newFindings.find(({ kind }) => kind === 'always'),
+    walked: walkReport,
   }
 }
 
@@ -135,12 +138,16 @@ async function searchModel(model: Explorable, options: ExploreOptions): Promise<
   return { model, chosen, space, report: { ...report, interrupted }, seconds, violation, artefact }
 }
 
-/** Prints the result, saves any counterexample, and returns the exit code. Only a user's protocol has a file. */
+/**
+ * Prints the result, saves any counterexample, and returns the exit code. `protocolFile` is the source file of a user's
+ * protocol, and undefined for a built-in model.
+ */
 function reportResult(result: SearchResult, options: ExploreOptions, protocolFile?: string): number {
   const { model, chosen, space, report, violation, artefact } = result
   if (violation !== undefined) {
     const exploration = explorationOf(model.name, chosen, violation)
-    // For a user's protocol, the file also records each step, so that the playground can show it without the code.
+    // For a user's protocol, the replay file also records each step, so that the playground can show it without the
+    // code.
     const text = space instanceof DescribedSpace ? recordPath(space, exploration) : writeExploration(exploration)
     writeExplorationFile(artefact, text)
   }

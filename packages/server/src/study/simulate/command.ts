@@ -33,7 +33,8 @@ import { Thread } from './thread.ts'
 // requests. A campaign runs a range of seeds, and an optional scenario file fixes parts of every plan.
 //
 // If a run fails, it is shrunk: events are removed from its plan for as long as it still fails. The smallest plan is
-// saved in a replay file, which the flag `--artefact` names, and which this command can run again.
+// saved in a replay file (an "artefact"), which this command can run again. The flag `--artefact` names that file for
+// both purposes: it is written if the other flags ask for a campaign, and is otherwise read and replayed.
 
 /** The command's dependencies. Tests substitute faulty protocols. */
 export interface SimulateEnvironment {
@@ -53,25 +54,25 @@ const production: SimulateEnvironment = {
 const defaultProtocol = 'raft'
 
 /**
- * Runs a campaign or replays a file, and returns the exit code. `name` is a built-in protocol, the file of a user's
- * protocol, or `server` for the whole Synod server. All runs happen in worker threads, so that one that hangs can be
- * stopped. Throws `UsageError`.
+ * Runs a campaign or replays a file, and returns the exit code. `target` is the command's argument: a built-in
+ * protocol, the file of a user's protocol, or `server` for the whole Synod server. All runs happen in worker threads,
+ * so that one that hangs can be stopped. Throws `UsageError`.
  */
 export async function simulate(
-  name: string | undefined,
+  target: string | undefined,
   rawOptions: SimulateOptions,
   environment: SimulateEnvironment = production,
 ): Promise<number> {
   const options = resolveSeedShare(rawOptions)
-  if (name === 'server') {
-    const seedRange = seedRangeOf(name, options)
+  if (target === 'server') {
+    const seedRange = seedRangeOf(target, options)
     return simulateServer(options, seedRange, { ...environment, jobs: threadCountOf(options, seedRange) })
   }
 
   if (options.artefact !== undefined && campaignFlags(options).length === 0)
-    return replayFile(options.artefact, name, options, environment)
+    return replayFile(options.artefact, target, options, environment)
 
-  return runCampaign(name ?? defaultProtocol, options, environment)
+  return runCampaign(target ?? defaultProtocol, options, environment)
 }
 
 /**
@@ -85,22 +86,22 @@ function campaignFlags({ seeds, seed, hours, scenario }: SimulateOptions): strin
 
 async function replayFile(
   file: string,
-  name: string | undefined,
+  target: string | undefined,
   options: SimulateOptions,
   environment: SimulateEnvironment,
 ): Promise<number> {
   const text = readText(file)
-  if (isExploration(text)) return replayModelCheckerFile(file, text, name, options)
+  if (isExploration(text)) return replayModelCheckerFile(file, text, target, options)
 
   const artefact = artefactIn(file, text)
   const recordedName = artefact.plan.protocol
   const protocol =
-    name === undefined
+    target === undefined
       ? await findRecordedProtocol(file, recordedName, environment)
-      : await environment.findProtocol(name)
+      : await environment.findProtocol(target)
   if (recordedName !== protocol.name)
     throw new UsageError(`${file} is a replay file for ${recordedName}, not for ${protocol.name}`)
-  checkArtefactPlan(file, artefact, protocol, name)
+  checkArtefactPlan(file, artefact, protocol, target)
 
   const noScenario = {}
   const threadCount = 1
@@ -114,11 +115,11 @@ async function replayFile(
  * Throws `UsageError` if the file's plan is invalid. If the user has named no protocol, the error adds a hint: the file
  * may come from a user's protocol that shares its name with a built-in one, whose plans look different.
  */
-function checkArtefactPlan(file: string, { plan }: Artefact, protocol: Protocol, name: string | undefined): void {
+function checkArtefactPlan(file: string, { plan }: Artefact, protocol: Protocol, target: string | undefined): void {
   try {
     checkPlan(`${file}: plan`, plan, protocol)
   } catch (cause) {
-    if (name !== undefined || !(cause instanceof UsageError)) throw cause
+    if (target !== undefined || !(cause instanceof UsageError)) throw cause
     throw new UsageError(
       `${cause.message}\nIf it comes from your own protocol that is also called ${protocol.name}, pass that protocol's file: ` +
         ownProtocolCommand(file),
@@ -136,13 +137,17 @@ function ownProtocolCommand(artefact: string): string {
  * Finds the protocol that a replay file names. This works only for a built-in protocol, because the file does not say
  * where the source of a user's protocol is. Throws a `UsageError` that asks for that source.
  */
-async function findRecordedProtocol(file: string, name: string, environment: SimulateEnvironment): Promise<Protocol> {
+async function findRecordedProtocol(
+  file: string,
+  recordedName: string,
+  environment: SimulateEnvironment,
+): Promise<Protocol> {
   try {
-    return await environment.findProtocol(name)
+    return await environment.findProtocol(recordedName)
   } catch (cause) {
     if (!(cause instanceof UsageError)) throw cause
     throw new UsageError(
-      `${file} is a run of ${JSON.stringify(name)}, which is not a built-in protocol. Pass the protocol's file: ` +
+      `${file} is a run of ${JSON.stringify(recordedName)}, which is not a built-in protocol. Pass the protocol's file: ` +
         ownProtocolCommand(file),
       { cause },
     )
@@ -153,19 +158,23 @@ async function findRecordedProtocol(file: string, name: string, environment: Sim
 function replayModelCheckerFile(
   file: string,
   text: string,
-  name: string | undefined,
+  target: string | undefined,
   options: SimulateOptions,
 ): Promise<number> {
-  if (name !== undefined && isFile(name)) return replayExploration(file, { ...options, protocol: name }, text)
+  if (target !== undefined && isFile(target)) return replayExploration(file, { ...options, protocol: target }, text)
 
   const { model } = explorationIn(file, text)
-  if (name !== undefined && name !== model)
-    throw new UsageError(`${file} is a model checker replay file for ${model}, not for ${name}`)
+  if (target !== undefined && target !== model)
+    throw new UsageError(`${file} is a model checker replay file for ${model}, not for ${target}`)
   return replayExploration(file, options, text)
 }
 
-async function runCampaign(name: string, options: SimulateOptions, environment: SimulateEnvironment): Promise<number> {
-  const protocol = await environment.findProtocol(name)
+async function runCampaign(
+  target: string,
+  options: SimulateOptions,
+  environment: SimulateEnvironment,
+): Promise<number> {
+  const protocol = await environment.findProtocol(target)
   const scenario = options.scenario === undefined ? {} : readScenario(options.scenario, protocol)
 
   // Find out about an unusable output file before the campaign, rather than after it.
@@ -183,6 +192,7 @@ async function runCampaign(name: string, options: SimulateOptions, environment: 
       report(protocol, options, result)
       if (options.svg !== undefined) writePlot(options.svg, protocol, result)
 
+      // The `finding` is the seed that has failed, if any.
       if (result.finding !== undefined) return exitCodes.failed
       return result.info.interrupted ? exitCodes.interrupted : exitCodes.ok
     },
@@ -232,18 +242,18 @@ async function runSeedsAndSaveFailure(
   interruption.endBy(() => void Promise.all(threads.map((thread) => thread.stop())))
 
   try {
-    const finding = await campaign(threads, seedRange, coverage, showsTimeline(options))
+    const failedSeed = await campaign(threads, seedRange, coverage, showsTimeline(options))
     const { seconds } = coverage
     const { happened: interrupted } = interruption
     const info = { protocol: protocol.name, first: seedRange.first, threads: threads.length, seconds, interrupted }
 
-    // There is nothing to shrink if no seed has failed (`finding`), or if the failed one crashed its thread (`result`).
-    if (finding?.result === undefined) return { coverage, info, finding, saved: undefined }
+    // There is nothing to shrink if all seeds have passed, or if the failed one crashed its thread and left no result.
+    if (failedSeed?.result === undefined) return { coverage, info, finding: failedSeed, saved: undefined }
 
-    progress.say(`seed ${finding.seed} fails: ${finding.result.violation?.invariant}`)
-    const file = options.artefact ?? `./synod-${protocol.name}-${finding.seed}.json`
-    const saved = await saveFailure(finding, file, protocol, threads, progress, interruption)
-    return { coverage, info, finding, saved }
+    progress.say(`seed ${failedSeed.seed} fails: ${failedSeed.result.violation?.invariant}`)
+    const file = options.artefact ?? `./synod-${protocol.name}-${failedSeed.seed}.json`
+    const saved = await saveFailure(failedSeed, file, protocol, threads, progress, interruption)
+    return { coverage, info, finding: failedSeed, saved }
   } finally {
     progress.end()
   }

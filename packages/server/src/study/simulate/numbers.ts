@@ -1,6 +1,6 @@
 import { grouped } from 'synod/internal/simulator'
 
-/** Formats a number for a report: as an integer from 10 up, and otherwise with up to two significant digits. */
+/** Formats a number for a report, with more decimals the smaller it is: 123, 4.5, 0.67, 0.089. */
 export function rough(value: number): string {
   return grouped(value, decimalsFor(value))
 }

@@ -14,7 +14,8 @@ import { median, rough } from './numbers.ts'
 // - An admin operation is a request such as adding a member. The JSON calls it an errand.
 // - `fired` counts how often a fault took effect, and `silentRuns` the runs in which it was planned but had no effect.
 // - The liveness check measures how long the nodes take to make progress after the faults end (`recoveryTimes`).
-// - `overlap` counts the runs in which a fault hit while the protocol was at work, out of those that `measured` this.
+// - `overlap.overlapped` counts the runs in which a fault hit while the protocol was at work. `overlap.measured` counts
+//   all runs for which that was measured.
 // - `figures` are the protocol's own measurements, such as a failure detector's detection time.
 
 /** The facts about a campaign that `Coverage` does not hold. */

@@ -16,8 +16,8 @@ export interface Disk<State, Durable> {
   /** The state that the durable records would restore. */
   readonly durable: State
   /**
-   * A search can let one node's disk be _damaged_ once, so that it loses durable records. Until that happens, this
-   * lists the node's durable records since its first start. No other node has a journal.
+   * All durable records since the node's first start. A search can let one chosen node's disk be _damaged_ once, so
+   * that it loses some of these records. Only that node has this list, and only until the damage happens.
    */
   readonly journal?: readonly Durable[] | undefined
   /** After the damage, the value that `durable` had just before. */

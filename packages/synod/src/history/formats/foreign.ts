@@ -1,5 +1,8 @@
-// Readers for the history formats of two other checkers, Porcupine and Jepsen. In both, a _process_ is a client, and
-// `f` is the name of the function that it calls.
+// Readers for the history formats of two other checkers, Porcupine and Jepsen. In both, a line is one event:
+//
+// - `process` identifies the client.
+// - `type` says whether the line begins a call (`invoke`) or is a response, such as `ok`.
+// - `f` names the function that is called, such as `put`. In Synod's operations, that name is the field `type`.
 
 import type { History, HistoryEvent } from '../history.ts'
 import { MalformedHistory } from '../history.ts'
@@ -14,8 +17,8 @@ import { excerpt } from './shape.ts'
 /** Reads Porcupine's key-value test histories, which have one EDN map per line. Line numbers serve as times. */
 export function readPorcupineKeyValue(lines: readonly Line[]): History<KeyValueOperation, KeyValueResult> {
   const calls = new CallsInFlight<KeyValueOperation>()
-  // The highest :time and :index so far. A line may omit either field, and then counts as having this value.
-  const newest = { time: -Infinity, index: -Infinity }
+  // The highest :time and :index so far. Both fields are optional.
+  const highest = { time: -Infinity, index: -Infinity }
   const events = lines.map((line) => {
     const fields = ednMap(line, keyValueForm)
     const unknownField = [...fields.keys()].find((name) => !keyValueFields.has(name))
@@ -24,12 +27,13 @@ export function readPorcupineKeyValue(lines: readonly Line[]): History<KeyValueO
         `line ${line.number}: unknown field :${excerpt(unknownField)}: expected ${keyValueForm}`,
       )
 
-    // The events are ordered by line number, not by these fields. If the two disagreed, the verdict could be wrong.
+    // The events are ordered by their line numbers. If :time or :index implied another order, the verdict could be
+    // wrong, so neither may decrease.
     for (const name of ['time', 'index'] as const) {
-      const value = fields.get(name) ?? newest[name]
-      if (typeof value !== 'number' || value < newest[name])
+      const value = fields.get(name) ?? highest[name]
+      if (typeof value !== 'number' || value < highest[name])
         throw malformed(line.number, `lines in the order of a numeric :${name}`, line.text)
-      newest[name] = value
+      highest[name] = value
     }
 
     return keyValueEvent(line, fields, calls)
@@ -98,6 +102,7 @@ class CallsInFlight<Operation extends { readonly type: string }> {
     this.inFlight.delete(process)
   }
 
+  /** The error for a line that should have been the response to `call`, but is not. */
   private unanswered(line: Line, call: { readonly line: number; readonly operation: Operation }): MalformedHistory {
     return malformed(line.number, `a response to the :${call.operation.type} call in line ${call.line}`, line.text)
   }
@@ -122,11 +127,14 @@ export function readJepsenLog(lines: readonly Line[]): History<RegisterOperation
     if (type === 'invoke')
       return [{ type, time, client, operation: calls.invoke(line, client, registerOperation(line, f, value)) }]
 
-    // A response repeats the arguments of its call. One that is not :ok may give a reason instead, such as :timed-out.
-    const hasReason = type !== 'ok' && !/^(?:-?\d+|\[.*\])$/.test(value)
-    calls.respond(line, client, (call) =>
-      hasReason ? call.type === f : JSON.stringify(call) === JSON.stringify(registerOperation(line, f, value)),
-    )
+    // A response normally repeats the arguments of its call, such as `3` or `[3 4]`. A response other than :ok may give
+    // a reason in their place, such as :timed-out. Then only the function can be compared with the call.
+    const looksLikeArguments = /^(?:-?\d+|\[.*\])$/.test(value)
+    const hasReason = type !== 'ok' && !looksLikeArguments
+    calls.respond(line, client, (call) => {
+      if (hasReason) return call.type === f
+      return JSON.stringify(call) === JSON.stringify(registerOperation(line, f, value))
+    })
 
     return [jepsenOutcome(line, { client, type, f, value, hasReason })]
   })

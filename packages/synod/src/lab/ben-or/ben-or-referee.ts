@@ -21,12 +21,14 @@ const bits: readonly Bit[] = [0, 1]
  * decisions follows from the votes that it has received. The simulator tells it of each of the node's inputs and
  * outputs.
  *
- * There are n nodes, of which f may be faulty. A round consists of _exchanges_, in each of which a node sends its vote
- * to all and waits for n − f votes:
+ * There are n nodes, of which f may be faulty. Depending on `options.faults`, those nodes either only crash, or are
+ * Byzantine and may lie (the _liars_). A round consists of _exchanges_, in each of which a node sends its vote to all
+ * and waits for n − f votes:
  *
  * 1. `report`: each node votes for its current bit.
  * 2. `proposal`: each node votes for the bit that had a majority of the reports, or for '?' if neither had.
- * 3. `confirmation`, only with a confirmed common coin: the same again, for the proposals.
+ * 3. `confirmation`: each node votes for the bit that had a majority of the proposals, or for '?'. This exchange exists
+ *    only if the nodes share a common coin, and its option `confirmed` is set.
  *
  * After the last exchange, a node decides a bit, adopts a bit, or tosses a coin, and begins the next round.
  *
@@ -118,7 +120,10 @@ export class BenOrReferee implements Referee<Message, Durable> {
     this.waitsFor = record.type
   }
 
-  /** Fails if the node already had enough votes for its next step after its previous event, but has not taken it. */
+  /**
+   * Called before each new message is counted. The node has finished handling the earlier messages by then, so it must
+   * not still be waiting in an exchange for which it has enough votes.
+   */
   private checkNotIdle(): void {
     const { id, round, waitsFor } = this
     if (round === 0 || this.mayStop()) return
@@ -133,12 +138,12 @@ export class BenOrReferee implements Referee<Message, Durable> {
     const decision = this.ownDecision
     if (decision === undefined) return false
 
-    // In later rounds, the node's decision counts as its vote. So its work is done once it has cast its proposal in the
-    // round of the decision.
+    // In later rounds, the others count the node's decision as its vote. So its work is done once it has cast its
+    // proposal in the round of the decision. (With Byzantine faults, the proposal is a round's last exchange.)
     if (this.ownVotes.has(keyOf('proposal', decision.round))) return true
 
-    // It may also stop if enough others announce the same decision. Even if half of them lie, the honest ones and this
-    // node outnumber the liars, and so can convince everyone.
+    // It may also stop once 2f other nodes announce the same decision. With this node, at least f + 1 of the announcers
+    // are then honest, which makes every node decide. If there can be no liars, its own announcement is enough.
     const agreeing = [...this.announcedDecisions].filter(
       ([id, { value }]) => id !== this.id && value === decision.value,
     )
@@ -192,7 +197,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
     return coin.type === 'common' ? commonCoin(coin.seed, round) : (this.toss ?? 'a coin toss')
   }
 
-  /** The bit that has a majority even without the Byzantine votes, or '?' if neither has. */
+  /** The bit that has more than n / 2 votes, or more than (n + f) / 2 if f nodes may lie. '?' if neither has. */
   private majorityOf(votes: readonly Choice[]): Choice {
     return bits.find((bit) => 2 * countOf(bit, votes) > this.n + this.liarsMax) ?? '?'
   }

@@ -10,9 +10,11 @@ import type { BenOrEnvironment, Bit, Message, Vote } from '../../protocols/ben-o
  *
  * - `random` replaces each vote, separately for each receiver, by a random one or by nothing.
  * - `split` tells half of the honest nodes 0, and the others 1. It also claims to have decided that value.
- * - `desert` makes f honest nodes decide 1 early, and abandons the rest. The first of those nodes gets votes for 1. The
- *   other f − 1 get claims that 1 is decided, so that they follow the first. All remaining nodes get no proposals from
- *   the liars, and so can go on only if the f nodes keep voting after their decision.
+ * - `desert` makes f honest nodes decide 1 early, and abandons the rest. All honest nodes get reports of 1, and then:
+ *   - The first honest node also gets proposals of 1, so that it decides.
+ *   - The next f − 1 are told that the liars have decided 1, so that they follow the first.
+ *   - The others get no proposals from the liars. They can go on only if those f nodes keep voting after their
+ *     decision.
  */
 export const attacks = ['random', 'split', 'desert'] as const
 export type Attack = (typeof attacks)[number]

@@ -26,7 +26,7 @@ export function drawClocks(
   pace: Milliseconds,
   farOffMax: number,
 ): ClockSettings {
-  // The factor 0.1 gives errors close to the limit by which a block may be early and still be accepted.
+  // A node accepts a block whose timestamp is slightly in the future. The factor 0.1 gives errors close to that limit.
   const stepFactors = pick(stream, [[1], [0.1, -0.1], [1, -1, 0.1], [1, 1, -1]])
   const farOffCount = pick(stream, [0, Math.min(1, farOffMax), farOffMax])
   const correctedAfter = pace * pick(stream, [0.5, 2, 10])

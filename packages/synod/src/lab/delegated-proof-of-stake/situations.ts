@@ -49,7 +49,8 @@ export const electionSituations: readonly Situation<Node>[] = [
     const holders = new Set(block.choices.map(({ holder }) => holder))
     return holders.size < block.choices.length
   }),
-  // The producer's clock has gone back.
+  // The node has just produced this block, although it has already produced one for a later slot. That happens when its
+  // clock has gone back.
   inSomeBlock('a producer takes a turn before a slot that it has signed', ({ block }, _, state) => {
     const isOwnLatest = state.produced.block.id === block.id
     return isOwnLatest && Object.keys(state.producedSlots ?? {}).some((slot) => Number(slot) > block.slot)

@@ -24,17 +24,16 @@ import { nodeNames } from '../simulation/node-names.ts'
 import { beginnings } from './multi-paxos-beginnings.ts'
 import { multiPaxosProperties, multiPaxosSteps } from './multi-paxos-properties.ts'
 
+// The word "round" has two uses in Multi-Paxos. A _ballot round_ is the number of a ballot, like Raft's term. Within
+// its ballot, a leader also numbers its _heartbeat rounds_. A _canvass_ is a server's request for support before it
+// starts a ballot, like Raft's Pre-Vote.
+
 /** The limits within which the model checker explores Multi-Paxos. */
 export interface MultiPaxosBounds extends EngineFeatures {
   readonly servers: number
-  /**
-   * The highest ballot number that a member may start, or canvass for. A "canvass" asks for support before a ballot.
-   */
+  /** The highest ballot round that a server may start, or canvass for. */
   readonly ballots: number
-  /**
-   * Heartbeat rounds per leader, the first at the start of its ballot. With 0, accept messages without proposals are
-   * dropped.
-   */
+  /** The heartbeat rounds per leader. The first begins with its ballot. With 0, all heartbeats are dropped. */
   readonly rounds: number
   /** α: how many slots may be open at a time. */
   readonly alpha: number
@@ -48,15 +47,15 @@ export interface MultiPaxosBounds extends EngineFeatures {
   /** The total number of election timeouts on all servers. */
   readonly elections: number
   /**
-   * Whether a canvass exchanges real messages. If false, every canvass succeeds at once. That saves states and hides
-   * none of the ballots, because a ballot then starts whenever a real canvass could have allowed it.
+   * Whether a canvass exchanges real messages. If false, every canvass succeeds at once, which saves states. The search
+   * still finds every ballot, because skipping the canvass can only allow more of them.
    */
   readonly canvass: boolean
   /** If true, a leader steps down when it no longer hears from a quorum. */
   readonly checkQuorum: boolean
   /** If true, a sync is a separate event. Otherwise records are durable immediately. */
   readonly lateDisk: boolean
-  /** The number of reads at a leader. Each takes a round. Default: 0. */
+  /** The number of reads at a leader. Each takes a heartbeat round. Default: 0. */
   readonly reads?: number
   /** Selects one of the predefined membership changes, counting from 1. Default: 0, for none. */
   readonly change?: number
@@ -104,21 +103,24 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
       duplicates,
       ...(damage && { damage }),
       ...(excluded && { excluded }),
+      // How often each timer may fire. On its `repair` timer, a damaged server asks its peers again for what it has
+      // lost.
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
       inputs: engineInputs(nodes, bounds),
       // The search stops at a server that is beyond the bounds.
-      within: ({ promised: { round: ballot }, round: heartbeatRound, role, highestRoundSeen, compacted, log }) =>
+      within: ({ promised, round: heartbeatRound, role, highestRoundSeen: highestBallotSeen, compacted, log }) =>
         isWithinEntries(compacted + log.length, bounds) &&
-        ballot <= ballots &&
-        // A leader begins its first round with its ballot, even if all heartbeats are dropped.
+        promised.round <= ballots &&
+        // A leader begins its first heartbeat round with its ballot, even if all heartbeats are dropped.
         heartbeatRound <= Math.max(1, rounds) &&
         // A canvasser is about to start the ballot after the highest that it has seen.
-        (role !== 'canvasser' || highestRoundSeen < ballots),
+        (role !== 'canvasser' || highestBallotSeen < ballots),
       // `withinText` and `firesText` tell the user what `within` and `fires` have left out.
       withinText: `round ${ballots} of ballots or ${rounds} rounds of heartbeats${entriesText(bounds)}`,
       // A timer fires only if that can have an effect within the bounds.
       fires: (timer, { role, promised }) => {
-        // When its lease on the leader ends, a member may support a later ballot. The last ballot has no later one.
+        // When the `lease` timer fires, a server stops trusting its leader, and may support a later ballot. After the
+        // last ballot that changes nothing.
         if (timer === 'lease') return promised.round < ballots
         // A leader uses its election timer only to check that it still has a quorum.
         return timer !== 'election' || role !== 'leader' || checkQuorum
@@ -142,7 +144,7 @@ function withoutHeartbeats(env: MultiPaxosEnvironment): MultiPaxosEnvironment {
   return Object.assign(Object.create(env) as MultiPaxosEnvironment, { sendAhead })
 }
 
-/** A variant whose canvass (the request for support before a ballot) succeeds at once, without any messages. */
+/** A variant whose canvass succeeds at once, without any messages. */
 class WithoutCanvass extends MultiPaxos {
   private readonly voters: readonly NodeId[]
 
@@ -159,12 +161,15 @@ class WithoutCanvass extends MultiPaxos {
 
     // If the timeout has started a canvass, grant it in the name of each voter until it succeeds.
     const { promised, highestRoundSeen, decided } = this.state
-    const support = { type: 'support', round: highestRoundSeen + 1, granted: true, promised, decided } as const
+    const canvassedBallot = highestRoundSeen + 1
+    const support = { type: 'support', round: canvassedBallot, granted: true, promised, decided } as const
     for (const id of this.voters) if (this.state.role === 'canvasser') this.receive(support, id)
   }
 }
 
-/** The model for `synod explore`. */
+/**
+ * The model for `synod explore`. Each bound is a flag. The numbers after its text are its default, minimum and maximum.
+ */
 export const explorableMultiPaxos: Explorable = describeModel({
   name: 'multi-paxos',
   description: "Multi-Paxos, as Synod's servers run it",

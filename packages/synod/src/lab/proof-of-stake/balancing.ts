@@ -17,8 +17,8 @@ export interface Balancing {
 
 const slotsPerEpoch = 8
 /**
- * The number of honest validators from each half that vote in a slot. The attacker has one more validator for each
- * half, and so has an eighth of the votes.
+ * The number of honest validators from each half that vote in a slot. One validator of the attacker votes along with
+ * each such group, so the attacker has an eighth of the votes.
  */
 const honestVotersPerHalf = 7
 
@@ -53,10 +53,10 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
   for (let slot = 1; slot <= slotsMax; slot++) {
     const epoch = 1 + Math.floor(slot / slotsPerEpoch)
 
-    // The leaders come from the two halves in turn. A leader builds on the head that its half sees, and its block
+    // The proposers come from the two halves in turn. A proposer builds on the head that its half sees, and its block
     // reaches everyone in time.
-    const leadersView = slot % 2 === 0 ? views[0] : views[1]
-    const parent = heaviestHead(forkChoiceInput(leadersView, stakes))
+    const proposersView = slot % 2 === 0 ? views[0] : views[1]
+    const parent = heaviestHead(forkChoiceInput(proposersView, stakes))
     const block = { id: `${branchOf(parent)}${slot}`, parent, finalized: genesis }
     for (const { blocks } of views) blocks.push(block)
     const boosted = { root: block.id, weight: boost * votersPerSlot }
@@ -64,8 +64,9 @@ export function balance({ boost, slotsMax }: Balancing): number | undefined {
     const votes: CastVote[] = []
     const chosenBranches = new Set<string>()
     for (const [side, view] of views.entries()) {
-      // Only a validator's latest vote counts, so repeating a vote would shift no weight. The two attackers of this
-      // slot therefore swap sides every epoch. Validators are named after their slot within the epoch.
+      // The same validators vote in the same slot of every epoch, so they are named after that slot. Only a validator's
+      // latest vote counts, and voting for the same branch again would shift no weight. The attacker's two validators
+      // therefore swap sides every epoch.
       const attacker = `attacker ${slot % slotsPerEpoch} ${(side + epoch) % 2}`
       const attackersVote = { root: tipOf(view, side === 0 ? 'l' : 'r'), targetEpoch: epoch }
       stakes[attacker] = 1

@@ -10,7 +10,10 @@ export { balance } from './balancing.ts'
 export { proofOfStakeSubject } from './proof-of-stake-subject.ts'
 export type { ProofOfStakeSettings } from './settings.ts'
 
-/** A sample with every option, from which a plan's settings are validated. */
+/**
+ * The settings in a user's plan are validated against samples: each must have its sample's type, and must be positive
+ * if its sample is. A `maturity` of 0 is valid, so its sample is 0 rather than the default.
+ */
 const proofOfStake = { ...defaultProofOfStakeOptions, maturity: 0 }
 
 export const proofOfStakeEntry: ProtocolEntry = {

@@ -35,14 +35,20 @@ export function optionsOf(settings: Json, nodes: readonly NodeId[]): ProofOfStak
 }
 
 export function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
+  // Besides the defaults, these choices include limits so small that even a short run reaches them.
   const proofOfStake = {
     slotsPerEpoch: pick(stream, [2, 2, 3, 4]),
-    // The fastest leak lets the halves of a long partition finalize apart.
+    // Validators that do not vote gradually lose their stake, and the smaller this quotient, the faster. With 30, each
+    // side of a long partition can end up with two thirds of the remaining stake, and finalize a branch of its own.
     leakQuotient: pick(stream, [30, 200, 10_000, 2 ** 24]),
+    // For how many epochs a node may be offline, and for how many it keeps votes as evidence of misbehavior.
     absenceMax: pick(stream, [2, 8, 256]),
     evidenceAge: pick(stream, [3, 256]),
+    // The extra weight of a block that arrives on time.
     boost: pick(stream, [0, 0.4, 0.4, 1]),
+    // The number of blocks before a block's reward can be spent.
     maturity: pick(stream, [0, 3, 100]),
+    // Limits on the payments in a block, the blocks that wait for their parent, and the payments that wait for a block.
     paymentsMax: pick(stream, [1, 5, 1000]),
     orphansMax: pick(stream, [1, 100]),
     poolMax: pick(stream, [3, 10_000]),
@@ -81,27 +87,27 @@ function drawStakes(stream: RandomState, count: number): number[] {
 
 /**
  * Draws the number of Byzantine validators. Most often it is the largest number whose stake stays below a third. With
- * one more, conflicting blocks may become final, and the run checks that the culprits can be identified. At least two
- * validators stay honest.
+ * one more, conflicting blocks may become final, and the run checks that the culprits can be identified.
  */
 function drawLiarCount(stream: RandomState, stakes: readonly number[]): number {
   const tolerated = countBelow(1 / 3, stakes, sum(stakes))
   const count = pick(stream, [0, tolerated, tolerated, tolerated, tolerated + 1])
-  return count <= stakes.length - 2 ? count : 0
+  const leavesTwoHonest = count <= stakes.length - 2
+  return leavesTwoHonest ? count : 0
 }
 
 /**
  * Returns how many nodes, counted from the last, may have clocks that are hours off. Validators believe a time that two
  * thirds of the stake agree on. So those nodes and the Byzantine ones together must hold less than two thirds.
  */
-export function farOffMax(_nodes: number, settings: Json): number {
+export function farOffMax(_nodeCount: number, settings: Json): number {
   const { stakes = [] } = settingsOf(settings)
-  const liars = liarsOf(settings).length
+  const liarCount = liarsOf(settings).length
 
-  // Order the stakes as their owners become unreliable: first the Byzantine nodes, then the others from the last one
-  // on.
-  const unreliableFirst = [...stakes.slice(0, liars), ...stakes.slice(liars).toReversed()]
-  return Math.max(0, countBelow(2 / 3, unreliableFirst, sum(stakes)) - liars)
+  // Take the Byzantine nodes, and then honest nodes from the last one backward, while the sum stays below two thirds.
+  const unreliableFirst = [...stakes.slice(0, liarCount), ...stakes.slice(liarCount).toReversed()]
+  const unreliableMax = countBelow(2 / 3, unreliableFirst, sum(stakes))
+  return Math.max(0, unreliableMax - liarCount)
 }
 
 /** How many of the first stakes together stay below this share of the total. */

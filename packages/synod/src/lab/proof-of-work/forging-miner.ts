@@ -59,7 +59,8 @@ export class ForgingMiner extends SimulatedMiner {
     const { balance, sequence } = chain.ledger.account(env.self)
     /** Returns the flaw of a block whose only payment has this change. */
     const paying = (change: Partial<PaymentOrder>) => () => ({ payments: [this.payment(change)] })
-    // If the limit is high, a block that exceeds it would only slow down the run. That flaw then adds no payments.
+    // If the limit on payments is high, a block that exceeds it would only slow down the run. In that case the entry
+    // for "too many payments" below adds none, and its block is simply valid.
     const tooMany = options.paymentsMax < 100 ? options.paymentsMax + 1 : 0
 
     return [

@@ -42,16 +42,19 @@ export function blocksToPublish(state: SelfishState, self: NodeId, isOwn: boolea
   const publicTip = publicHeight(state, self)
 
   if (isOwn) {
-    // If another branch is as long as the public part of the miner's own, the two are tied. A single new block then
-    // decides the race, and is published at once.
-    const isRace = Object.values(state.tree.entries).some(
-      ({ height, block }) => height === publicTip && block.id !== withheld[0]?.parent,
+    // If the tip of the public chain is contested, two branches of equal height are racing: the one that the miner has
+    // just extended, and a rival. The new block decides that race, so it is published at once.
+    const ownTip = withheld[0]?.parent
+    const hasRival = Object.values(state.tree.entries).some(
+      ({ height, block }) => height === publicTip && block.id !== ownTip,
     )
-    return isRace && withheld.length === 1 ? withheld : []
+    return hasRival && withheld.length === 1 ? withheld : []
   }
 
-  // The others have come within one block, so this is the last chance to win with the withheld blocks.
-  const lead = state.applied.length - publicTip
+  const ownHeight = state.applied.length
+  const lead = ownHeight - publicTip
+
+  // If the others have come within one block, this is the last chance to win with the withheld blocks.
   if (lead <= 1) return withheld
 
   // With a safe lead, publish only enough blocks to match the public chain, and keep the last `lead` of them secret.

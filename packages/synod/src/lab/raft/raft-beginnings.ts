@@ -20,7 +20,8 @@ import {
 } from '../log-engine/model/beginning.ts'
 
 // Scripted runs after which a search of Raft can start (`synod explore raft --begin N`). They let the model checker
-// reach states that are too far from the initial one. The servers are a to e.
+// reach states that are too far from the initial one. The servers are a to e. To "decide" an entry is to commit it, and
+// "a decides it with b" means that a and b form the majority.
 //
 // The model checker describes each event in a line of text. A step of a script is a list of substrings (`Words`) that
 // selects the event whose text has them all:
@@ -29,20 +30,25 @@ import {
 //   gets('b', 'vote', 'a')    b receives a vote from a. Further arguments are parts of the message's JSON text.
 //   asked('a', 'propose 1')   A client makes a request of a.
 //   exchange('a', 'b')        These servers exchange messages until none has an effect.
+//   loseAll                   All messages in flight are lost. `loseAllBut(type, from, to)` spares some.
 //   losesNewest('b', 2)       b restarts without its two newest records.
-//   { each: words }           Every event that matches happens.
+//   { each: words }           Every event that matches happens, apart from those that match a list in `except`.
 //
 // A server also sends messages to itself, such as its own vote, and the acknowledgement (`appended`) of its own entry.
+//
+// A leader numbers its rounds of messages. Round 1 follows its election, and each heartbeat timeout begins another.
 //
 // `excluded` lists the events that the search then leaves out, to stay small:
 //
 //   timeouts('heartbeat')     This timer fires, on any server.
 //   links('a', 'b', 'c')      A message is delivered between a and b, or between a and c.
 //   silent('a')               Anything happens at a.
+//   noElections               An election, lease or heartbeat timer fires, on any server.
 
 /** `receives`, restricted to Raft's message types. */
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
 
+/** The node's disk completes a sync. This is a separate event only in a model with delayed syncs. */
 function synced(node: NodeId): Words {
   return [`${node}: what was written is durable`]
 }
@@ -65,10 +71,13 @@ function commits(leader: NodeId, follower: NodeId): Words[] {
 
 const oneEntryDecided = [...elected('a', 1, 'b'), ...commits('a', 'b')]
 
-/** c loses the election in term 1, and wins in term 2. */
+/** c times out twice. Its campaign in term 1 gets no votes, and it wins term 2 with the vote of b. */
 const cInTerm2 = [fires('c'), ...elected('c', 2, 'b')]
 
-/** a returns as the leader of term 3, and learns that b lacks its entry from term 1. */
+/**
+ * a leads term 1 and c leads term 2, but neither replicates its entry. a then learns of term 2, is elected for term 3,
+ * and finds that b lacks a's entry from term 1.
+ */
 const aInTerm3 = [
   ...elected('a', 1, 'b'),
   ...cInTerm2,
@@ -82,8 +91,9 @@ const aInTerm3 = [
 const aLeads = [fires('a'), exchange('a', 'b', 'c', 'd', 'e'), loseAll]
 
 /**
- * An election with Pre-Vote. The voters stop waiting for their leader (their `lease` timer fires), and grant their
- * pre-votes. The candidate then starts the real election, and votes for itself.
+ * The start of an election with Pre-Vote. A server refuses pre-votes while it trusts its leader, so each voter's
+ * `lease` timer fires first. The voters then grant their pre-votes, and the candidate starts the real election and
+ * votes for itself. Its requests for the real votes stay in flight.
  */
 function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
   return [
@@ -95,7 +105,7 @@ function campaigns(candidate: NodeId, ...voters: readonly NodeId[]): Step[] {
   ]
 }
 
-/** After `aLeads`, a decides a command with b, which does not learn that. */
+/** After `aLeads`, a decides a command with b. b has the entry, but is never told that it is decided. */
 const decidedWithB = [...aLeads, asked('a', 'propose 1'), ...commits('a', 'b'), loseAll]
 
 /** The leader of term 1 has sent a heartbeat of round 2, which is still on its way to c, and has restarted. */
@@ -110,7 +120,7 @@ const aRestarted = [
 /** d requests votes in term 2, and has the vote of b. Its request to c is still in flight. */
 const dHasVoteOfB = [...campaigns('d', 'b', 'c'), gets('b', 'requestVote', 'd'), gets('d', 'vote', 'b')]
 
-/** a commits the removal of d, which the other three have but do not know to be committed. */
+/** a commits the removal of d. b, c and d have that entry too, but do not know that it is committed. */
 const dRemoved = [
   asked('a', 'remove d'),
   gets('b', 'appendEntries', 'a'),
@@ -168,6 +178,7 @@ export const beginnings: readonly Beginning[] = [
     events: [
       ...elected('a', 1, 'b', 'c'),
       asked('a', 'propose 1'),
+      // b receives the first entry, and acknowledges it. Its response to the second entry stays in flight.
       gets('b', 'appendEntries', 'a'),
       gets('a', 'appended', 'b'),
       gets('b', 'appendEntries', 'a'),
@@ -196,8 +207,10 @@ export const beginnings: readonly Beginning[] = [
       asked('a', 'take snapshot 1'),
       fires('a', 'heartbeat'),
       fires('a', 'heartbeat'),
+      // The latest heartbeat overtakes the entry. c rejects it, so a offers the snapshot.
       gets('c', 'appendEntries', 'a', '"round":3,'),
       gets('a', 'appended', 'c'),
+      // Only now does c receive the entry, which a sent when it was elected.
       gets('c', 'appendEntries', 'a', '"round":1,'),
       gets('a', 'appended', 'c'),
     ],
@@ -256,6 +269,7 @@ export const beginnings: readonly Beginning[] = [
       ...links('d', 'a', 'b', 'e'),
       ...links('b', 'c', 'e'),
       ...dActsAsLeader,
+      // The heartbeats of a to c and e.
       ...['c', 'e'].map((id) => gets(id, 'appendEntries', 'a', '"entries":[]')),
     ],
   },

@@ -2,10 +2,11 @@ import { overlay, type Environment, type Milliseconds, type NodeId, type RandomS
 import { between, chance, pick, within, type Fault, type Plan } from '../../simulator/index.ts'
 
 /**
- * Adds heavy loss, long delays and short crashes to a plan, from just before its first operation. On a working network,
- * the first attempt at a decision succeeds, and the rules for taking over from a failed one are never used.
+ * Returns the plan's faults, plus heavy loss, long delays and short crashes from just before its first operation. On a
+ * working network, the first attempt at a decision succeeds, and the rules for taking over from a failed attempt are
+ * never used. 15% of the plans are left as they are.
  *
- * Returns the plan's faults with the added ones. 15% of the plans get none. `pace` is the protocol's time scale.
+ * `pace` is the protocol's time scale, which is close to its timeouts.
  */
 export function withRoughStart(stream: RandomState, plan: Plan, pace: Milliseconds): readonly Fault[] {
   const [first] = plan.operations

@@ -12,12 +12,14 @@ export function isIrrelevant(message: Message, from: NodeId, state: BenOrState):
     case 'proposal':
     case 'confirmation': {
       if (hasStopped(state) || message.round < state.round) return true
+
+      // Only a sender's first vote of each type counts in a round. `state.heard` has the votes received so far.
       const heard = state.heard.find(({ round }) => round === message.round)
       return heard !== undefined && from in heard[message.type]
     }
     case 'decided':
       return hasStopped(state) || from in state.deciders
-    // A request may always trigger a response.
+    // This message asks for votes to be repeated, so it may always trigger a response.
     case 'missing':
       return false
   }

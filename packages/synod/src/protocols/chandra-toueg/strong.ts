@@ -21,14 +21,22 @@ export type StrongEnvironment = Environment<StrongMessage, never> & Decides
  * Consensus among n nodes of which all but one may crash (Chandra and Toueg 1996, figure 5). It needs a strong (S) or
  * perfect (P) failure detector: one that eventually suspects all crashed nodes, and never suspects some correct one.
  *
+ * It has three phases:
+ *
  * 1. For n − 1 rounds, each node relays the proposals that it has newly learned. After that, every node knows all
  *    proposals that the never-suspected node knows.
  * 2. In round n, each node sends all proposals that it knows, and keeps only those that are in every message.
- * 3. That leaves the same proposals on every node, and it decides the first.
+ * 3. That leaves the same proposals on every node, and each decides the first of them.
  *
- * Messages hold `values`: proposals, keyed by the node that made each. `state.said` has those that this node has sent
- * in each round, and `state.heard` those that it has received. Round 0 means that it has not begun. A message with
- * `again` set is a retransmission, which asks for a response.
+ * `Values` is a set of proposals, keyed by the node that made each. A node's state has:
+ *
+ * - `round`: the current round, or 0 before the node has begun.
+ * - `known`: all proposals that the node knows.
+ * - `said[round]`: the `Values` that it has sent in that round.
+ * - `heard[round][sender]`: the `Values` that it has received in that round, including its own.
+ *
+ * Messages may be lost. When the timer `again` fires, a node resends its message with the flag `again`, which asks the
+ * receiver to resend its own.
  *
  * Crashed nodes must not restart. Agreement can be violated if the detector suspects every node at some point.
  */
@@ -95,10 +103,10 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
   private onValues({ round, values, again }: Extract<StrongMessage, { type: 'values' }>, from: NodeId): void {
     this.recordValues(round, from, values)
 
-    // In the paper every node proposes. Here one that has not yet done so proposes the first value that it receives.
-    // For any other node, `propose` does nothing.
-    const first = this.nodes.map((id) => values[id]).find((value) => value !== undefined)
-    if (first !== undefined) this.propose(first)
+    // In the paper every node proposes. Here a node that has not proposed yet adopts the first proposal in the message
+    // as its own. If it has already begun, `propose` does nothing.
+    const firstProposal = this.nodes.map((id) => values[id]).find((value) => value !== undefined)
+    if (firstProposal !== undefined) this.propose(firstProposal)
 
     // A sender that retransmits is missing our message for that round.
     const sent = this.state.said[round]
@@ -133,31 +141,32 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
 
   private endRound(): void {
     const { state, nodes } = this
-    const heard = Object.values(state.heard[state.round] ?? {})
+    const messages = Object.values(state.heard[state.round] ?? {})
     if (state.round === nodes.length) {
-      this.decide(heard)
+      this.decide(messages)
       return
     }
 
     // Collect the proposals that are new to us in this round.
     const learned: Record<NodeId, Command> = {}
     for (const id of nodes) {
-      const value = heard.find((values) => values[id] !== undefined)?.[id]
-      if (value !== undefined && state.known[id] === undefined) learned[id] = value
+      const proposal = messages.find((values) => values[id] !== undefined)?.[id]
+      if (proposal !== undefined && state.known[id] === undefined) learned[id] = proposal
     }
 
     state.known = { ...state.known, ...learned }
 
-    // Phase 1 relays only the new values. Phase 2, which is the last round, sends all known ones.
+    // Phase 1 relays only the new proposals. Phase 2, which is the last round, sends all known ones.
     const next = state.round + 1
     this.beginRound(next, next === nodes.length ? state.known : learned)
   }
 
-  /** Phase 3: decides the first value, in node order, that all messages of the last round contain. */
-  private decide(heard: readonly Values[]): void {
+  /** Phase 3: decides the first proposal, in node order, that all messages of the last round contain. */
+  private decide(messages: readonly Values[]): void {
     const { state } = this
-    const first = this.nodes.find((id) => heard.every((values) => values[id] !== undefined))
-    const value = first === undefined ? undefined : state.known[first]
+    const proposer = this.nodes.find((id) => messages.every((values) => values[id] !== undefined))
+    const value = proposer === undefined ? undefined : state.known[proposer]
+    // Such a proposal exists as long as the detector keeps its promise never to suspect some node ("weak accuracy").
     assert(value !== undefined, 'weak accuracy: all processes know the values of a process that is never suspected')
 
     state.decided = value

@@ -15,8 +15,10 @@ import type { DelegatedProofOfStakeState } from './state.ts'
 export type DelegatedProofOfStakeNode = WatchedChain<DelegatedProofOfStakeState>
 
 /**
- * A block is "proposed" once over two thirds of the producers have confirmed it. When a producer signs a block, it
- * promises to follow no branch whose highest proposed block is lower than in that one. `compareLocks` compares the two.
+ * A block is "proposed" once over two thirds of the producers have confirmed it. Each branch has a _lock_: the height
+ * of its highest proposed block, together with the election that chose its producers. `compareLocks` orders locks by
+ * their election, and then by that height. When a producer signs a block, it promises never to follow a branch with a
+ * lower lock than that block's branch has.
  *
  * Breaking this promise is the first step toward two irreversible branches. It is checked separately, because the
  * remaining steps need a long series of faults, which random runs rarely reach.

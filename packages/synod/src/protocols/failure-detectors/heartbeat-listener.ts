@@ -45,8 +45,8 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
   }
 
   /**
-   * Sends a heartbeat to all others, and sets the timer `beat` for the next one. `send` waits for the disk, so the
-   * incarnation is durable before a heartbeat refers to it.
+   * Sends a heartbeat to all others, and sets the timer `beat` for the next one. A heartbeat never names an incarnation
+   * that a crash could erase, because `env.send` holds a message back until all earlier records are on disk.
    */
   protected sendHeartbeats(): void {
     const { intervalMin, intervalMax } = this.interval
@@ -67,9 +67,9 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
    * newer, or from another incarnation.
    */
   protected recordStamp({ incarnation, sequence }: Stamp, from: NodeId): Freshness {
-    const fresh = freshness(this.state, { incarnation, sequence }, from)
-    if (fresh !== 'stale') this.become({ heard: { ...this.state.heard, [from]: { incarnation, sequence } } })
-    return fresh
+    const comparison = freshness(this.state, { incarnation, sequence }, from)
+    if (comparison !== 'stale') this.become({ heard: { ...this.state.heard, [from]: { incarnation, sequence } } })
+    return comparison
   }
 
   protected suspect(id: NodeId): void {

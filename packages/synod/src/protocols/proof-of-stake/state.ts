@@ -15,7 +15,11 @@ import type { Proof, Vote } from './vote.ts'
 /**
  * The state of a `ProofOfStake` validator. Time is divided into slots, with at most one block each, and slots are
  * grouped into epochs. A _checkpoint_ is the block at which an epoch begins. Each validator votes once per epoch, with
- * that epoch's checkpoint as the _target_. The _fork choice_ uses the votes to select the branch that the node follows.
+ * that epoch's checkpoint as the _target_. A checkpoint is _justified_ once two thirds of the stake have voted for it.
+ * The _fork choice_ uses the votes to select the head, which is the last block of the branch that the node follows.
+ *
+ * A `root` is the ID of a block. Among the inherited fields, `open` lists the blocks that are not final yet, and
+ * `equivocations` has the evidence against validators that have signed two blocks for one slot.
  */
 export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
   /** The current slot, by this node's clock. */
@@ -32,9 +36,9 @@ export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
   readonly latest: Record<NodeId, LatestVote>
   /** Evidence against validators that cast conflicting votes. They no longer count in the fork choice. */
   readonly proofs: Record<NodeId, Proof>
-  /** An index of the blocks that are not final yet, for the fork choice. It is rebuilt if it is missing. */
+  /** A cache of the blocks that the fork choice must search. It is rebuilt if it is missing. */
   candidates?: Candidates | undefined
-  /** The evidence against which the node checks its clock. */
+  /** What the node knows about the time without trusting its wall clock. Created on first use. */
   time?: TimeEvidence
 
   // As a validator
@@ -49,23 +53,30 @@ export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
   awaitsCheckpoint: boolean
 }
 
-/** The blocks among which the fork choice searches for the head: the block `base` and its descendants. */
+/**
+ * The blocks among which the fork choice searches for the head: the block `base` and its descendants. To keep the
+ * search short, the base moves up from the finalized block for as long as the head is certain to descend from it.
+ * `Strands` stores the blocks, as runs without a fork.
+ */
 export interface Candidates extends Strands {
   readonly base: BlockId
   /**
-   * A bound on the branches that do not contain the base: none of them has a justified checkpoint, one with votes from
-   * two thirds of the stake, in a later epoch than this.
+   * No branch that is left out of the candidates has justified a later epoch than this. The fork choice prefers the
+   * latest justified checkpoint, so the candidates must reach this epoch too, or else they are rebuilt.
    */
   readonly justifiedEpoch: number
-  /** How many blocks of the state's list `open` have been considered. Later ones have yet to be added. */
+  /** How many blocks at the start of `state.open` have been checked for descending from the base. */
   examined: number
 }
 
-/** The evidence that a node has of the current time, apart from its own clock. */
+/**
+ * The evidence that a node has of the current time. Its wall clock may have jumped far ahead, so it votes only in slots
+ * close to the `confirmed` one.
+ */
 export interface TimeEvidence {
-  /** A slot that is known to have begun. */
+  /** A slot that has certainly begun, as shown by the node's timers, or by signatures from two thirds of the stake. */
   confirmed: number
-  /** The slot of each validator's newest block. */
+  /** The slot of each validator's newest block, which is that validator's claim that the slot has begun. */
   readonly blockSlots: Record<NodeId, number>
 }
 

@@ -4,16 +4,19 @@ import type { AdminOperation, ClientOperation } from './plan.ts'
 import type { Subject } from '../subject.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 
+// Admin operations are an administrator's requests during a simulated run, such as membership changes. Plans and the
+// names of random streams call them "errands". `draws.for(purpose)` returns a separate random stream for each purpose.
+
 /** A node that an administrator adds, and when it is started. */
 export interface AddedNode {
   readonly id: NodeId
   readonly startsAt: Milliseconds
 }
 
-/** Returns the nodes that a plan's admin operations (`errands`) add and start, in the order in which they start. */
-export function addedNodesOf(errands: readonly AdminOperation[]): AddedNode[] {
+/** Returns the nodes that these operations add and start, in the order in which they start. */
+export function addedNodesOf(operations: readonly AdminOperation[]): AddedNode[] {
   const started: AddedNode[] = []
-  for (const { at, newcomers } of errands) {
+  for (const { at, newcomers } of operations) {
     for (const { id, after } of newcomers) {
       // `after` is the delay until the new machine starts, or null if it never does.
       if (after !== null) started.push({ id, startsAt: at + after })
@@ -23,9 +26,9 @@ export function addedNodesOf(errands: readonly AdminOperation[]): AddedNode[] {
 }
 
 /**
- * Generates a plan's admin operations (`errands`), such as membership changes. Half of the runs have none. This
- * function chooses their times, and the `administration` of the system under test chooses what they do. `lossy` are the
- * nodes whose disks may lose durable data. `draws.for` returns a separate random stream for each purpose.
+ * Generates a plan's admin operations. Half of the runs have none. This function chooses their times, and the
+ * `administration` of the system under test chooses what they do. `lossy` are the nodes whose disks may lose durable
+ * data.
  */
 export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
   { administration, pace }: Subject<Simulated, Node>,
@@ -38,7 +41,7 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
   if (administration === undefined || !chance(mix, 0.5)) return []
 
   // The administration must not remove the `lasting` nodes.
-  const lasting = drawPermanentNodes(draws, nodes, lossy)
+  const lasting = drawLastingNodes(draws, nodes, lossy)
 
   // The subject's `pace` is its time scale, which is close to its timeouts.
   const meanInterval = pace * between(mix, 2, 15)
@@ -49,8 +52,8 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
     const isImmediate = chance(stream, 1 / 3)
     if (!isImmediate) return exponential(stream) * meanInterval
 
-    const pacesMax = chance(stream, 0.5) ? 0.03 : 0.5
-    return pace * between(stream, 0.001, pacesMax)
+    const pauseMaxInPaces = chance(stream, 0.5) ? 0.03 : 0.5
+    return pace * between(stream, 0.001, pauseMaxInPaces)
   }
   for (let at = exponential(stream) * meanInterval; at < duration; at += pause()) times.push(Math.round(at))
 
@@ -58,8 +61,8 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
 }
 
 /**
- * Like `drawAdminOperations`, but for a run with strikes. Those are scripted faults, some of which wait for a
- * membership change, so the strikes determine the `times`.
+ * Like `drawAdminOperations`, but at the given `times`. It serves runs with scripted faults ("strikes"). Some strikes
+ * wait for a membership change, so the caller chooses times that suit them.
  */
 export function drawAdminOperationsAt<Simulated extends SimulatedNode, Node>(
   { administration, pace }: Subject<Simulated, Node>,
@@ -68,7 +71,7 @@ export function drawAdminOperationsAt<Simulated extends SimulatedNode, Node>(
   times: readonly Milliseconds[],
   lossy: readonly NodeId[],
 ): readonly AdminOperation[] {
-  const lasting = drawPermanentNodes(draws, nodes, lossy)
+  const lasting = drawLastingNodes(draws, nodes, lossy)
   return administration?.draw(draws.for('swarm: errands'), times, { nodes, lasting, pace, hasStrikes: true }) ?? []
 }
 
@@ -76,7 +79,7 @@ export function drawAdminOperationsAt<Simulated extends SimulatedNode, Node>(
  * Chooses the nodes that are never removed. In every membership, nodes with reliable disks must outnumber the `lossy`
  * ones, whose disks lose data. So at least `lossy.length + 1` reliable nodes stay. If none is lossy, none has to stay.
  */
-function drawPermanentNodes(draws: Draws, nodes: readonly NodeId[], lossy: readonly NodeId[]): NodeId[] {
+function drawLastingNodes(draws: Draws, nodes: readonly NodeId[], lossy: readonly NodeId[]): NodeId[] {
   if (lossy.length === 0) return []
   const stream = draws.for('swarm: who stays')
 

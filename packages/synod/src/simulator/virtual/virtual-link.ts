@@ -2,7 +2,7 @@ import { choose, random, type Channel, type Milliseconds, type NodeId, type Rand
 import { draw, type Draws, type Duration } from '../plan/draws.ts'
 import type { FaultName } from '../plan/faults.ts'
 
-/** A temporary fault on a link. If several overlap, the worst of each kind applies. */
+/** A temporary fault on a link. If several overlap, the worst of each kind applies, and the newest `latency`. */
 export interface LinkImpairment {
   /** No frame arrives. */
   readonly cut?: boolean
@@ -51,8 +51,8 @@ export class VirtualLink {
   /**
    * How many handshakes were accepted over this link. A change of the count shows that there is a new connection.
    *
-   * A handshake counts only if its sender reports what it last saw of the receiver (`Hello.lastSeen`). In runs from
-   * older replay files, no handshake has that report.
+   * Runs from older replay files never increase it. The world counts only handshakes that have the field
+   * `Hello.lastSeen`, which those runs do not send.
    */
   handshakes = 0
   /** @internal How often its connections were reset. */

@@ -24,11 +24,11 @@ type Attempt = { readonly text: string } & ({ readonly result: unknown } | { rea
 
 /**
  * Wraps a machine that has its own storage, such as SQLite, so that `simulateReplicas` checks it with `StrictStorage`.
- * `fault` reports a bug in the machine. `spendTime` is called before each command, to charge its simulated duration.
+ * `reportBug` is called if a check fails. `spendTime` is called before each command, to charge its simulated duration.
  */
 export function strictStorageMachine(
   machine: AnyStorageMachine,
-  fault: Fault,
+  reportBug: Fault,
   spendTime: () => void,
 ): AnyStorageMachine {
   return {
@@ -39,12 +39,12 @@ export function strictStorageMachine(
     sourceOf: (version) => machine.sourceOf?.(version) ?? '',
     ...(machine.kindOf && { kindOf: machine.kindOf.bind(machine) }),
     migrationOf: (version) => machine.migrationOf?.(version),
-    open: (options) => new StrictStorage(machine, options, fault, spendTime),
+    open: (options) => new StrictStorage(machine, options, reportBug, spendTime),
   }
 }
 
 /**
- * Wraps a storage in checks. They find bugs that members would notice only much later, and report them through `fault`.
+ * Wraps a storage in checks. They find bugs that members would notice only much later.
  *
  * A _change_ is a command or a migration. The host runs a change, and then calls `commit` or `rollback`. This class
  * runs each change twice, with a rollback in between, and compares the runs. It also checks that the state survives a
@@ -57,7 +57,7 @@ export function strictStorageMachine(
 class StrictStorage implements AnyStorage, RecordingStorage {
   private readonly machine: AnyStorageMachine
   private readonly options: StorageOptions
-  private readonly fault: Fault
+  private readonly reportBug: Fault
   private readonly spendTime: () => void
   private readonly storage: AnyStorage
   /** The version of the committed state. */
@@ -72,12 +72,13 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   /** Describes the change in progress for an error message, as in "at the command …". */
   private occasion = ''
 
-  constructor(machine: AnyStorageMachine, options: StorageOptions, fault: Fault, spendTime: () => void) {
+  constructor(machine: AnyStorageMachine, options: StorageOptions, reportBug: Fault, spendTime: () => void) {
     this.machine = machine
     this.options = options
-    this.fault = fault
+    this.reportBug = reportBug
     this.spendTime = spendTime
     this.storage = machine.open(options)
+    // A newly opened storage has the initial state of the oldest version.
     this.version = machine.versions[0] ?? 0
     this.nextVersion = this.version
   }
@@ -109,7 +110,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     }
 
     if (checksumOf(this.storage.digest()) !== before)
-      this.fault('writes that are not committed have stayed in the state')
+      this.reportBug('writes that are not committed have stayed in the state')
   }
 
   /** Runs a command on the leader, and collects its writes in `writes`. */
@@ -122,7 +123,8 @@ class StrictStorage implements AnyStorage, RecordingStorage {
       return recorder.record(command, context, writes)
     } catch (error) {
       // A machine may throw to refuse a command, but a TypeError is taken for a bug.
-      if (isInstance(error, TypeError)) this.fault(`a TypeError was thrown ${this.occasion}: ${error.message}`, error)
+      if (isInstance(error, TypeError))
+        this.reportBug(`a TypeError was thrown ${this.occasion}: ${error.message}`, error)
       throw error
     }
   }
@@ -135,7 +137,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     try {
       recorder.replay(writes, inputs)
     } catch (error) {
-      this.fault(`the writes of a command cannot be repeated: ${String(error)}`)
+      this.reportBug(`the writes of a command cannot be repeated: ${String(error)}`)
       throw error
     }
   }
@@ -155,7 +157,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   }
 
   /**
-   * Runs a change, rolls it back, and runs it again. Returns or throws what the second run did. Reports a fault if the
+   * Runs a change, rolls it back, and runs it again. Returns or throws what the second run did. Reports a bug if the
    * rollback is incomplete, if the runs differ, or if they throw a TypeError. `name` is the user's function.
    */
   private runTwice(
@@ -165,22 +167,23 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   ): unknown {
     const { storage, occasion } = this
     const before = checksumOf(storage.digest())
-    // Both contexts give the same random numbers, and record the effects, timers and events that their run requests.
+    // Each run gets its own context: `trial` for the first, and `real` for the second. Both give the same random
+    // numbers. Each lists the effects, timers and events that its run requests, so that those are compared too.
     const contexts = repeatable(context)
 
     const first = attempt(() => run(contexts.trial), contexts.trialRequests)
     storage.rollback()
-    if (checksumOf(storage.digest()) !== before) this.fault(`a rollback does not restore the state ${occasion}`)
+    if (checksumOf(storage.digest()) !== before) this.reportBug(`a rollback does not restore the state ${occasion}`)
 
     // Let `Math.random()` and its like return the same values again.
     rewindCommand()
     const second = attempt(() => run(contexts.real), contexts.realRequests)
     if (first.text !== second.text)
-      this.fault(nondeterminism(name, occasion, `gives ${first.text}, and then ${second.text}`))
+      this.reportBug(nondeterminism(name, occasion, `gives ${first.text}, and then ${second.text}`))
 
     if ('result' in second) return second.result
     const { error } = second
-    if (isInstance(error, TypeError)) this.fault(`\`${name}\` has thrown ${occasion}: ${error.message}`, error)
+    if (isInstance(error, TypeError)) this.reportBug(`\`${name}\` has thrown ${occasion}: ${error.message}`, error)
     throw error
   }
 
@@ -216,7 +219,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     sink.finish()
 
     if (checksumOf(copy.digest()) !== checksumOf(this.storage.digest()))
-      this.fault(`a snapshot changes the state ${this.occasion}`)
+      this.reportBug(`a snapshot changes the state ${this.occasion}`)
     copy.close()
   }
 

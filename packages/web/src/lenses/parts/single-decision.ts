@@ -7,7 +7,7 @@ import { phrase, type Phrase } from '../../recording/phrase.ts'
 /** The values that the student's proposals get, in turn. */
 const colors = ['red', 'green', 'blue', 'yellow']
 
-/** The operation for the student's `count`th proposal. */
+/** The client operation for the student's `count`th proposal. It calls the protocol's input `ask` with a color. */
 export function askColor(count: number): unknown {
   return { ask: colors[(count - 1) % colors.length] }
 }

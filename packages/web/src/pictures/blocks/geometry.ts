@@ -22,7 +22,8 @@ export const columnMin = 96
 /** The least height of one step on a phone, in pixels. */
 export const rowMin = 40
 /**
- * The pixels for the labels that give the block heights: above the tree on a wide screen, and left of it on a phone.
+ * The pixels for the labels that give the block heights. In the `across` geometry the labels are above the tree, and in
+ * the `down` geometry they are to its left.
  */
 export const axis = { across: 24, down: 42 } as const
 

@@ -64,23 +64,23 @@ export function Arrow({ record, at, message, from, to, selectMessage, selectedMe
   const { sent, arrives = sent + record.typicalLatency } = message
   const isLost = message.arrives === undefined || message.isMissed
 
-  // The arrow grows with time, up to its final length. Both lengths are fractions of the way to the receiver.
-  const finalLength = isLost ? lostAt[y2 > y1 ? 'down' : 'up'] : 1
-  const length = at >= arrives ? finalLength : Math.min(finalLength, inFlightMax, (at - sent) / (arrives - sent))
-  const isOver = length === finalLength
-  const x = x1 + length * (x2 - x1)
-  const y = y1 + length * (y2 - y1)
+  // The arrow grows with time, until it has covered its final fraction of the way to the receiver.
+  const finalFraction = isLost ? lostAt[y2 > y1 ? 'down' : 'up'] : 1
+  const fraction = at >= arrives ? finalFraction : Math.min(finalFraction, inFlightMax, (at - sent) / (arrives - sent))
+  const hasEnded = fraction === finalFraction
+  const x = x1 + fraction * (x2 - x1)
+  const y = y1 + fraction * (y2 - y1)
 
   const states = [
     record.liars.includes(message.from) ? 'is-faulty' : '',
     message === selectedMessage ? 'is-selected' : '',
   ]
   return (
-    <g class={`arrow ${isLost && isOver ? 'is-lost' : ''} ${states.join(' ')}`}>
+    <g class={`arrow ${isLost && hasEnded ? 'is-lost' : ''} ${states.join(' ')}`}>
       <line x1={x1} y1={y1} x2={x} y2={y} />
-      {!isOver && <circle cx={x} cy={y} r={4} />}
-      {isOver && isLost && <path d={`M${x - 4} ${y - 4}l8 8m0 -8l-8 8`} />}
-      {isOver && !isLost && <Arrowhead from={from} to={to} />}
+      {!hasEnded && <circle cx={x} cy={y} r={4} />}
+      {hasEnded && isLost && <path d={`M${x - 4} ${y - 4}l8 8m0 -8l-8 8`} />}
+      {hasEnded && !isLost && <Arrowhead from={from} to={to} />}
       {selectMessage && (
         <line class="arrow-target" x1={x1} y1={y1} x2={x} y2={y} onPointerDown={() => selectMessage(message)} />
       )}

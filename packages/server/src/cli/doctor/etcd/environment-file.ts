@@ -106,6 +106,8 @@ export function fromEnvironmentFile(text: string, file: string): EtcdDeployment 
   const isScript = /^[ \t]*export\s/m.test(text)
   const { values, findings } = readAssignments(text, file, isScript)
 
+  // Sort the variables into etcd's settings, its flags, and those whose values cannot be determined. A finding of the
+  // kind `unknown` tells the user of something that could not be checked.
   const variables: Record<string, string> = {}
   const args: string[] = []
   const unresolved: string[] = []

@@ -13,7 +13,7 @@ export const systemUnitFolders: readonly string[] = [
   ...['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map((root) => `${root}/systemd/system`),
 ]
 
-/** Returns the path of the unit, or else of its template. */
+/** Returns the path of the unit in the first folder that has it. Failing that, it looks for the unit's template. */
 export function findUnit(name: string, folders: readonly string[]): string | undefined {
   const paths = [name, templateOf(name)].flatMap((unit) => folders.map((folder) => join(folder, unit)))
   return paths.find(existsSync)
@@ -37,20 +37,21 @@ export class UnitFile {
   private readonly settings = new Map<string, string[]>()
 
   /**
-   * Reads the unit at `path`. `folders` are the places where systemd looks for units.
+   * Reads the unit at `path`. `folders` are the places where systemd looks for units. `requestedName` is the name under
+   * which its file and drop-ins are looked up.
    *
    * If the file is in one of them, the unit is installed, and is read as systemd would read it: a file of the same name
    * in an earlier folder takes precedence, and the drop-ins of all folders apply. Any other file is a copy that the
    * user wants checked, so only the drop-ins beside it apply.
    */
-  constructor(path: string, folders: readonly string[], name: string = basename(path)) {
-    // A copy may have any file name.
-    this.name = name.endsWith('.service') ? name : 'etcd.service'
+  constructor(path: string, folders: readonly string[], requestedName: string = basename(path)) {
+    // A copy may have any file name. If that is not a unit's name, assume etcd's usual one.
+    this.name = requestedName.endsWith('.service') ? requestedName : 'etcd.service'
 
     const unitFolder = realpathSync(dirname(path))
     const isInstalled = folders.some((folder) => existsSync(folder) && realpathSync(folder) === unitFolder)
-    const mainFile = isInstalled ? (findUnit(name, folders) ?? path) : path
-    this.files = [mainFile, ...dropInsOf(name, isInstalled ? folders : [unitFolder])]
+    const mainFile = isInstalled ? (findUnit(requestedName, folders) ?? path) : path
+    this.files = [mainFile, ...dropInsOf(requestedName, isInstalled ? folders : [unitFolder])]
 
     for (const file of this.files) this.read(file)
   }
@@ -74,9 +75,9 @@ export class UnitFile {
 
     // The values by the specifier's letter, as listed in systemd.unit(5).
     const names = { n: this.name, N: stem, p: prefix, i: isTemplate ? undefined : (instance ?? '') }
-    const folders = { S: '/var/lib', E: '/etc', C: '/var/cache', L: '/var/log', t: '/run' }
+    const systemPaths = { S: '/var/lib', E: '/etc', C: '/var/cache', L: '/var/log', t: '/run' }
     const host = { H: hostname(), l: hostname().split('.')[0] }
-    const known: Record<string, string | undefined> = { ...names, ...folders, ...host, '%': '%' }
+    const known: Record<string, string | undefined> = { ...names, ...systemPaths, ...host, '%': '%' }
 
     return text.replaceAll(/%([a-z%])/gi, (specifier, letter: string) => {
       if (known[letter] === undefined) this.unknownSpecifiers.add(specifier)
@@ -84,6 +85,7 @@ export class UnitFile {
     })
   }
 
+  /** Adds the file's [Service] settings to those read so far, and warns of lines that are probably mistakes. */
   private read(file: string): void {
     let section = ''
     for (const { line, lineNumber } of logicalLines(readDeploymentFile(file))) {
@@ -139,13 +141,12 @@ function logicalLines(text: string): { readonly line: string; readonly lineNumbe
 function dropInsOf(name: string, folders: readonly string[]): string[] {
   // The drop-ins in `service.d` apply to all services.
   const units = [name, templateOf(name), 'service']
-  const directories = units.flatMap((unit) => folders.map((folder) => join(folder, `${unit}.d`)))
+  const dropInFolders = units.flatMap((unit) => folders.map((folder) => join(folder, `${unit}.d`)))
 
-  // Go through the directories in reverse, so that a file from an earlier one is the last to be put in the map.
+  // Go through the folders in reverse, so that a file from an earlier folder replaces its namesake in the map.
   const pathByName = new Map<string, string>()
-  for (const directory of directories.filter(existsSync).toReversed()) {
-    for (const file of readdirSync(directory))
-      if (/^[^.].*\.conf$/.test(file)) pathByName.set(file, join(directory, file))
+  for (const folder of dropInFolders.filter(existsSync).toReversed()) {
+    for (const file of readdirSync(folder)) if (/^[^.].*\.conf$/.test(file)) pathByName.set(file, join(folder, file))
   }
   return [...pathByName].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, path]) => path)
 }

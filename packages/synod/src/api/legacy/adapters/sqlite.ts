@@ -1,6 +1,6 @@
-// When the SQLite types were released, a database had only `prepare`. `version` and `transaction` were added later. A
-// test double that was written back then would no longer compile if they were required, so the package exports these
-// types in place of the current ones.
+// The SQLite types as the package exports them. In their first release, a database had only the member `prepare`, and
+// users wrote test doubles with just that. The current types also require `version` and `transaction`, so those test
+// doubles would no longer compile. The types here make the two newer members optional for them.
 //
 // `WithLater<Type, Names>` lets an object omit the named members, while code that reads them still sees them as
 // present.

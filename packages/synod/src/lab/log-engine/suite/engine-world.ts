@@ -101,7 +101,15 @@ function copyOf({ applied, commands }: Machine): Machine {
   return { applied, commands: [...commands] }
 }
 
-/** One member with its disk. */
+/** A disk sync in progress. */
+interface Sync {
+  readonly beganAt: number
+  readonly endsAt: number
+  /** How many records are durable when it ends. */
+  through: number
+}
+
+/** One member: an engine, with the simulated disk, timers and state machine around it. */
 export interface EngineMember<State, Message, Durable> extends EngineNode<State> {
   engine: LogEngine<State, Message, Durable>
   /** An engine that is never started. It restores each synced record, and so holds the durable state. */
@@ -111,33 +119,24 @@ export interface EngineMember<State, Message, Durable> extends EngineNode<State>
   /** All records that the engine has persisted. The first `synced` of them are durable. */
   journal: Durable[]
   synced: number
-  /** The disk sync in progress, if any. */
-  syncing:
-    | {
-        /** When it began. */
-        readonly from: number
-        /** When it ends. */
-        readonly at: number
-        /** How many records are durable then. */
-        through: number
-      }
-    | undefined
+  syncing: Sync | undefined
   /** Outgoing messages that wait until the first `after` records are durable. */
   held: { readonly after: number; readonly to: NodeId; readonly message: Message }[]
   /** The deadline of each timer. */
   readonly timers: Map<TimerName, number>
   machine: Machine
   /** Snapshots that the engine has requested, and whose completion has not been reported yet. */
-  taken: SnapshotId[]
-  /** The positions in `journal` of the records that a start cannot read. */
+  pendingSnapshots: SnapshotId[]
+  /** Disk damage, which a test may set: the positions in `journal` of the records that a start cannot read. */
   readonly unreadable: Set<number>
-  /** Whether the next start finds the snapshot's file gone. */
+  /** Disk damage, which a test may set: whether the next start finds the snapshot's file gone. */
   snapshotUnreadable: boolean
 }
 
 /**
- * A small simulator for log engines alone, without members, journals or a store. It runs a few engines on virtual
- * disks, links and clocks, and checks all invariants after every event. The same seed gives the same run.
+ * A small simulator for log engines, such as Raft, without the rest of a server. Only the engines are production code.
+ * Their disks, links, clocks and state machines are simple stand-ins from this file. All invariants are checked after
+ * every event, and the same seed gives the same run.
  *
  * A test drives it directly: it calls `startAll`, acts with `propose`, `crash` or `partition`, and lets time pass with
  * `run` or `until`. The conformance suite (`logEngineClaims`) and the random runs (`playRandomly`) are built on it.
@@ -177,7 +176,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   /** For each invariant, the function that checks a node, and describes a violation if it finds one. */
   private watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
   /**
-   * For each read in flight, its member, and its "floor": the index that was decided when it began, which it must see.
+   * The reads in flight, by read ID. `id` is the member that serves the read. `floor` is the last index that was
+   * decided when the read began, so its read index must be at least that.
    */
   private readonly readFloors = new Map<number, { readonly id: NodeId; readonly floor: Index }>()
 
@@ -230,7 +230,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       held: [],
       timers: new Map(),
       machine: { applied: 0, commands: [] },
-      taken: [],
+      pendingSnapshots: [],
       unreadable: new Set(),
       snapshotUnreadable: false,
     }
@@ -283,35 +283,35 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       },
       led: (by, term) => this.listen({ type: 'led', node: id, by, term }),
       // The engine completes a read with the index that must be applied before it is served.
-      readable: (read, index) => {
-        const { floor } = present(this.readFloors.get(read), `read ${read} was not requested, or completed twice`)
+      readable: (readId, index) => {
+        const { floor } = present(this.readFloors.get(readId), `read ${readId} was not requested, or completed twice`)
 
-        this.readFloors.delete(read)
+        this.readFloors.delete(readId)
         assert(
           index >= floor,
           `linearizable reads: ${id} returned read index ${index}, but ${floor} was already decided`,
         )
-        this.answered.set(read, index)
-        this.listen({ type: 'readable', node: id, id: read, index })
+        this.answered.set(readId, index)
+        this.listen({ type: 'readable', node: id, id: readId, index })
       },
-      unreadable: (read) => {
-        assert(this.readFloors.delete(read), `read ${read} was not requested, or completed twice`)
-        this.dropped.add(read)
-        this.listen({ type: 'unreadable', node: id, id: read })
+      unreadable: (readId) => {
+        assert(this.readFloors.delete(readId), `read ${readId} was not requested, or completed twice`)
+        this.dropped.add(readId)
+        this.listen({ type: 'unreadable', node: id, id: readId })
       },
       reconfigured: (membership, index) => this.listen({ type: 'reconfigured', node: id, membership, index }),
       install: (snapshot) => {
-        const taken = present(
+        const contents = present(
           this.snapshots.get(snapshot.index),
           'an installed snapshot must have been taken by some member',
         )
-        member().machine = copyOf(taken)
+        member().machine = copyOf(contents)
         this.installed++
         this.listen({ type: 'installed', node: id, snapshot })
       },
       takeSnapshot: (snapshot) => {
         this.snapshots.set(snapshot.index, copyOf(member().machine))
-        member().taken.push(snapshot)
+        member().pendingSnapshots.push(snapshot)
       },
     }
   }
@@ -347,12 +347,16 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   private beginSync(member: EngineMember<State, Message, Durable>): void {
     const { syncing, journal } = member
 
-    // A sync that began at this very instant takes the new records too, as if they had all been written together.
-    if (syncing?.from === this.now) syncing.through = journal.length
-    if (syncing !== undefined || member.synced === journal.length) return
+    if (syncing !== undefined) {
+      // A sync that began at this very instant takes the new records too, as if they had all been written together.
+      // Otherwise they wait for the next sync, which `endSync` starts.
+      if (syncing.beganAt === this.now) syncing.through = journal.length
+      return
+    }
+    if (member.synced === journal.length) return
 
     const time = this.draw(this.syncOf.get(member.id) ?? this.options.sync)
-    member.syncing = { from: this.now, at: this.now + time, through: journal.length }
+    member.syncing = { beganAt: this.now, endsAt: this.now + time, through: journal.length }
   }
 
   /** Makes the first `through` records durable, and sends the messages that waited for them. */
@@ -369,8 +373,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   }
 
   /** Tells the engine that the oldest snapshot that it requested is complete, so that it compacts its log. */
-  private endSnapshot({ engine, taken }: EngineMember<State, Message, Durable>): void {
-    const snapshot = present(taken.shift(), 'a snapshot must have been requested')
+  private endSnapshot({ engine, pendingSnapshots }: EngineMember<State, Message, Durable>): void {
+    const snapshot = present(pendingSnapshots.shift(), 'a snapshot must have been requested')
     engine.compact(snapshot, snapshot.index)
   }
 
@@ -414,7 +418,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     member.synced = member.journal.length
     member.syncing = undefined
     member.held = []
-    member.taken = []
+    member.pendingSnapshots = []
     member.timers.clear()
 
     for (const [read, asked] of this.readFloors) if (asked.id === id) this.readFloors.delete(read)
@@ -422,34 +426,35 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
 
   /**
    * Runs the next event: a message delivery, a completed sync or snapshot, or a timer. Returns false if none is due by
-   * `until`. If `timers` is false, timers do not fire.
+   * the time `until`.
    */
-  step(until: number, timers = true): boolean {
-    // Find the earliest event. At equal times, the lowest `order` wins, and then the one that was considered first.
-    // Only packets have an order, so they come before other events, in the order in which they were sent.
-    let at = until
-    let event: (() => void) | undefined
-    let eventOrder = Infinity
-    const consider = (when: number, run: () => void, order = Infinity): void => {
-      const losesTie = when === at && event !== undefined && order >= eventOrder
-      if (when > at || losesTie) return
-      at = when
-      eventOrder = order
-      event = run
+  step(until: number, firesTimers = true): boolean {
+    // The earliest event that has been found so far. Of several at the same time, packets come first, in the order in
+    // which they were sent. The other events have no `order`, so among them the first that is considered wins.
+    let earliest: (() => void) | undefined
+    let earliestAt = until
+    let earliestOrder = Infinity
+    const consider = (at: number, run: () => void, order = Infinity): void => {
+      const losesTie = at === earliestAt && earliest !== undefined && order >= earliestOrder
+      if (at > earliestAt || losesTie) return
+      earliestAt = at
+      earliestOrder = order
+      earliest = run
     }
 
     for (const packet of this.packets) consider(packet.at, () => this.arrive(packet), packet.order)
     for (const member of this.members.values()) {
       const { syncing } = member
-      if (syncing !== undefined) consider(syncing.at, () => this.endSync(member, syncing.through))
-      if (member.taken.length > 0) consider(this.now, () => this.endSnapshot(member))
-      if (!timers) continue
-      for (const [timer, when] of member.timers) consider(when, () => this.fire(member.id, timer))
+      if (syncing !== undefined) consider(syncing.endsAt, () => this.endSync(member, syncing.through))
+      // Taking a snapshot needs no time.
+      if (member.pendingSnapshots.length > 0) consider(this.now, () => this.endSnapshot(member))
+      if (!firesTimers) continue
+      for (const [timer, deadline] of member.timers) consider(deadline, () => this.fire(member.id, timer))
     }
-    if (event === undefined) return false
+    if (earliest === undefined) return false
 
-    this.now = Math.max(this.now, at)
-    event()
+    this.now = Math.max(this.now, earliestAt)
+    earliest()
     this.check()
     return true
   }
@@ -489,11 +494,11 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.packets = []
   }
 
-  /** Runs until `condition` holds, and returns true. Returns false on timeout. If `timers` is false, none fires. */
-  until(condition: () => boolean, timeout: Milliseconds = 100 * electionTimeout, timers = true): boolean {
+  /** Runs until `condition` holds, and returns true. Returns false on timeout. */
+  until(condition: () => boolean, timeout: Milliseconds = 100 * electionTimeout, firesTimers = true): boolean {
     const end = this.now + timeout
     while (!condition()) {
-      const hasStepped = this.step(end, timers)
+      const hasStepped = this.step(end, firesTimers)
       if (!hasStepped) return condition()
     }
     return true

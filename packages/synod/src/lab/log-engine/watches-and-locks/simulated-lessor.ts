@@ -12,6 +12,9 @@ import {
 } from '../../../store/index.ts'
 import type { Promised } from './lease-holders.ts'
 
+// Simulated lease requests report their outcome to a callback of the type `Promised`. It has nothing to do with
+// JavaScript's promises: it receives the number of seconds for which the cluster has promised to keep the lease.
+
 /** One "incarnation" of a simulated member: its process from a start until the next crash. */
 export interface LeasingMember {
   readonly status: LessorMember['replica']['status']
@@ -25,11 +28,17 @@ export interface LeasingMember {
 interface SimulatedPorts extends Pick<LessorPorts, 'now' | 'newQuestion'> {
   /** Runs a function after a delay, unless the incarnation has ended. */
   readonly after: (delay: Milliseconds, run: () => void) => void
-  /** From this time on, a leader proposes the upgrade that makes the store keep checkpoints of the lease time. */
+  /**
+   * A store starts as one from an old release, which does not record in the log how much time the leases have used up
+   * ("lease checkpoints"). From this time on, a leader proposes the upgrade that turns those checkpoints on.
+   */
   readonly upgradeAt: Milliseconds
 }
 
-/** If a Byzantine leader does not expire a lease, the other members do it after this many further milliseconds. */
+/**
+ * In Byzantine mode, the leader may fail to expire a lease. The other members then do it, after this many further
+ * milliseconds.
+ */
 const overdue = 2000
 /**
  * How long the lessor waits beyond a lease's TTL, in milliseconds. It is much shorter than in production, because a
@@ -49,7 +58,7 @@ export class SimulatedLessor {
   readonly lessor: Lessor
   /** Repeats a call until the incarnation ends. */
   readonly every: LessorPorts['every']
-  /** The member in the form that the lessor needs, which takes operations that are not encoded yet. */
+  /** The incarnation, adapted for the lessor: its `submit` encodes an operation, and `replica` is the incarnation. */
   readonly member: LessorMember
 
   constructor(incarnation: LeasingMember, machine: ReplicatedStore, isByzantine: boolean, simulated: SimulatedPorts) {
@@ -72,8 +81,7 @@ export class SimulatedLessor {
         every(interval, run)
         run()
       })
-      // The lessor expects a function that cancels the timer. That is not needed, as the timer ends with the
-      // incarnation.
+      // The lessor expects a function that cancels the timer. Here the timer simply ends with the incarnation.
       return ignore
     }
 
@@ -85,7 +93,7 @@ export class SimulatedLessor {
     this.lessor.start()
     this.every = every
 
-    // A store starts without lease checkpoints, like one from before they existed, until a leader proposes the upgrade.
+    // Once `upgradeAt` has come, a leader keeps proposing the upgrade until its store has lease checkpoints.
     every(upgradeInterval, () => {
       const isUpgraded = machine.store.hasRule('lease-checkpoints')
       if (isUpgraded || !incarnation.status.leading || sharedPorts.now() < upgradeAt) return
@@ -93,48 +101,48 @@ export class SimulatedLessor {
     })
   }
 
-  /** Asks for a new lease. `promised` receives its TTL in seconds, or undefined if the request failed. */
-  grant(id: bigint, ttlSeconds: number, promised: Promised): void {
+  /** Asks for a new lease. `onTtl` receives its TTL in seconds, or undefined if the request failed. */
+  grant(id: bigint, ttlSeconds: number, onTtl: Promised): void {
     this.member.submit(
       { type: 'leaseGrant', id, ttlSeconds },
       {
-        applied: (result) => promised(result.type === 'leaseGrant' ? result.ttlSeconds : undefined),
+        applied: (result) => onTtl(result.type === 'leaseGrant' ? result.ttlSeconds : undefined),
         readable: ignore,
-        failed: () => promised(undefined),
+        failed: () => onTtl(undefined),
       },
     )
   }
 
   /**
-   * Renews a lease as the server's keep-alive stream does, but without retries. `promised` receives the new TTL in
+   * Renews a lease as the server's keep-alive stream does, but without retries. `onTtl` receives the new TTL in
    * seconds, `lostLease` if the lease is gone, or undefined if the request failed.
    *
    * The fast way is a lease query to the leader. If that is not possible, or gives no result, the slow way follows.
    */
-  renew(id: bigint, promised: Promised): void {
+  renew(id: bigint, onTtl: Promised): void {
     // The response has a TTL for each lease in the request, or is undefined if the slow way is needed.
     const onResponse = (ttls: readonly number[] | undefined): void => {
-      if (ttls === undefined) this.renewWithRead(id, promised)
-      else promised(ttls[0])
+      if (ttls === undefined) this.renewWithRead(id, onTtl)
+      else onTtl(ttls[0])
     }
 
     const isSent = usesQueries(id) && this.lessor.renewWithoutRead([id], onResponse)
-    if (!isSent) this.renewWithRead(id, promised)
+    if (!isSent) this.renewWithRead(id, onTtl)
   }
 
   /** The slow way begins with a linearizable read, after which this member's store shows whether the lease exists. */
-  private renewWithRead(id: bigint, promised: Promised): void {
+  private renewWithRead(id: bigint, onTtl: Promised): void {
     const { lessor, member } = this
 
     const afterRead = (): void => {
-      // `renewHere` returns undefined if this member cannot renew the lease itself. It must then ask the leader, by a
-      // query (`askAfterRead`) or through the log (`ask`).
+      // `renewHere` returns undefined if this member cannot renew the lease itself, and must ask the leader. `ask` does
+      // that through the log. `askAfterRead` tries a lease query first.
       const seconds = member.store.leases.get(id) === undefined ? lostLease : lessor.renewHere(id)
-      if (seconds !== undefined) promised(seconds)
-      else if (usesQueries(id)) lessor.askAfterRead('leaseRenew', id, promised)
-      else lessor.ask('leaseRenew', id, promised)
+      if (seconds !== undefined) onTtl(seconds)
+      else if (usesQueries(id)) lessor.askAfterRead('leaseRenew', id, onTtl)
+      else lessor.ask('leaseRenew', id, onTtl)
     }
-    member.replica.read({ readable: afterRead, applied: ignore, failed: () => promised(undefined) })
+    member.replica.read({ readable: afterRead, applied: ignore, failed: () => onTtl(undefined) })
   }
 }
 

@@ -47,7 +47,7 @@ const movesOnceIn = 40
 /** The interval between two steps of a member's watch processing. */
 const stepTime = 0.1
 
-/** The watches of one incarnation of a member. */
+/** The watches of one incarnation of a member, which is its process from one start to the next. */
 class MemberWatches {
   readonly watches: Watches
   private readonly machine: ReplicatedStore
@@ -86,8 +86,8 @@ class WatchingClient {
   private readonly latency: Milliseconds
   private readonly world: WatchedWorld
   private connection: Connection | undefined
-  /** The next revision that the client expects, or 0 before the watch has started. */
-  next = 0
+  /** The next revision that the client expects. It is 0 until the first response, which asks to watch from now on. */
+  nextRevision = 0
 
   constructor(name: string, key: string | undefined, latency: Milliseconds, world: WatchedWorld) {
     this.name = name
@@ -96,7 +96,10 @@ class WatchingClient {
     this.world = world
   }
 
-  /** Has the current member send a progress notification, or moves to a random running member. */
+  /**
+   * Usually the client stays with its member, which sends it a progress notification. It moves to a random running
+   * member now and then, and whenever it has no open connection.
+   */
   poll(members: ReadonlyMap<NodeId, MemberWatches>): void {
     const { world } = this
     const isStaying = this.connection?.isOpen === true && choose(world.random, movesOnceIn) !== 0
@@ -117,7 +120,7 @@ class WatchingClient {
   catchUp(machine: ReplicatedStore): void {
     this.connection?.close()
     // A client that never received anything has no revision to resume from.
-    if (this.next === 0) return
+    if (this.nextRevision === 0) return
 
     // No more simulated time passes, so deliver the responses at once, and do the member's work right here.
     const worldWithoutDelays = { ...this.world, after: (_: Milliseconds, run: () => void): void => run() }
@@ -130,17 +133,18 @@ class WatchingClient {
     connection.sendProgress()
 
     // A closed connection means that the missed events were compacted, which is allowed.
-    if (connection.isOpen && this.next <= member.revision) this.fail(`never receives revision ${this.next}`)
+    if (connection.isOpen && this.nextRevision <= member.revision)
+      this.fail(`never receives revision ${this.nextRevision}`)
   }
 
   private connect(member: MemberWatches, world: WatchedWorld = this.world): Connection {
-    // As in etcd, a key and a range end of one zero byte each select all keys.
+    // As in etcd, a request selects all keys if both its key and its range end are a single zero byte.
     const watchesAllKeys = this.key === undefined
     const request = {
       key: encodeUtf8(this.key ?? '\0'),
       rangeEnd: watchesAllKeys ? Uint8Array.of(0) : new Uint8Array(0),
     }
-    return new Connection(member, { ...request, from: this.next }, this.latency, world, (response) =>
+    return new Connection(member, { ...request, from: this.nextRevision }, this.latency, world, (response) =>
       this.receive(response),
     )
   }
@@ -148,33 +152,33 @@ class WatchingClient {
   /** Checks a response against the revision that the client expects, and against what the members applied. */
   private receive(response: Response): void {
     if (response.type === 'compacted') {
-      if (response.oldest <= this.next)
+      if (response.oldest <= this.nextRevision)
         this.fail(
-          `is told that revision ${this.next} is compacted, but the oldest available revision is ${response.oldest}`,
+          `is told that revision ${this.nextRevision} is compacted, but the oldest available revision is ${response.oldest}`,
         )
-      this.next = response.oldest
+      this.nextRevision = response.oldest
       return
     }
 
     const changes = response.type === 'events' ? response.changes : new Map<number, readonly Change[]>()
-    if (this.next === 0) {
+    if (this.nextRevision === 0) {
       // The watch begins at its first event, or just after its first progress notification.
       const [firstRevision] = changes.keys()
-      this.next = firstRevision ?? response.through + 1
+      this.nextRevision = firstRevision ?? response.through + 1
     }
 
     for (const revision of changes.keys()) {
-      if (revision < this.next)
-        this.fail(`receives revision ${revision} after it has received all revisions below ${this.next}`)
+      if (revision < this.nextRevision)
+        this.fail(`receives revision ${revision} after it has received all revisions below ${this.nextRevision}`)
     }
 
     // The response covers every revision up to `through`, including those for which it has no events.
-    for (; this.next <= response.through; this.next++) {
+    for (; this.nextRevision <= response.through; this.nextRevision++) {
       this.world.check.markInForce()
-      const received = JSON.stringify(changes.get(this.next) ?? [])
-      const applied = JSON.stringify(this.watchedChanges(this.next))
+      const received = JSON.stringify(changes.get(this.nextRevision) ?? [])
+      const applied = JSON.stringify(this.watchedChanges(this.nextRevision))
       if (received !== applied)
-        this.fail(`receives ${received} for revision ${this.next}, but the store applied ${applied}`)
+        this.fail(`receives ${received} for revision ${this.nextRevision}, but the store applied ${applied}`)
     }
   }
 
