@@ -4,13 +4,13 @@ import { reader } from './terminal/output.ts'
 import { exitCodes } from './base/exit.ts'
 import { run } from './cli/program.ts'
 
-// Standard output can fail in two ways. The program that reads it may close the pipe early, as in `synod get --prefix a
-// | head`, which is not a failure. Any other error, such as a full disk, is one.
+// Standard output can fail in two ways. The program that reads it, such as `head`, may close the pipe early, which is
+// not a failure. Any other error, such as a full disk, is one.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   const isClosed = error.code === 'EPIPE'
   if (!isClosed) process.stderr.write(`synod: standard output cannot be written: ${error.message}\n`)
 
-  // Each command says in `reader` whether it is pointless without its output. If it is not, it keeps running.
+  // Each command sets `reader.needed` if it is pointless once nobody reads its output. Other commands keep running.
   if (!reader.needed) return
 
   if (isClosed) process.exit()

@@ -78,6 +78,7 @@ export class Operator {
 
   /**
    * Removes the member. Once `mayAddNewMember` returns true, adds a new one at the same address, with an empty disk.
+   * `draws` is the source of randomness for the new member's ID.
    */
   *replace(machine: Machine, mayAddNewMember: () => boolean, draws: RandomState): Procedure {
     this.isBusy = true
@@ -92,7 +93,7 @@ export class Operator {
     )
     this.site.timeline.note(clusterSource, `removed ${machine.name}`)
 
-    // Stop its process, and give the machine an empty data directory.
+    // Stop its process, and give the machine an empty data directory. `crash` returns the function that restarts it.
     while (!mayAddNewMember()) yield
     const restart = machine.crash()
     const noBackup = undefined

@@ -72,7 +72,7 @@ export interface ChainNode<Block extends ChainBlock, Derived> {
   readonly nodes: readonly NodeId[]
 }
 
-/** Tells the host that the blocks above height `kept` have changed, and gives it those that are there now. */
+/** Tells the host that the chain is unchanged up to the height `kept`, and gives it the new blocks above it. */
 export function reportAdopted<Block extends ChainBlock, Derived>(node: ChainNode<Block, Derived>, kept: number): void {
   // `applied` lists the blocks of the current branch, starting at height 1.
   const newBlocks = node.state.applied.slice(kept)

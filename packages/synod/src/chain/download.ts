@@ -2,8 +2,14 @@
 // that the node already has. The peer finds the latest of them that it has too, and responds with the next few blocks.
 // The node asks again until it has the wanted one.
 //
-// The tree numbers its blocks in the order in which it adds them. A block's number is its `arrival`, and the tree's
-// `arrivals` is the next number. So a saved value of `arrivals` tells later which blocks were added before that moment.
+// `state.downloads` has the progress of the download from each peer, in two fields:
+//
+// - `reached` is the last block of that peer's latest response that is in our tree.
+// - `arrivals` marks the moment of our latest request. The tree numbers its blocks in the order in which it adds them.
+//   A block's number is its `arrival`, and the tree's `arrivals` is the next number. So we had a block before the
+//   request exactly if its `arrival` is below the download's `arrivals`.
+//
+// `tree.get` finds only valid blocks. `tree.has` is also true for an invalid one, which must not be requested again.
 
 import { present, type NodeId } from '../core/index.ts'
 import type { BlockId } from './block-tree.ts'
@@ -69,24 +75,24 @@ export function continueDownload<Block extends ChainBlock, Derived>(
   if (state.downloads === undefined || download === undefined || chain.tree.has(wanted)) return
 
   // Find the response's last block that is now in the tree. If there is none, the response has brought us no further.
-  const lastKnownBlock = blocks.findLast(({ id }) => chain.tree.get(id) !== undefined)
-  const last = lastKnownBlock && chain.tree.get(lastKnownBlock.id)
-  if (last === undefined) return
-  state.downloads[peer] = { ...download, reached: last.block.id }
+  const reachedBlock = blocks.findLast(({ id }) => chain.tree.get(id) !== undefined)
+  const reached = reachedBlock && chain.tree.get(reachedBlock.id)
+  if (reached === undefined) return
+  state.downloads[peer] = { ...download, reached: reached.block.id }
 
   // If later blocks of the response are not in the tree, they are invalid or ahead of our clock. Asking for them again
   // would only have them rejected again.
-  if (lastKnownBlock !== blocks.at(-1)) return
+  if (reachedBlock !== blocks.at(-1)) return
 
   // Ask for more only if the response was a step forward. Usually that means that it has added its last block to the
   // tree. If several peers send the same blocks, only the first response does so, and the downloads merge into one.
-  const isNew = last.arrival >= arrivalsBefore
+  const isNew = reached.arrival >= arrivalsBefore
 
   // A response without new blocks can be a step forward too. The locator is only a sample, so the peer may start well
   // below the first block that we lack. It then sends blocks that we had before we asked, and we go on as long as each
   // response ends higher than the previous one.
-  const previous = download.reached === undefined ? undefined : chain.tree.get(download.reached)
-  const passesOldBlocks = last.arrival < download.arrivals && last.height > (previous?.height ?? 0)
+  const reachedEarlier = download.reached === undefined ? undefined : chain.tree.get(download.reached)
+  const passesOldBlocks = reached.arrival < download.arrivals && reached.height > (reachedEarlier?.height ?? 0)
 
   if (isNew || passesOldBlocks) request(node, wanted, peer)
 }

@@ -37,7 +37,7 @@ export function onExchange<Block extends ChainBlock, Derived>(
     case 'pay':
       onPayment(node, message.payment, from)
       break
-    // The node sends this message to itself, to learn that the record of a decision has become durable.
+    // `decideUpTo` sends this message to the node itself. It arrives only once the record of the decision is durable.
     case 'recorded':
       if (from === node.env.self) reportDecided(node, message.height)
       break
@@ -67,8 +67,10 @@ export function onBlocks<Block extends ChainBlock, Derived>(
 ): void {
   const { chain, state } = node
   const headBefore = chain.head
+  // `arrivals` counts the blocks that were ever added to the tree. It lets a download tell which blocks are new.
   const arrivalsBefore = state.tree.arrivals
-  // `wanted` is the newest block of the branch that the sender offers. An orphan is a block whose parent is missing.
+  // A `blocks` message leads toward one block, `wanted`: the block that we asked for, or the sender's new head. That
+  // block is an orphan if we have received it, but lack its parent.
   const wasOrphan = chain.tree.isOrphan(message.wanted)
 
   for (const block of message.blocks) node.take(block)
@@ -82,9 +84,9 @@ export function onBlocks<Block extends ChainBlock, Derived>(
   // Our own blocks have no missing ancestors, so there is nothing to download.
   if (from === undefined || from === node.env.self) return
 
-  // If the wanted block has just become an orphan, start to download its ancestors. Otherwise the message may be the
-  // response to a download in progress. A block that `take` has dropped, for example because its time has not come,
-  // starts no download: it would only be dropped again.
+  // If the wanted block has just become an orphan, start to download its ancestors. It would be wrong to start whenever
+  // that block is missing: `take` drops some blocks, such as one whose time has not come, and would drop them again.
+  // Any other message may be the response to a download in progress.
   const isNewOrphan = !wasOrphan && chain.tree.isOrphan(message.wanted)
   if (isNewOrphan) request(node, message.wanted, from)
   else continueDownload(node, message, from, arrivalsBefore)
@@ -122,6 +124,7 @@ const resentMax = 100
 export function resendPayments<Block extends ChainBlock, Derived>(node: ChainNode<Block, Derived>): void {
   const { state, env, nodes } = node
   const [oldest] = state.pool.payments
+  // `state.resending` is what the previous call has noted.
   const previousOldest = state.resending?.oldest
   const timesResent = state.resending?.rounds ?? 0
 

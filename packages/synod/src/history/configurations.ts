@@ -5,13 +5,22 @@
 // _placed_, which means that it takes effect next. The state is now 1, and the read could return 0 or 1. If the read
 // then responds with 2, no configuration is left, and the history is not linearizable.
 //
-// States and results are stored once, and configurations refer to them by ID.
+// A call is _open_ while it may still take effect. There are two kinds of open call, and each configuration records
+// what has become of them:
+//
+// - A call _in flight_ awaits its response. It is either `placed`, or _idle_, which means that it has not changed the
+//   state so far. An idle call collects the results that it could have returned, such as the read's 0 and 1 above.
+// - An _unknown call_ will never get a response, for example because it timed out. It stays open forever. Once it has
+//   taken effect, it is listed in `placedUnknown`.
+//
+// The _model_ specifies how the data behaves for a single client. Its states and results are _interned_: each is stored
+// once, and configurations refer to it by an ID.
 
 import { present } from '../core/index.ts'
 import { LimitReached } from './limits.ts'
 import type { Model } from './model.ts'
 
-/** A call that is in flight, or that stays open forever because its outcome is unknown. */
+/** A call in flight, or an unknown call. */
 export interface OpenCall<Operation> {
   readonly id: number
   readonly operation: Operation
@@ -19,8 +28,9 @@ export interface OpenCall<Operation> {
   readonly text: string
   readonly isUnknown: boolean
   /**
-   * Events at the same instant count as concurrent, but a client's own calls stay in order. So if the same client's
-   * previous call returned at the instant of this invocation, this is its ID, and it must be placed first.
+   * Events at the same instant count as concurrent, but a client's own calls stay in order. Suppose that a client's
+   * call A returns at the instant at which the client invokes call B. Then B's `predecessor` is the ID of A, and A must
+   * be placed before B.
    */
   readonly predecessor: number | undefined
   /** Whether this call is another one's `predecessor`. Its position then matters even if it changes nothing. */
@@ -28,9 +38,13 @@ export interface OpenCall<Operation> {
 }
 
 /**
- * A call can be placed before its response has arrived. Its token remembers enough to check that response later. If the
- * model can compute the result (`Model.answer`), the token is the ID of that result. Otherwise it is the ID of the
- * state in which the call took effect, so that the model can be asked then whether the result was possible.
+ * A call can take effect before its response has arrived. Its token remembers enough to check that response later. What
+ * the token holds depends on the kind of model:
+ *
+ * - A deterministic model with the optional method `answer` can compute the call's only possible result. The token is
+ *   the ID of that result.
+ * - Any other model can only tell whether a given result is possible in a state. The token is the ID of the state just
+ *   before the call.
  */
 type Token = number
 
@@ -40,10 +54,12 @@ interface Placed {
   readonly token: Token
   /**
    * A nondeterministic call can lead to several states, and its response must fit the one that was chosen. This is the
-   * ID of that state, or -1 for a deterministic model.
+   * ID of that state, or `noState` for a deterministic model.
    */
   readonly stateAfter: number
 }
+
+const noState = -1
 
 /** A call in flight that is not placed, with the results that it could have returned without changing the state. */
 interface Idle {
@@ -61,8 +77,8 @@ interface Configuration {
   readonly placed: readonly Placed[]
   /** The other calls in flight. */
   readonly idle: readonly Idle[]
-  /** The IDs of the calls of unknown outcome that have taken effect. */
-  readonly used: readonly number[]
+  /** The IDs of the unknown calls that have taken effect. */
+  readonly placedUnknown: readonly number[]
 }
 
 /**
@@ -74,6 +90,9 @@ export interface Configurations<Operation> {
   readonly all: readonly Configuration[]
 }
 
+/** Passed to the model in place of a result that is not known yet. The model then allows any result. */
+const anyResult = undefined
+
 /** At most this many states and results are stored for each configuration that the limit allows. */
 const valuesPerConfiguration = 16
 
@@ -82,15 +101,18 @@ const valuesPerConfiguration = 16
  * configurations before the event and returns those after it.
  *
  * Calls are placed as late as possible: only a response causes its own call to be placed, after each possible sequence
- * of other open calls. A call that may have taken effect without changing the state, such as a read, stays _idle_
- * instead, and collects its possible results until its response arrives.
+ * of other open calls. A call that changes nothing, such as a read, does not multiply those sequences, because it stays
+ * idle until its response arrives.
  *
  * The methods throw `LimitReached` if one step produces more than `limit` configurations.
  */
 export class JustInTime<Operation, Result> {
   private readonly model: Model<Operation, Result, unknown>
   private readonly limit: number
-  /** Undefined if the model has no encoding, and identifies its states by _lineage_: by how they were reached. */
+  /**
+   * Returns a text that is equal only for equal states. Undefined if the model identifies its states by _lineage_
+   * instead: two states are then equal only if the same operation led to them from the same state.
+   */
   private readonly encode: ((state: unknown) => string) | undefined
   /** The IDs of states and results, by their encoding. */
   private ids = new Map<string, number>()
@@ -98,14 +120,14 @@ export class JustInTime<Operation, Result> {
   private values: unknown[] = []
   /** For each ID, its encoding, or undefined for a state that is identified by lineage. */
   private texts: (string | undefined)[] = []
-  /** Only for lineage: maps a state and the text of an operation to the next state. */
+  /** Only for lineage: maps the ID of a state, and the text of an operation, to the ID of the next state. */
   private transitions = new Map<number, Map<string, number>>()
 
   constructor(model: Model<Operation, Result, unknown>, limit: number) {
     this.model = model
     this.limit = limit
-    // A model that `determinize` has created wraps a nondeterministic one, and its states are sets of that model's
-    // states. Configurations can already represent alternatives, so this class uses the original model directly.
+    // A nondeterministic model arrives wrapped in a deterministic one, whose states are sets of the original's states.
+    // Configurations can already represent alternatives, so this class uses the original, `model.nondeterministic`.
     const { nondeterministic } = model
     if (nondeterministic !== undefined) this.encode = (state) => nondeterministic.encode(state)
     else this.encode = model.encode === 'lineage' ? undefined : model.encode
@@ -113,7 +135,8 @@ export class JustInTime<Operation, Result> {
 
   begin(): Configurations<Operation> {
     const initial = this.model.nondeterministic?.initial ?? this.model.initial
-    return { open: new Map(), all: [{ state: this.internState(initial), placed: [], idle: [], used: [] }] }
+    const configuration = { state: this.internState(initial), placed: [], idle: [], placedUnknown: [] }
+    return { open: new Map(), all: [configuration] }
   }
 
   /** Adds a call, which is idle in every configuration. */
@@ -123,7 +146,7 @@ export class JustInTime<Operation, Result> {
     operation: Operation,
     predecessor: number | undefined,
   ): Configurations<Operation> {
-    // An unknown outcome and a successor are noted later, if they turn up.
+    // The methods `unknown` and `gainedSuccessor` set the two flags later, if they apply.
     const call = { id, operation, text: JSON.stringify(operation), isUnknown: false, predecessor, hasSuccessor: false }
     const open = new Map(from.open).set(id, call)
     const all = from.all.map((configuration) => {
@@ -153,7 +176,8 @@ export class JustInTime<Operation, Result> {
       const cleared = configuration.idle.map((idle) => (idle === entry ? { id, tokens: [] } : idle))
       found.add({ ...configuration, idle: cleared })
       for (const token of entry.tokens) {
-        // The call has left the state unchanged. For a nondeterministic model, the token is that very state.
+        // `stateAfter` matters only for a nondeterministic model, whose token is the state before the call. An idle
+        // call changes nothing, so that is also the state after it.
         const placed = withPlaced(configuration, { id, token, stateAfter: this.stateToRemember(token) })
         found.add(this.recordIdleResults(placed, open))
       }
@@ -169,39 +193,42 @@ export class JustInTime<Operation, Result> {
 
     const found = new Antichain(this.limit)
     const explored = new Antichain(this.limit)
+    // Keeps a configuration that explains the response. The call is then complete, and need not be remembered.
     const accept = (configuration: Configuration): void => {
       found.add(this.recordIdleResults(without(configuration, id), open))
     }
 
     // Where the call is already placed, its result must match the response.
-    const unplaced: Configuration[] = []
+    const toExplore: Configuration[] = []
     for (const configuration of from.all) {
       const entry = configuration.placed.find((placed) => placed.id === id)
-      if (entry === undefined) unplaced.push(configuration)
+      if (entry === undefined) toExplore.push(configuration)
       else if (this.fits(entry.token, entry.stateAfter, call, result)) accept(configuration)
     }
 
     // In the other configurations, try to place the call after each possible sequence of other open calls. The loop
-    // appends to `unplaced` while it iterates, which makes it a breadth-first search. Short sequences thus come first,
+    // appends to `toExplore` while it iterates, which makes it a breadth-first search. Short sequences thus come first,
     // and longer ones that they subsume can be skipped.
-    for (const configuration of unplaced) {
-      if (!explored.add(configuration)) continue
+    for (const configuration of toExplore) {
+      const isNew = explored.add(configuration)
+      if (!isNew) continue
 
-      // The call may have taken effect earlier without changing the state, so the states before and after are the same.
-      const tokens = configuration.idle.find((idle) => idle.id === id)?.tokens ?? []
-      if (tokens.some((token) => this.fits(token, token, call, result))) accept(configuration)
+      // First possibility: the call has already returned this result while it was idle.
+      if (this.hasIdleResult(configuration, call, result)) accept(configuration)
 
-      // Or it takes effect now. If that changes nothing, the case above has covered it, unless the call has a
-      // successor.
+      // Second possibility: the call takes effect now. If that leaves the state as it is, the first possibility has
+      // covered it. The exception is a call with a successor, because such a call collects no results while it is idle.
       if (isReady(call, configuration, from.open)) {
         for (const state of this.statesAfter(configuration.state, call, result)) {
           if (state !== configuration.state || call.hasSuccessor) accept({ ...configuration, state })
         }
       }
 
-      // Or another open call comes first, unless the model knows that placing this call later cannot help.
-      if (this.model.isPast?.(this.values[configuration.state], result) === true) continue
-      for (const other of open.values()) unplaced.push(...this.place(other, configuration, from.open))
+      // Third possibility: another open call comes first. The model may know that this cannot help. For example, if
+      // revisions only grow and the state has revision 6, no later state explains a response with revision 5.
+      const isLaterPointless = this.model.isPast?.(this.values[configuration.state], result) === true
+      if (isLaterPointless) continue
+      for (const other of open.values()) toExplore.push(...this.place(other, configuration, from.open))
     }
 
     return { open, all: found.members() }
@@ -224,7 +251,7 @@ export class JustInTime<Operation, Result> {
       // A response will never come, so the call's possible results no longer matter, only whether it took effect.
       const isPlaced = configuration.placed.some((placed) => placed.id === id)
       const rest = without(configuration, id)
-      found.add(isPlaced ? { ...rest, used: inserted(configuration.used, id) } : rest)
+      found.add(isPlaced ? { ...rest, placedUnknown: inserted(configuration.placedUnknown, id) } : rest)
     }
     return { open: new Map(from.open).set(id, { ...call, isUnknown: true }), all: found.members() }
   }
@@ -237,7 +264,7 @@ export class JustInTime<Operation, Result> {
     this.texts = []
     this.transitions = new Map()
 
-    // Interns a value of the old tables again, and returns its new ID. A `stateAfter` of -1 is not an ID, and stays.
+    // Interns a value of the old tables again, and returns its new ID. `noState` is negative, and stays as it is.
     const newIds = new Map<number, number>()
     const reintern = (id: number): number => {
       if (id < 0) return id
@@ -246,7 +273,7 @@ export class JustInTime<Operation, Result> {
       return to
     }
 
-    const all = from.all.map(({ state, placed, idle, used }) => ({
+    const all = from.all.map(({ state, placed, idle, placedUnknown }) => ({
       state: reintern(state),
       placed: placed.map(({ id, token, stateAfter }) => ({
         id,
@@ -254,7 +281,7 @@ export class JustInTime<Operation, Result> {
         stateAfter: reintern(stateAfter),
       })),
       idle: idle.map(({ id, tokens }) => ({ id, tokens: tokens.map(reintern) })),
-      used,
+      placedUnknown,
     }))
 
     // Keep the cached transitions whose two states have both survived.
@@ -297,18 +324,20 @@ export class JustInTime<Operation, Result> {
     open: ReadonlyMap<number, OpenCall<Operation>>,
   ): Configuration[] {
     const { id, isUnknown, hasSuccessor } = call
-    if (!hasSuccessor && this.model.isPure?.(call.operation, undefined) === true) return []
-    const hasTakenEffect = configuration.used.includes(id) || configuration.placed.some((placed) => placed.id === id)
+    if (!hasSuccessor && this.onlyReads(call)) return []
+
+    const hasTakenEffect =
+      configuration.placedUnknown.includes(id) || configuration.placed.some((placed) => placed.id === id)
     if (hasTakenEffect || !isReady(call, configuration, open)) return []
 
     // Identical unknown calls are interchangeable, so it is enough to try them in the order of their IDs.
-    if (isUnknown && hasUnusedEarlierTwin(call, configuration, open)) return []
+    if (isUnknown && hasUnplacedEarlierTwin(call, configuration, open)) return []
 
-    const possible = this.statesAfter(configuration.state, call, undefined)
+    const possible = this.statesAfter(configuration.state, call, anyResult)
     const states = possible.filter((state) => hasSuccessor || state !== configuration.state)
     if (isUnknown) {
-      const used = inserted(configuration.used, id)
-      return states.map((state) => this.recordIdleResults({ ...configuration, state, used }, open))
+      const placedUnknown = inserted(configuration.placedUnknown, id)
+      return states.map((state) => this.recordIdleResults({ ...configuration, state, placedUnknown }, open))
     }
 
     const token = this.tokenOf(configuration.state, call)
@@ -336,14 +365,26 @@ export class JustInTime<Operation, Result> {
     return { ...configuration, idle }
   }
 
+  /** Whether the call is idle in this configuration, and has collected this result. */
+  private hasIdleResult(configuration: Configuration, call: OpenCall<Operation>, result: Result): boolean {
+    const tokens = configuration.idle.find((idle) => idle.id === call.id)?.tokens ?? []
+    // Only a nondeterministic model needs the state after the call. Its token is the state before, which is the same.
+    return tokens.some((token) => this.fits(token, /* stateAfter */ token, call, result))
+  }
+
+  /** Whether the model says that the call never changes any state. */
+  private onlyReads({ operation }: OpenCall<Operation>): boolean {
+    return this.model.isPure?.(operation, anyResult) === true
+  }
+
   /** Whether the call may change nothing in this state. */
   private mayKeepState(state: number, call: OpenCall<Operation>): boolean {
     const { nondeterministic } = this.model
-    if (nondeterministic !== undefined) return this.statesAfter(state, call, undefined).includes(state)
-    if (this.model.isPure?.(call.operation, undefined) === true) return true
+    if (nondeterministic !== undefined) return this.statesAfter(state, call, anyResult).includes(state)
+    if (this.onlyReads(call)) return true
 
     const value = this.values[state]
-    const after = this.model.step(value, call.operation, undefined)
+    const after = this.model.step(value, call.operation, anyResult)
     if (after === value) return true
     // The step has returned another object, which may still stand for an equal state.
     return after !== undefined && this.encode !== undefined && this.encode(after) === this.encode(value)
@@ -352,26 +393,25 @@ export class JustInTime<Operation, Result> {
   /** Returns the `Token` that identifies the call's result if it takes effect in this state. */
   private tokenOf(state: number, { operation }: OpenCall<Operation>): Token {
     if (this.model.answer === undefined || this.model.nondeterministic !== undefined) return state
-    return this.intern(encodeResult(this.model.answer(this.values[state], operation)), undefined)
+
+    const result = this.model.answer(this.values[state], operation)
+    // Results are only compared, so their encoding is all that is stored.
+    return this.intern(encodeResult(result), /* value */ undefined)
   }
 
-  /** Returns the value for `Placed.stateAfter`, which is -1 for a deterministic model. */
+  /** Returns the value for `Placed.stateAfter`. */
   private stateToRemember(state: number): number {
-    return this.model.nondeterministic === undefined ? -1 : state
+    return this.model.nondeterministic === undefined ? noState : state
   }
 
-  /** Whether a call that took effect with this token, and led to the state `after`, could have returned this result. */
-  private fits(token: Token, after: number, call: OpenCall<Operation>, result: Result): boolean {
-    // For a nondeterministic model, the token is the state before the call. See `Token` for the other two cases.
-    if (this.model.nondeterministic !== undefined) return this.statesAfter(token, call, result).includes(after)
+  /** Whether a call that took effect with this `Token`, and led to `stateAfter`, could have returned this result. */
+  private fits(token: Token, stateAfter: number, call: OpenCall<Operation>, result: Result): boolean {
+    if (this.model.nondeterministic !== undefined) return this.statesAfter(token, call, result).includes(stateAfter)
     if (this.model.answer !== undefined) return this.ids.get(encodeResult(result)) === token
     return this.model.step(this.values[token], call.operation, result) !== undefined
   }
 
-  /**
-   * Returns the possible states after the call, or none if it cannot return `result` in this state. If `result` is
-   * undefined, any result is allowed.
-   */
+  /** Returns the IDs of the possible states after the call, or none if it cannot return `result` in this state. */
   private statesAfter(state: number, call: OpenCall<Operation>, result: Result | undefined): number[] {
     const value = this.values[state]
     const { nondeterministic } = this.model
@@ -383,7 +423,7 @@ export class JustInTime<Operation, Result> {
     if (after === value) return [state]
     if (this.encode !== undefined) return [this.internState(after)]
 
-    // States without an encoding are equal only if the same operation led to them from the same state.
+    // The model identifies its states by lineage.
     const transitions = this.transitions.get(state) ?? new Map<string, number>()
     const id = transitions.get(call.text) ?? this.internState(after)
     transitions.set(call.text, id)
@@ -409,8 +449,8 @@ export class JustInTime<Operation, Result> {
   }
 }
 
-function encodeResult(answer: unknown): string {
-  return `answer ${JSON.stringify(answer)}`
+function encodeResult(result: unknown): string {
+  return `answer ${JSON.stringify(result)}`
 }
 
 function inserted(ids: readonly number[], id: number): number[] {
@@ -418,14 +458,14 @@ function inserted(ids: readonly number[], id: number): number[] {
 }
 
 /** Whether an identical unknown call with a lower ID has not taken effect yet. */
-function hasUnusedEarlierTwin<Operation>(
+function hasUnplacedEarlierTwin<Operation>(
   call: OpenCall<Operation>,
   configuration: Configuration,
   open: ReadonlyMap<number, OpenCall<Operation>>,
 ): boolean {
   for (const other of open.values()) {
     const isEarlierTwin = other.isUnknown && other.id < call.id && other.text === call.text
-    if (isEarlierTwin && !configuration.used.includes(other.id)) return true
+    if (isEarlierTwin && !configuration.placedUnknown.includes(other.id)) return true
   }
   return false
 }
@@ -491,7 +531,9 @@ class Antichain {
  * have at least the same possible results.
  */
 function subsumes(first: Configuration, second: Configuration): boolean {
-  if (!first.used.every((id) => second.used.includes(id))) return false
+  if (!first.placedUnknown.every((id) => second.placedUnknown.includes(id))) return false
+
+  // With the same placed calls, both have the same idle calls, in the same order.
   return second.idle.every(({ id, tokens }, i) => {
     const entry = first.idle[i]
     return entry?.id === id && tokens.every((token) => entry.tokens.includes(token))

@@ -18,7 +18,7 @@ export interface Drawing {
   readonly lanes: readonly string[]
   /** In the order of invocation. */
   readonly calls: readonly DrawnCall[]
-  /** Each covers calls of one partition, which is an independent part of the state, such as a key. */
+  /** Each of these orders calls of one _partition_: an independent part of the state, such as a key. */
   readonly partials: readonly Partial[]
   /** State descriptions, which `Partial.states` refers to by index. */
   readonly states: readonly string[]
@@ -44,27 +44,27 @@ export interface DrawnCall {
   readonly mark?: 'blocked' | 'window'
 }
 
-/** A partial linearization: a legal order of some of a partition's calls. */
+/** A partial linearization. It has nothing to do with TypeScript's `Partial<T>`. */
 export interface Partial {
   /** The calls in their order, as indexes into `Drawing.calls`. */
   readonly order: readonly number[]
   /**
-   * The initial state and the state after each call, as indexes into `Drawing.states`. An entry is -1 from the first
-   * call on that the model rejects.
+   * The initial state and the state after each call, as indexes into `Drawing.states`. If the model rejects a call, the
+   * entries for that call and all later ones are -1.
    */
   readonly states: readonly number[]
 }
 
-/** Above this many operations, only the failing partition is drawn, and only around the blocked operation. */
+/** Above this many calls, only some are drawn (see `selectCalls`). */
 const drawnMax = 10_000
 
 /** The maximum total length of all partial linearizations. */
-const partialCallsMax = 300_000
+const totalOrderLengthMax = 300_000
 
 /** The default step limit for finding partial linearizations. */
 const drawingSteps = 300_000
 
-/** `keepIfLonger` gives up after this many consecutive calls for which an order is no improvement. */
+/** `keepIfLonger` gives up after this many consecutive calls that already have an order of at least the same length. */
 const coveredInARowMax = 64
 
 /**
@@ -78,12 +78,15 @@ export function draw<Operation, Result, State>(
   explanation?: Explanation<Operation, Result>,
   limits: Limits = {},
 ): Drawing {
+  // A history may also have observations, which are not calls. `model.observe` converts them to calls.
   const calls = callsOf(history, model.observe?.bind(model))
   const shown = selectCalls(calls, model, verdict)
   const draft = new Draft(model)
   for (const call of shown) draft.add(call, markOf(call, verdict, explanation))
 
+  // The meter counts steps, time and memory, and throws `LimitReached` if one of them exceeds its limit.
   const meter = new Meter({ steps: drawingSteps, ...limits })
+  // `prepareCalls` lets the model's `prepare` simplify the calls. That may drop calls, or replace them by copies.
   const parts = partition(prepareCalls(withoutRejected(shown), model), model)
   const failing = verdict.outcome === 'not-linearizable' ? verdict.partition : undefined
   // The failing partition goes first, before the others use up the limits.
@@ -114,8 +117,10 @@ function markOf<Operation, Result>(
   if (verdict.outcome !== 'not-linearizable') return undefined
   if (isSame(call, verdict.blocked)) return 'blocked'
 
-  const proof = [...(explanation?.window ?? []), ...(explanation?.proof ?? [])]
-  return proof.some((other) => isSame(other, call)) ? 'window' : undefined
+  // An explanation shows the contradiction twice: in a short `window` of calls, and in a longer `proof` that begins at
+  // the initial state. The calls of both get the same mark.
+  const involved = [...(explanation?.window ?? []), ...(explanation?.proof ?? [])]
+  return involved.some((other) => isSame(other, call)) ? 'window' : undefined
 }
 
 /**
@@ -128,19 +133,25 @@ function isSame(a: Call, b: Call): boolean {
   return a.client === b.client && a.invoked === b.invoked && (a.operation === b.operation || takesTime)
 }
 
-/** A `Drawing` that is being built. */
+/**
+ * A `Drawing` that is being built. A call has two different numbers here:
+ *
+ * - Its _drawn index_ is its position in `drawnCalls`, which covers all partitions.
+ * - Its _search index_ is its position among the calls of its partition, as they were given to the search. An _order_
+ *   from the search is a list of search indexes.
+ */
 class Draft<Operation, Result, State> {
   private readonly model: Model<Operation, Result, State>
   private readonly lanes: string[] = []
-  private readonly calls: DrawnCall[] = []
-  /** Each call's index in `calls`, under two keys: the call itself, and its `timingKey`. */
-  private readonly drawnIndexes = new Map<Call<Operation, Result> | string, number>()
+  private readonly laneIds = new Map<string, number>()
+  private readonly drawnCalls: DrawnCall[] = []
+  /** Each call's drawn index, under two keys: the call itself, and its `timingKey`, which also finds a copy of it. */
+  private readonly drawnIndexByCall = new Map<Call<Operation, Result> | string, number>()
   private readonly partials: Partial[] = []
   private readonly states: string[] = []
   private readonly stateIds = new Map<string, number>()
-  private readonly laneIds = new Map<string, number>()
   /** The total length of the partial linearizations so far. */
-  private partialCalls = 0
+  private totalOrderLength = 0
 
   constructor(model: Model<Operation, Result, State>) {
     this.model = model
@@ -150,9 +161,9 @@ class Draft<Operation, Result, State> {
     const { client, operation, result, invoked, returned, outcome, reason } = call
     const lane = indexIn(this.lanes, this.laneIds, client)
 
-    this.drawnIndexes.set(call, this.calls.length)
-    this.drawnIndexes.set(timingKey(call), this.calls.length)
-    this.calls.push({
+    this.drawnIndexByCall.set(call, this.drawnCalls.length)
+    this.drawnIndexByCall.set(timingKey(call), this.drawnCalls.length)
+    this.drawnCalls.push({
       lane,
       partition: this.model.partition?.(operation) ?? '',
       text: this.model.describe(operation, result),
@@ -167,7 +178,7 @@ class Draft<Operation, Result, State> {
   /** Finds, for each call of a partition, the longest partial linearization that contains it. */
   linearize(part: readonly Call<Operation, Result>[], meter: Meter): void {
     const problem = arrange(part, this.model)
-    // The search numbers the calls by their index in `problem.calls`, and an order is a list of those numbers.
+    // For each search index, the longest order found so far that contains that call.
     const longest = problem.calls.map((): Int32Array => new Int32Array(0))
     const recordOrder = (order: Int32Array): void => keepIfLonger(order, longest)
 
@@ -179,68 +190,65 @@ class Draft<Operation, Result, State> {
     } catch (error) {
       if (!(error instanceof LimitReached)) throw error
     } finally {
+      // The search's memory is free again, so it must not count against the next partition.
       meter.release(meter.bytes - bytesBefore)
     }
     this.addPartials(problem.calls, longest)
   }
 
   /** Adds the distinct orders in `longest`, the longest first, and gives each drawn call the index of its own order. */
-  private addPartials(calls: readonly Call<Operation, Result>[], longest: readonly Int32Array[]): void {
-    const drawnIndexes = calls.map((call) => this.drawnIndexOf(call))
-    for (const order of [...new Set(longest)].toSorted((a, b) => b.length - a.length)) {
-      this.partialCalls += order.length
-      if (order.length === 0 || this.partialCalls > partialCallsMax) break
+  private addPartials(searchedCalls: readonly Call<Operation, Result>[], longest: readonly Int32Array[]): void {
+    // Translates a search index to a drawn index.
+    const drawnIndexes = searchedCalls.map((call) => this.drawnIndexOf(call))
 
-      const id = this.partials.length
-      this.partials.push(this.partial(order, calls, drawnIndexes))
-      for (const [call, longestOrder] of longest.entries()) {
-        const drawnIndex = drawnIndexes[call] ?? -1
-        const drawn = this.calls[drawnIndex]
-        if (longestOrder === order && drawn !== undefined) this.calls[drawnIndex] = { ...drawn, partial: id }
+    for (const order of [...new Set(longest)].toSorted((a, b) => b.length - a.length)) {
+      this.totalOrderLength += order.length
+      if (order.length === 0 || this.totalOrderLength > totalOrderLengthMax) break
+
+      const partialIndex = this.partials.length
+      const states = this.statesAlong(order, searchedCalls)
+      this.partials.push({ order: Array.from(order, (searchIndex) => drawnIndexes[searchIndex] ?? -1), states })
+
+      for (const [searchIndex, longestOrder] of longest.entries()) {
+        const drawnIndex = drawnIndexes[searchIndex] ?? -1
+        const drawn = this.drawnCalls[drawnIndex]
+        if (longestOrder === order && drawn !== undefined)
+          this.drawnCalls[drawnIndex] = { ...drawn, partial: partialIndex }
       }
     }
   }
 
   finish(operations: number): Drawing {
-    const { lanes, calls, partials, states } = this
-    return { lanes, calls, partials, states, operations }
+    const { lanes, drawnCalls, partials, states } = this
+    return { lanes, calls: drawnCalls, partials, states, operations }
   }
 
-  /**
-   * Runs the model along an order, to find the state after each call. `drawnIndexes` locates each of `calls` in the
-   * drawing.
-   */
-  private partial(
-    order: Int32Array,
-    calls: readonly Call<Operation, Result>[],
-    drawnIndexes: readonly number[],
-  ): Partial {
+  /** Runs the model along an order, and returns the value for `Partial.states`. */
+  private statesAlong(order: Int32Array, searchedCalls: readonly Call<Operation, Result>[]): number[] {
     let state: State | undefined = this.model.initial
     const states = [this.stateId(state)]
-    for (const id of order) {
-      const call = calls[id]
+    for (const searchIndex of order) {
+      const call = searchedCalls[searchIndex]
       if (state !== undefined && call !== undefined) state = this.model.step(state, call.operation, call.result)
       states.push(state === undefined ? -1 : this.stateId(state))
     }
-    return { order: Array.from(order, (id) => drawnIndexes[id] ?? -1), states }
+    return states
   }
 
   private stateId(state: State): number {
+    // A model that cannot encode its states as text has the word `lineage` in place of that function.
     const { encode } = this.model
     const text = this.model.describeState?.(state) ?? (encode === 'lineage' ? '' : encode(state))
     return indexIn(this.states, this.stateIds, text)
   }
 
-  /**
-   * Returns a call's index in `calls`, or -1 if it is not drawn. The model's `prepare` may have copied the call, so it
-   * is also looked up by its client and times.
-   */
+  /** Returns the drawn index of a call or of a copy of it, or -1 if the call is not drawn. */
   private drawnIndexOf(call: Call<Operation, Result>): number {
-    return this.drawnIndexes.get(call) ?? this.drawnIndexes.get(timingKey(call)) ?? -1
+    return this.drawnIndexByCall.get(call) ?? this.drawnIndexByCall.get(timingKey(call)) ?? -1
   }
 }
 
-/** `longest` holds the longest known order for each call. Makes `order` that of its calls for which it is longer. */
+/** For each call in `order`: if `order` is longer than the call's entry in `longest`, it replaces that entry. */
 function keepIfLonger(order: Int32Array, longest: Int32Array[]): void {
   // The search reuses its array, so the order is copied when it is first kept.
   let copy: Int32Array | undefined
@@ -249,13 +257,13 @@ function keepIfLonger(order: Int32Array, longest: Int32Array[]): void {
   // this length already. So the scan runs backward, and stops after a long stretch without an improvement.
   let coveredInARow = 0
   for (let i = order.length - 1; i >= 0 && coveredInARow < coveredInARowMax; i--) {
-    const call = order[i] ?? 0
-    if ((longest[call]?.length ?? 0) >= order.length) {
+    const searchIndex = order[i] ?? 0
+    if ((longest[searchIndex]?.length ?? 0) >= order.length) {
       coveredInARow++
     } else {
       coveredInARow = 0
       copy ??= order.slice()
-      longest[call] = copy
+      longest[searchIndex] = copy
     }
   }
 }

@@ -19,7 +19,7 @@ export interface Requests {
 }
 
 /** A client that waits for the response to a request. */
-interface Waiting {
+interface WaitingClient {
   readonly node: NodeId
   readonly client: string
   /** Tells the client the outcome, and the response as JSON text. */
@@ -37,11 +37,9 @@ export class RequestHistory<Simulated extends SimulatedNode> {
   private readonly context: RunContext<Simulated>
   /** Records the history: when each request began and ended, and its result. */
   private readonly recorder: Recorder<unknown, unknown>
-  /**
-   * The clients that still wait, by request ID. A client that gives up is removed, although its request has no outcome.
-   */
-  private readonly waiting = new Map<number, Waiting>()
-  /** The JSON text of each request that has no outcome, by ID. */
+  /** The clients that wait, by request ID. A client is removed when its request has an outcome, or when it gives up. */
+  private readonly waiting = new Map<number, WaitingClient>()
+  /** The JSON text of each request that was neither answered nor rejected, by ID, even if its client gave up. */
   private readonly withoutOutcome = new Map<number, string>()
   /** The JSON texts of all requests so far. */
   private readonly requestTexts = new Set<string>()
@@ -56,7 +54,7 @@ export class RequestHistory<Simulated extends SimulatedNode> {
    * Records a new request, and sends it. `send` passes it to the node, and returns whether the node accepted it. In the
    * history, each request is a client of its own, whose name is the request's ID.
    */
-  submit(waiting: Waiting, operation: Json, send: (request: ClientRequest<Json>) => boolean): void {
+  submit(waiting: WaitingClient, operation: Json, send: (request: ClientRequest<Json>) => boolean): void {
     const request = { id: this.requestTexts.size + 1, operation }
     const { id } = request
     const text = JSON.stringify(request)
@@ -70,7 +68,7 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     if (!isAccepted) this.recordRejection(id, waiting)
   }
 
-  private recordRejection(id: number, waiting: Waiting): void {
+  private recordRejection(id: number, waiting: WaitingClient): void {
     // The node may have responded before it returned false. The response then stands.
     const wasWaiting = this.waiting.delete(id)
     if (!wasWaiting) return
@@ -103,11 +101,13 @@ export class RequestHistory<Simulated extends SimulatedNode> {
    * Reports a violation unless the history is linearizable: some order of the requests must explain all results.
    *
    * A request without a response may have taken effect at any later time, or never, so each one multiplies the orders
-   * to try. Most of them were lost with a deposed leader, and no node has decided them. The search leaves those out.
+   * to try. Most such requests were _lost_, for example with a deposed leader: no node has decided them. The search
+   * leaves the lost requests out.
    */
   judge(nodes: readonly ParticipantNode<unknown>[]): void {
     const whole = this.recorder.history()
-    const lost = this.undecided(nodes)
+    const lost = this.lostRequestIds(nodes)
+    // In the history, an event's `client` is the ID of its request.
     const events = whole.events.filter((event) => !('client' in event && lost.has(Number(event.client))))
 
     const verdict = this.search({ ...whole, events }, stepsMax)
@@ -126,22 +126,24 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     )
   }
 
-  /**
-   * Returns the IDs of the requests that have no outcome, and that no node has decided. Returns an empty set if some
-   * decided command is not a request, because that command might be a batch which contains any of them.
-   */
-  private undecided(nodes: readonly ParticipantNode<unknown>[]): ReadonlySet<number> {
-    const commands = new Map(nodes.flatMap(({ decided }) => decided.map(({ index, command }) => [index, command])))
-    const decided = new Set<string>()
-    for (const command of commands.values()) {
-      if (command !== undefined) decided.add(JSON.stringify(jsonOf(command)))
+  /** Returns the IDs of the requests that have no outcome, and that no node has decided. */
+  private lostRequestIds(nodes: readonly ParticipantNode<unknown>[]): ReadonlySet<number> {
+    // Several nodes report the same decision, so keep one command for each index of the log.
+    const commandsByIndex = new Map(
+      nodes.flatMap(({ decided }) => decided.map(({ index, command }) => [index, command])),
+    )
+    const decidedTexts = new Set<string>()
+    for (const command of commandsByIndex.values()) {
+      if (command !== undefined) decidedTexts.add(JSON.stringify(jsonOf(command)))
     }
 
-    const areAllRequests = [...decided].every((text) => this.requestTexts.has(text))
-    if (decided.size === 0 || !areAllRequests) return new Set()
+    // The decisions show what is lost only if the protocol decides the requests themselves. It may report no decisions
+    // at all, or decide other commands, such as a batch that could contain any request. Then nothing counts as lost.
+    const areAllRequests = [...decidedTexts].every((text) => this.requestTexts.has(text))
+    if (decidedTexts.size === 0 || !areAllRequests) return new Set()
 
-    const undecided = [...this.withoutOutcome].filter(([, text]) => !decided.has(text))
-    return new Set(undecided.map(([id]) => id))
+    const lost = [...this.withoutOutcome].filter(([, text]) => !decidedTexts.has(text))
+    return new Set(lost.map(([id]) => id))
   }
 
   /** Searches for an order of the requests that explains all results, in at most this many steps. */
@@ -163,8 +165,8 @@ export function checkRequestId(id: number, count: number): void {
 }
 
 /**
- * Describes a history that is not linearizable. `blocked` is the call whose result no order explains, and `calls` are
- * those to look among for the last requests before and during it. A call's `client` is the ID of its request.
+ * Describes a history that is not linearizable. `blocked` is the call whose result no order explains. The text also
+ * lists the last few of `calls` that came before it or overlapped it. A call's `client` is the ID of its request.
  */
 export function anomalyText(
   { blocked, calls }: Extract<Verdict, { readonly outcome: 'not-linearizable' }>,

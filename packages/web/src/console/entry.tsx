@@ -26,23 +26,25 @@ interface EntryProps {
  * The detail pane of the Keys tab. It shows one key's value, which the user may be allowed to change, and its history.
  */
 export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
-  // `useQuery` reads the key again whenever `version` changes, which it does with every change of the store. `data` is
-  // undefined until the first response. `kv` is the key with its value, and is also undefined if the key does not
-  // exist.
+  // `useQuery` runs its request again whenever `version` changes. That option has nothing to do with a key's version.
+  // Here it changes with every change of the store. `data` is undefined until the first response.
   const version = storeVersion(cluster)
   const { data, error, refresh } = useQuery(async () => api.range({ key: name }), { name, version })
+  // The key with its value. Undefined if the key does not exist, or has not been read yet.
   const kv = data?.kvs?.[0]
 
-  // The newest version seen, from which a deleted key can be restored.
+  // A deleted key has no `kv`. Its history is then shown from the last `kv` that this pane has seen, or that the user
+  // has found with `FindDeleted`.
   const [lastSeen, setLastSeen] = useState(kv)
   useLayoutEffect(() => setLastSeen((before) => kv ?? before), [kv])
   const newest = kv ?? lastSeen
 
-  // The user's permission for this key is read again only when another user logs in. If it cannot be read, the user may
-  // try to write, because the member checks the permission in any case.
+  // The user's permission for this key is read again only when another user logs in.
   const permission = useQuery(async () => mayChange(api, cluster.user, name), { name, version: cluster.user ?? '' })
-  const isPermissionUnreadable = permission.error !== undefined
-  const mayWrite = cluster.mayWrite && (permission.data ?? isPermissionUnreadable)
+  // While the permission is loading, the pane offers no changes. If it cannot be read, the user may try to write,
+  // because the member checks the permission in any case.
+  const mayTryWithoutPermission = permission.error !== undefined
+  const mayWrite = cluster.mayWrite && (permission.data ?? mayTryWithoutPermission)
 
   const [outcome, setOutcome] = useState<Outcome>()
   const finishChange = async (result: Outcome | undefined): Promise<void> => {

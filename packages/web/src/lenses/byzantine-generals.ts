@@ -13,9 +13,8 @@ export const record: Record = lockStepRecorder(oralMessagesSubject, {
   codec: oralMessagesCodec,
   // The orders that the student can make the commander give.
   values: orders,
-  // The orders that a general knows. The commander has its own `order`, and a lieutenant has those that it has
-  // received.
-  heard: ({ heard, order }) => (order === undefined ? Object.values(heard) : [order]),
+  // The orders that a general knows. The commander has its own, and a lieutenant has those that it has received.
+  heard: ({ heard: received, order: own }) => (own === undefined ? Object.values(received) : [own]),
   // Reads the order from a message, and the generals through which it claims to have passed.
   relayed: ({ path, order }) => ({ value: order, chain: path, isSigned: false }),
   // Explains a decision to the student.

@@ -19,6 +19,7 @@ interface MemberView {
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record: recordedRun, at: time, width, isPhone } = props
+  // A member's "look" is its visible state. `lookAt` has none while the member is down, and `lastLookAt` has the last.
   const members = recordedRun.members.map((id): MemberView => ({
     id,
     isDown: lookAt(recordedRun, id, time) === undefined,

@@ -8,6 +8,7 @@
 // - A look is a member's visible state, as the lens has made it from the real state.
 // - The story is the list of sentences that describe the run. Its key events get a headline.
 // - Damage is the concrete harm, such as a lost write, that follows when the student switches a protocol rule off.
+// - A member's live state, from which the lens makes the look, has the type `Node`. A member's name is a `NodeId`.
 
 import { Malformed, present, type NodeId } from 'synod/internal/core'
 import type { Member } from 'synod/internal/member'
@@ -189,30 +190,35 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   /** For the lens: whether the member that it is describing was down until now. */
   wasDown = false
 
+  // The simulation.
   private readonly run: Run<Simulated, Node>
   /** The simulated machines and their network. */
   private readonly world: World<Simulated>
-  /** The states of the honest members, in the order in which they occurred. */
+  /** The same object as `run`. But `beginRun` reports events before it returns, and until then this reads time 0. */
+  private readonly clock: { readonly now: number }
+  /** Loads the code that only the final checks need. */
+  private readonly loadChecker: (() => Promise<void>) | undefined
+  /** For each member that is up, the live state that was last passed to `changed`. */
+  private readonly liveStates = new Map<NodeId, Node>()
+  /** The object that runs the protocol on each machine. A lens can read the member's store from it. */
+  private readonly hosts = new Map<NodeId, Simulated | undefined>()
+
+  // What has been recorded, besides the public fields.
+  private readonly samplesById: ReadonlyMap<NodeId, { readonly at: number; readonly look: Shown | undefined }[]>
+  private readonly timeoutsById = new Map<NodeId, Timeout[]>()
+  /** The looks of all honest members, in the order in which they occurred. The lens searches them for damage. */
   private readonly history: Seen<Shown>[] = []
   /** The trace hash at the violation, where the simulator would have stopped. */
   private finalTrace: string | undefined
-  /** Loads the code that only the final checks need. */
-  private readonly loadChecker: (() => Promise<void>) | undefined
-  /** The run's clock. It is a placeholder at time 0 while `beginRun` reports the first events, before `run` is set. */
-  private readonly clock: { readonly now: number }
-  private readonly samplesById: ReadonlyMap<NodeId, { readonly at: number; readonly look: Shown | undefined }[]>
-  private readonly deadlines = new Map<NodeId, Timeout[]>()
-  /** The live state of each member that is up. */
-  private readonly up = new Map<NodeId, Node>()
-  /** The object that runs the protocol on each machine. A lens can read the member's store from it. */
-  private readonly hosts = new Map<NodeId, Simulated | undefined>()
+
+  // What is needed to tell the story.
+  /** The faults and admin operations that are not in the story yet. */
+  private readonly upcoming: TimedEvent[]
   /** The client requests that have no outcome yet. */
   private readonly waiting = new Map<ClientOperation, Call>()
   private readonly staleReads = new StaleReads()
   /** The names that `isNew` has been called with. */
   private readonly usedNames = new Set<string>()
-  /** The faults and admin operations that are not in the story yet. */
-  private readonly upcoming: TimedEvent[]
 
   constructor(
     subject: Subject<Simulated, Node>,
@@ -271,16 +277,17 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     world.onEvent = (machine) => {
       const { id, member, clock } = machine
       this.hosts.set(id, member)
-      const node = this.up.get(id)
+      const liveState = this.liveStates.get(id)
       const historyLengthBefore = this.history.length
       const storyLengthBefore = this.story.length
 
-      // The simulator's own handler may call `changed`, which adds the member to `up`. To learn whether it does, take
-      // the member out of `up` first. If a running member is still missing afterwards, call `changed` here instead.
-      this.up.delete(id)
+      // The simulator's own handler may call `changed`, and then the event is recorded already. To learn whether it
+      // does, remove the member's entry from `liveStates` first.
+      this.liveStates.delete(id)
       checkInvariants?.(machine)
-      const isUnreported = node !== undefined && !this.up.has(id) && world.isUp(id)
-      if (isUnreported && this.samplesById.get(id)?.at(-1)?.look !== undefined) this.changed(id, node)
+      // A call with a state puts the entry back. A call without one leaves a sample that has no look.
+      const wasReported = this.liveStates.has(id) || this.samplesById.get(id)?.at(-1)?.look === undefined
+      if (liveState !== undefined && !wasReported && world.isUp(id)) this.changed(id, liveState)
 
       // After a violation, any new state may reveal more damage.
       const hasNewState = this.history.length > historyLengthBefore
@@ -302,13 +309,13 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     // The deadline is on the member's own clock. It is converted to simulated time, and rounded to 0.01 ms.
     const due = deadline === undefined ? undefined : Math.round(100 * (this.now + deadline - memberClock.now())) / 100
 
-    const timeouts = this.deadlines.get(id) ?? []
+    const timeouts = this.timeoutsById.get(id) ?? []
     if (timeouts.at(-1)?.due !== due) timeouts.push({ at: this.now, due })
-    this.deadlines.set(id, timeouts)
+    this.timeoutsById.set(id, timeouts)
   }
 
   timeouts(id: NodeId): readonly Timeout[] {
-    return this.deadlines.get(id) ?? []
+    return this.timeoutsById.get(id) ?? []
   }
 
   get now(): number {
@@ -458,6 +465,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   private meaningOf(bytes: Uint8Array, link: string): Meaning {
     try {
       const meaning = this.lens.read(bytes)
+      // `isOnce` marks a message whose text can recur on the same link only as a retransmission.
       const isRepeated = meaning.isOnce === true && !this.isNew(`${link} ${meaning.text}`)
       return isRepeated ? { ...meaning, kind: 'beat' } : meaning
     } catch (error) {
@@ -466,15 +474,15 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     }
   }
 
-  /** Records a member's new visible state, and the sentences about it. `node` is undefined while the member is down. */
-  changed(id: NodeId, node: Node | undefined): void {
+  /** Records a member's new look, and the sentences about it. `liveState` is undefined while the member is down. */
+  changed(id: NodeId, liveState: Node | undefined): void {
     const samples = this.samplesById.get(id)
     if (samples === undefined) return
 
-    if (node !== undefined) this.up.set(id, node)
+    if (liveState !== undefined) this.liveStates.set(id, liveState)
 
     const before = samples.at(-1)
-    const look = node === undefined ? undefined : this.lens.look(node, this.members, this.hosts.get(id))
+    const look = liveState === undefined ? undefined : this.lens.look(liveState, this.members, this.hosts.get(id))
     if (before !== undefined && isSame(before.look, look)) return
 
     samples.push({ at: this.now, look })

@@ -83,9 +83,9 @@ export class TapedRecording implements Recorded {
     const events: TimedEvent[] = []
     const reportedDecisionCounts = new Map<NodeId, number>()
 
-    // In each change, `node` is the member's new state, or undefined if the member has gone down.
-    for (const { at, id, node } of changes) {
-      const look = node && lens.look(node, this.members)
+    // `state` is undefined if the member has gone down.
+    for (const { at, id, node: state } of changes) {
+      const look = state && lens.look(state, this.members)
       const previousLook = this.samples(id).at(-1)?.look
       this.samplesById.get(id)?.push({ at, look })
 
@@ -95,12 +95,12 @@ export class TapedRecording implements Recorded {
         events.push({ at, phrase: phrase`${[id]} becomes the leader${ofTerm}`, tone: 'leads', isKeyEvent: true })
       }
 
-      if (node === undefined) continue
+      if (state === undefined) continue
 
-      const newDecisions = node.decided.slice(reportedDecisionCounts.get(id) ?? 0)
+      const newDecisions = state.decided.slice(reportedDecisionCounts.get(id) ?? 0)
       for (const value of newDecisions)
         events.push({ at, phrase: phrase`${[id]} decides ${lens.describe(value)}`, tone: 'leads', isKeyEvent: true })
-      reportedDecisionCounts.set(id, node.decided.length)
+      reportedDecisionCounts.set(id, state.decided.length)
     }
 
     return events

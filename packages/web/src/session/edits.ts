@@ -21,10 +21,10 @@ export function until(plan: Plan, at: number): Plan {
   const operations = plan.operations.filter((operation) => operation.at <= at)
   const errands = plan.errands.filter((errand) => errand.at <= at)
 
-  // The next two fields are optional, and must stay absent if the plan lacks them. So each is wrapped in an object
-  // that is spread into the result. Strikes are faults that wait for a trigger, and bottlenecks slow down links
-  // or disks. No bottleneck may name a machine that would have been added later.
+  // Strikes are faults that wait for a trigger, and bottlenecks slow down links or disks. Both fields are optional, and
+  // must stay absent if the plan lacks them. So each is wrapped in an object that is spread into the result.
   const strikesField = plan.strikes && { strikes: plan.strikes.filter((strike) => strike.at <= at) }
+  // A machine that was to be added after `at` will now never exist, so no bottleneck may name it.
   const machines = machinesAt(plan, at)
   const bottlenecksField = plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, machines) }
 
@@ -34,6 +34,7 @@ export function until(plan: Plan, at: number): Plan {
 
 /** Crashes a member that is up, or restarts one that is down. Either also ends a freeze of that member. */
 export function crashed(plan: Plan, id: NodeId, at: number): Plan {
+  // `frozen` toggles too, so here it resumes the member.
   const unfrozen = isFrozen(plan, id, at) ? frozen(plan, id, at) : plan
   return toggled(unfrozen, (fault) => keepsDown(fault, id, at), { type: 'crash', node: id, at, for: longest })
 }

@@ -5,11 +5,13 @@
 // - A plan: the script of a simulated run. The page simulates it again.
 // - A plan with a tape: the recorded states and messages of a user's own protocol, whose code the page does not have.
 // - An exploration: a path that the model checker has found.
+//
+// The text of such a file may come from the student's disk, or from a link that someone has shared.
 
 import { ArtefactUnreadable, readArtefact, type Artefact, type Plan } from 'synod/internal/simulator'
 import type { Picture } from '../pictures/picture.ts'
 import { recordOf } from '../protocols.ts'
-import type { Record } from '../recording/recorder.ts'
+import type { Record as StartRecording } from '../recording/recorder.ts'
 import type { Recorded } from '../recording/recording.ts'
 import { rulesOff, type SwitchedPlan } from '../recording/rule-switch.ts'
 import type { Tape } from '../server.ts'
@@ -18,12 +20,13 @@ import { rules } from './rules.ts'
 
 /** A run whose recording has started. */
 export interface StartedRun {
+  /** What the run has recorded so far. */
   readonly record: Recorded
   readonly picture: Picture
   /** If the run comes from a replay file: the hash of the original run's events, to compare the replay with. */
   readonly trace?: string
   /** A function that starts the same protocol with another plan. Undefined if the run cannot be changed. */
-  readonly begin?: Record
+  readonly begin?: StartRecording
 }
 
 /** For each picture's file, a function that loads its component. Vite generates this object. */
@@ -44,9 +47,10 @@ async function beginPlan(plan: SwitchedPlan): Promise<StartedRun> {
     if (rules.get(name)?.protocol !== protocol)
       throw new ArtefactUnreadable(`plan.without: ${protocol} has no rule named ${JSON.stringify(name)}`)
 
-  // `recordOf` loads the plan's protocol, and returns the function that starts recording a run of it.
-  const begin = await recordOf(plan)
-  return { ...(await withPicture(begin(plan))), begin }
+  // `recordOf` loads the code of the plan's protocol.
+  const begin: StartRecording = await recordOf(plan)
+  const record = begin(plan)
+  return { ...(await withPicture(record)), begin }
 }
 
 /** Shows the tape of a user's own protocol. `text` is the replay file that contains it. */
@@ -56,8 +60,8 @@ async function beginTape(text: string, plan: Plan, tape: Tape): Promise<StartedR
     import('../recording/taped.ts'),
   ])
 
-  // `checkRun` throws if the file is malformed. `beginFile` checks that too, but a tape may also come from a link. A
-  // link has no file name, so the error message gets a generic one.
+  // `checkRun` throws if the text is malformed. `beginFile` has checked a text from the disk, but not one from a link.
+  // A link has no file name, so the error message gets a generic one.
   checkRun('run.json', text)
   return withPicture(new TapedRecording(text, plan.protocol, tape, plan))
 }
@@ -92,7 +96,7 @@ export async function beginArtefact(text: string): Promise<StartedRun> {
   const { plan, trace, recording: tape }: Artefact & { readonly recording?: Tape } = readArtefact(text)
   const run = await (tape === undefined ? beginPlan(plan) : beginTape(text, plan, tape))
 
-  // A link holds only a plan, so its trace hash is empty, and there is nothing to compare the replay with.
+  // The link to a simulated run holds only its plan. Its trace hash is empty, so there is nothing to compare with.
   return trace === '' ? run : { ...run, trace }
 }
 

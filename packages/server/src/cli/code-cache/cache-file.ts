@@ -32,8 +32,11 @@ export function cacheFileFor(folder: string, environment: NodeJS.ProcessEnv): st
   if (disabled !== '' || base === undefined) return undefined
 
   // The second argument is the checksum's initial value. It is V8's own hash of its version and flags.
-  const key = crc32(`${folder} ${process.execPath} ${process.version} ${process.arch}`, cachedDataVersionTag())
-  return join(base, 'synod', `code-${key.toString(16)}`)
+  const installationHash = crc32(
+    `${folder} ${process.execPath} ${process.version} ${process.arch}`,
+    cachedDataVersionTag(),
+  )
+  return join(base, 'synod', `code-${installationHash.toString(16)}`)
 }
 
 /** Throws unless the file is intact and private, because V8 runs its contents without checking them. */

@@ -146,7 +146,7 @@ export async function checkContents(directory: DataDirectory, engine: string): P
 function checkMissingIdentity(path: string): Finding {
   // A member counts its starts in `openings`. It writes that file only after `identity`.
   const hadIdentity = pathExists(join(path, 'openings'))
-  // While `--force-new-cluster` replaces the identity, it marks the directory with the file `new-cluster`.
+  // `--force-new-cluster` replaces the identity. Its marker file `new-cluster` shows that the absence is temporary.
   const isLost = hadIdentity && !pathExists(join(path, 'new-cluster'))
   if (!isLost) return ok('identity', 'the directory holds no member data yet')
 

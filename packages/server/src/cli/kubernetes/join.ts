@@ -11,9 +11,11 @@ import type { Volume } from './volume.ts'
 // Terms used in this file:
 //
 // - A pod's "ordinal" is the number at the end of its name.
-// - The "record" is a ConfigMap in which the pods note that their cluster was created, restored or replaced.
+// - The "record" is a ConfigMap that the pods share. It says whether a cluster was ever created. It also has the last
+//   `restore` of a backup, and the IDs of the clusters that a restore or a forced new cluster has `replaced`.
 // - `attempt(promise)` returns a `CommandError` as a value, instead of throwing it.
-// - `pod.membership(ordinals)` asks those pods for their cluster and its members. It fails unless they have a quorum.
+// - `pod.membership(ordinals)` asks those pods for their cluster and its members. It fails unless they have a quorum,
+//   so a membership that it returns is called "confirmed".
 // - `pod.startOptions(ordinals)` returns the settings for a member whose peers are those pods. A member with data knows
 //   its peers already, so the list may then be empty.
 
@@ -44,12 +46,16 @@ async function tryToPrepare(pod: Pod, volume: Volume, log: Logger): Promise<Star
   // So a record that cannot be read counts as empty.
   const record = await attempt(readRecord(pod))
   const { replaced = [], restore } = record instanceof CommandError ? {} : record
+  // If the backup for that restore waits on this pod's volume, create the new cluster's data from it.
   if (restore !== undefined) await finishRestore(pod, volume, restore, log)
 
   const storedMember = await volume.owner()
   if (storedMember === undefined) return joinOrBootstrap(pod, volume, log)
-  // An interrupted `--force-new-cluster`, which the member finishes when it starts.
+
+  // `forced` means that a start with `--force-new-cluster` was interrupted. The member finishes it when it starts.
   if (storedMember === 'forced') return pod.startOptions([])
+
+  // A member of a replaced cluster must not run. Its data directory is kept under another name.
   if (replaced.includes(storedMember.cluster)) {
     await volume.setAside(log)
     return joinOrBootstrap(pod, volume, log)
@@ -122,8 +128,9 @@ async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<S
   if (replaced.includes(confirmed.cluster))
     throw new CommandError(`other pods still serve cluster ${confirmed.cluster}, which was replaced`)
 
-  // The cluster may still list an earlier member at this pod's address, whose ID this pod must not reuse without its
-  // data. That holds even if the member seems never to have started, because a peer may remember it with another disk.
+  // The cluster may still list an earlier member at this pod's address. This pod lacks that member's data, so it must
+  // join under a new ID. That holds even if the earlier member seems never to have started: a peer may have met it, and
+  // would then refuse the same ID with a different disk.
   const earlierMember = confirmed.members.find(({ ordinal }) => ordinal === pod.ordinal)
   if (earlierMember !== undefined) {
     await pod.remove(others, earlierMember.id)

@@ -57,6 +57,7 @@ async function replaceCluster(file: string, pod: Pod, volume: Volume, options: R
   let staged: StagedSnapshot
   let replaced: readonly string[]
   try {
+    // An earlier attempt may have left a staged copy behind.
     discardUncommittedSnapshots(volume, earlierRestore)
     staged = await stageSnapshot(file, pod, volume, cluster)
     replaced = await clustersToReplace(pod, volume, staged, isYes(options.replace))
@@ -123,7 +124,8 @@ async function stageSnapshot(file: string, pod: Pod, volume: Volume, cluster: st
   const bytes = writeSnapshot(store, stagedSnapshot(volume, cluster))
 
   syncDirectory(stagingFolder(volume))
-  // The pod will write about as much again when it builds the data directory from this copy.
+  // The pod will write about `bytes` more when it builds the data directory from this copy. The error states the space
+  // for both, because the copy is deleted after a failure.
   const { bavail, bsize } = statfsSync(stagingFolder(volume))
   if (bavail * bsize < bytes) throw new Error(`the data volume needs ${size(2 * bytes)} of free space`)
   return { revision: store.revision, contents: `${store.tree.count} keys at revision ${store.revision}` }

@@ -58,22 +58,26 @@ export function isNeeded({ self, replicas, voters, deleted }: StopRequest): bool
  * - The whole cluster is being stopped or uninstalled.
  * - No majority has been seen before the deadline, so there is no quorum to protect.
  * - `signal` aborts, because the member has stopped for another reason.
+ *
+ * A pod that has once seen a running majority depend on it is more patient. The deadline no longer applies to it, and
+ * even an uninstall ends its wait only when the quorum no longer needs it, or is lost.
  */
 export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSignal): Promise<void> {
   const { electionTimeout } = pod.options
   const deadline = performance.now() + timeoutsToWait * electionTimeout
   // The last number of replicas that the API server has reported.
   let replicas: number | undefined
-  // Whether this pod has ever seen a running majority that depends on it. From then on, the deadline does not apply.
+  // Whether this pod has ever seen a running majority that depends on it.
   let wasNeeded = false
   let lastReported = ''
 
   for (; !signal.aborted; await sleep(electionTimeout)) {
     // Step 1: ask Kubernetes how many pods there should be.
     const replicasOrError = await attempt(pod.replicas())
-    // With 0 replicas, the whole cluster is meant to stop. So it is if the Helm chart has been uninstalled, but a
-    // member that was needed first goes through the checks below.
-    if (replicasOrError === 0 || (!wasNeeded && isUninstalled(replicasOrError))) return
+    const isScaledToZero = replicasOrError === 0
+    const isChartGone = isUninstalled(replicasOrError)
+    if (isScaledToZero || (isChartGone && !wasNeeded)) return
+
     if (typeof replicasOrError === 'number') replicas = replicasOrError
     // Without the number of replicas, this stop cannot be told from a scale-down, so wait for the API server.
     if (replicas === undefined && performance.now() < deadline) continue
@@ -87,11 +91,11 @@ export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSi
     if (signal.aborted) return
     if (!(health instanceof CommandError) && !isNeeded(await stopRequestOf(pod, health, replicas))) return
 
-    // Step 4: decide whether to wait although no majority is running.
+    // Step 4: if no majority is running, decide whether to wait for one.
     if (health instanceof CommandError || !health.reachesMajority) {
-      // If this pod has never seen one, it waits only until the deadline. But if it was needed before, yet another
-      // member has just failed. It then stays until the chart is uninstalled, because its replacement might not start.
-      const keepsWaiting = wasNeeded ? !isUninstalled(replicasOrError) : performance.now() < deadline
+      // If this pod was needed before, yet another member has just failed. This pod then keeps running, because the pod
+      // that Kubernetes would create in its place might fail to start too.
+      const keepsWaiting = wasNeeded ? !isChartGone : performance.now() < deadline
       if (keepsWaiting) continue
       const why = health instanceof CommandError ? health.message : 'the quorum is already lost'
       log.warn(`this pod stops without waiting for the others: ${why}`)

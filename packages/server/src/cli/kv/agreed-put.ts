@@ -18,6 +18,8 @@ import type { Client } from '../client.ts'
 // 1. It reads the key from all members, and accepts the result that enough of them agree on.
 // 2. It sends the write to one member, as a transaction that requires the key to be unchanged since step 1.
 // 3. It reads the key from all members again. If the key is still unchanged, it repeats step 2 at the next member.
+//    If the key has changed and holds the new value, the write is confirmed. If it holds another client's value, and
+//    the write cannot have been applied, the client starts over. Otherwise the outcome is unknown.
 //
 // Several members may thus hold a copy of the transaction. That is safe: once one copy is applied, the key has changed,
 // so the condition of every other copy fails.
@@ -40,7 +42,7 @@ type Outcome =
 interface MemberResponse {
   /** The revision at which the member claims to have applied the write, or 0 if it claims no success. */
   readonly claimedRevision: number
-  /** Why the call failed. Undefined if the member sent a regular response. */
+  /** Why the call failed. Undefined if the member has reported whether the transaction's condition held. */
   readonly failure?: string
   /** True if the call failed in such a way that the member may apply the write all the same. */
   readonly mayBeApplied?: boolean
@@ -80,20 +82,19 @@ async function tryEachMember(client: Client, put: PutRequest, timeout: number, b
     const hasKeyChanged = latest?.modRevision !== previous?.modRevision
 
     if (hasKeyChanged) {
-      // Someone has changed the key. Find out whether that was this write.
-      const { answer, agreeing, asked } = mayBeOverwritten(put, response, latestRead)
+      // Someone has changed the key. Find out whether that was this write, even if another has overwritten it since.
+      const evidence = mayBeOverwritten(put, response, latestRead)
         ? await readKeyAfterWrite(client, put, response.claimedRevision)
         : latestRead
-      const [written] = answer.kvs
-      const isNewerThanPrevious = (written?.modRevision ?? 0) > (previous?.modRevision ?? 0)
-      if (written !== undefined && isNewerThanPrevious && hasContentsOf(put, written))
-        return { type: 'confirmed', confirmation: { written, previous, agreeing, asked } }
+      const confirmation = confirmationFrom(evidence, put, previous)
+      if (confirmation !== undefined) return { type: 'confirmed', confirmation }
 
       if (mayBeApplied) throw unknownOutcome([...failures, 'Another client has changed the key.'])
       return { type: 'conflict', latestRead }
     }
 
-    // A regular response says that the key has changed, either by this write or before it. The others contradict that.
+    // The key is unchanged. If the call did not fail, the member has claimed either that it applied the write, or that
+    // the condition failed. Both would mean that the key has changed.
     if (response.failure === undefined)
       failures.push(`${endpoint.url}: it reports that the key has changed, but the others do not`)
 
@@ -106,16 +107,33 @@ async function tryEachMember(client: Client, put: PutRequest, timeout: number, b
   throw new CommandError(`${failures.join('\n')}\nThe write is rejected: no endpoint accepted it.`)
 }
 
+/** Returns the confirmation if the read shows the contents of `put`, in a newer version of the key than `previous`. */
+function confirmationFrom(
+  { answer, agreeing, asked }: Agreement,
+  put: PutRequest,
+  previous: KeyValue | undefined,
+): AgreedPut | undefined {
+  const [written] = answer.kvs
+  const isNewerThanPrevious = (written?.modRevision ?? 0) > (previous?.modRevision ?? 0)
+  if (written === undefined || !isNewerThanPrevious || !hasContentsOf(put, written)) return undefined
+
+  return { written, previous, agreeing, asked }
+}
+
 /**
  * Whether the write may have been applied and then overwritten: the key has other contents now, but the member claims
  * a revision that the cluster has really reached. A read at that revision shows whether the claim is true.
  */
 function mayBeOverwritten(put: PutRequest, { claimedRevision }: MemberResponse, latestRead: Agreement): boolean {
   const [latest] = latestRead.answer.kvs
-  return !hasContentsOf(put, latest) && claimedRevision > 0 && claimedRevision <= latestRead.newest
+  const reachedRevision = latestRead.newest
+  return !hasContentsOf(put, latest) && claimedRevision > 0 && claimedRevision <= reachedRevision
 }
 
-/** Reads the key from all members, and returns the result that enough of them agree on. Revision 0 is the latest. */
+/**
+ * Reads the key from all members. In the returned `Agreement`, `answer` is the result that enough of them agree on.
+ * Revision 0 is the latest.
+ */
 async function readKey(client: Client, { key }: PutRequest, revision = 0): Promise<Agreement> {
   return agreedRange(client, { ...range(key), revision })
 }

@@ -6,7 +6,10 @@ import { createLogger, type ServerLogger } from './logging.ts'
 
 type LogSettings = Pick<StartOptions, 'logLevel' | 'logFormat' | 'logOutputs'>
 
-/** Opens the log of a process that runs a member. `directory` is the member's data directory. */
+/**
+ * Opens the log of a process that runs a member. `directory` is the member's data directory, and `asEtcd` makes JSON
+ * lines look like etcd's.
+ */
 export function openProcessLog(options: LogSettings, directory: string, asEtcd: boolean): ServerLogger {
   const { logLevel, logFormat, logOutputs: outputs } = options
 
@@ -17,6 +20,8 @@ export function openProcessLog(options: LogSettings, directory: string, asEtcd: 
 
   // libuv fixes the size of its thread pool at the first use, which may be the opening of a log file.
   sizeThreadPool(logDestinations(outputs).length)
+
+  // Send Node.js's own writes to standard error through the log's queue, so that they cannot block the process.
   queueStandardError()
   return createLogger(logLevel, logFormat, { outputs, asEtcd })
 }

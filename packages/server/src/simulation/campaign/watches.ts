@@ -105,7 +105,8 @@ export class ChangeWatcher {
   }
 
   /**
-   * Moves past a compaction. The error is justified only if there was one, and it went beyond what the watch has seen.
+   * Moves past a compaction, which has discarded the history before the revision `oldest`. The error is justified only
+   * if the run may have had a compaction, and `oldest` is beyond what the watch has seen.
    */
   private skipCompactedRevisions({ oldest, message }: Compacted): void {
     if (!this.trial.mayBeCompacted || oldest <= this.reachedRevision) {
@@ -211,7 +212,8 @@ async function logInRequiringLeader(trial: Trial, channel: GrpcChannel): Promise
 }
 
 /**
- * Keeps a watch open at one member. The watch requires a leader, so the member must either deliver changes or end it.
+ * The workload of the simulated process `name`, which keeps a watch open at one `member`. The watch requires a leader,
+ * so the member must either deliver changes or end it.
  */
 export async function watchAt(trial: Trial, name: string, member: string): Promise<void> {
   while (!trial.isEnding) {

@@ -67,8 +67,8 @@ function replayPath(explorable: Explorable, { model, bounds, property, start, pa
   const propertyIndex = space.properties.findIndex(({ name }) => name === property)
   if (propertyIndex < 0) throw new UsageError(`${model} has no property "${property}"`)
 
-  const { state, at } = replay(space, start, path)
-  if (at !== undefined) return { stopsAt: at }
+  const { state, at: stopsAt } = replay(space, start, path)
+  if (stopsAt !== undefined) return { stopsAt }
 
   // `judge` takes a bit mask of the properties to check, and returns the mask of those that the state violates.
   const isViolated = space.judge(state, 1 << propertyIndex) !== 0

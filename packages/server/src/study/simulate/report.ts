@@ -19,7 +19,7 @@ export interface CampaignResult {
   readonly info: CampaignInfo
   /** The lowest seed that failed. Undefined if all have passed. */
   readonly finding: Finding | undefined
-  /** That seed's shrunk run and its replay file. Undefined if no seed failed, or if it crashed its thread. */
+  /** That seed's run, reduced to its essential faults. Undefined if no seed failed, or if it crashed its thread. */
   readonly saved: SavedFailure | undefined
 }
 
@@ -69,6 +69,7 @@ function reportSuccess({ argument }: Protocol, options: SimulateOptions, { cover
 function reportSaved(protocol: Protocol, saved: SavedFailure): void {
   process.stdout.write(printableLines(`\n${savedFailureText(saved, protocol)}`))
 
+  // `place` says where the replay file was written, if anywhere.
   const { place } = saved
   if (place.file === undefined) return
 

@@ -87,8 +87,9 @@ export function openQuestions(
 }
 
 /**
- * The first 32 bytes of a coinbase transaction end in 27 zero bytes, which in practice no hash does. An ID is written
- * in hexadecimal with its last byte first, so those zeros are at the start of the text.
+ * A coinbase transaction spends nothing, so it has zeros where another transaction names the one that it spends. Its
+ * first 32 bytes therefore end in 27 zero bytes, which in practice no hash does. An ID is written in hexadecimal with
+ * its last byte first, so those zeros are at the start of the text.
  */
 function isHalfOfCoinbase(id: string): boolean {
   return id.startsWith('00'.repeat(27))

@@ -20,9 +20,9 @@ export interface AcceptedHeader {
 /** The number of blocks in a difficulty period. */
 export const periodBlocks = 2016
 /** The intended length of a difficulty period, in seconds: two weeks. */
-const timespan = 1_209_600
-/** On some test networks, a block this many seconds after its parent may use the highest target. */
-const pause = 1200
+const periodSeconds = 1_209_600
+/** On some test networks, a block more than this many seconds after its parent may use the highest target. */
+const pauseSeconds = 1200
 /** The number of blocks whose median time a new header must exceed. */
 const medianBlocks = 11
 
@@ -37,35 +37,35 @@ export function requiredBits(network: Network, parent: AcceptedHeader, time: num
   const startsPeriod = (parent.height + 1) % periodBlocks === 0
   if (!startsPeriod) {
     if (!network.easyAfterPause) return parent.bits
-    return time > parent.time + pause ? network.limit : lastRegularBits(network, parent)
+    return time > parent.time + pauseSeconds ? network.limit : lastRegularBits(network, parent)
   }
 
   // A new period scales the target by the time that the last one took. Bitcoin measures that from the period's first
   // block to its last, which is only 2015 intervals. This off-by-one error is part of the consensus rules, although it
-  // allows the timewarp attack.
+  // lets a majority of miners lower the difficulty with false timestamps (the timewarp attack).
   const first = ancestor(parent, periodBlocks - 1)
   if (first === undefined) return undefined
 
   // The last block may have had the easy target after a pause. BIP 94 therefore starts from the first block's target.
   const target = targetOf(network.bip94 ? first.bits : parent.bits) ?? 0n
   const limit = targetOf(network.limit) ?? 0n
-  return bitsOf(nextTarget({ target, elapsed: parent.time - first.time, timespan, limit }))
+  return bitsOf(nextTarget({ target, elapsed: parent.time - first.time, timespan: periodSeconds, limit }))
 }
 
 /** The target of the last block that was not at minimum difficulty, or else of the period's first block. */
 function lastRegularBits(network: Network, last: AcceptedHeader): number | undefined {
-  let at = last
-  while (at.bits === network.limit && at.height % periodBlocks !== 0) {
-    if (at.parent === undefined) return undefined
-    at = at.parent
+  let current = last
+  while (current.bits === network.limit && current.height % periodBlocks !== 0) {
+    if (current.parent === undefined) return undefined
+    current = current.parent
   }
-  return at.bits
+  return current.bits
 }
 
 function ancestor(header: AcceptedHeader, generations: number): AcceptedHeader | undefined {
-  let at: AcceptedHeader | undefined = header
-  for (let i = 0; i < generations; i++) at = at?.parent
-  return at
+  let current: AcceptedHeader | undefined = header
+  for (let i = 0; i < generations; i++) current = current?.parent
+  return current
 }
 
 /**
@@ -78,9 +78,13 @@ function ancestor(header: AcceptedHeader, generations: number): AcceptedHeader |
 export function isAfterMedian(time: number, last: AcceptedHeader, fromGenesis: boolean): boolean {
   let counted = 0
   let earlier = 0
-  for (let at: AcceptedHeader | undefined = last; at !== undefined && counted < medianBlocks; at = at.parent) {
+  for (
+    let current: AcceptedHeader | undefined = last;
+    current !== undefined && counted < medianBlocks;
+    current = current.parent
+  ) {
     counted++
-    if (at.time < time) earlier++
+    if (current.time < time) earlier++
   }
 
   const isMajorityEarlier = earlier > Math.floor(counted / 2)

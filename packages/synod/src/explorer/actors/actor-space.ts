@@ -19,12 +19,6 @@ import type { Envelope, EnvironmentOf, HistoryFold, MessageOf, Participant, Syst
 import { Transitions, type Transition } from './transitions.ts'
 
 /**
- * What an event does with its message. The index is the `eventKind`: delivery, loss, local event (which has no message)
- * and duplicate.
- */
-const fates = ['delivered', 'lost', undefined, 'doubled'] as const
-
-/**
  * The state space of a `System`: nodes that run a protocol class, and the messages between them. Pass it to `search`,
  * `searchWithSleepSets` or `randomWalk`.
  *
@@ -40,9 +34,12 @@ const fates = ['delivered', 'lost', undefined, 'doubled'] as const
  * - The _budget_ has a counter for each kind of event that the bounds limit, such as crashes.
  * - An _envelope_ is the ID of a message with its sender and recipient.
  *
- * An event is the delivery, loss or duplication of a message, or a _local event_ of one node, such as a timeout. To
- * compute a successor, this class copies the state, looks up the event's effect on the node (a _transition_) in a
- * cache, and applies that effect to the copy.
+ * An event is the delivery, loss or duplication of a message, or a _local event_ of one node, such as a timeout. Its ID
+ * packs two numbers: its kind, and its _subject_, which is the ID of the envelope or of the local event.
+ *
+ * The effect of an event on its node is a _transition_. If the node makes a random choice, one event has several
+ * alternative transitions. To compute a successor, this class copies the state, looks up the transition in a cache, and
+ * applies it to the copy.
  */
 export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, History> implements Space, Shows {
   readonly properties: readonly Property[]
@@ -51,6 +48,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   /** With `System.symmetric`, maps all states that differ only in node names to one of them. */
   readonly representative: ((state: Int32Array) => Int32Array) | undefined
   private readonly system: System<P, Env, History>
+  /** Runs the nodes' handlers, and caches the transitions. It also assigns the IDs of components and envelopes. */
   private readonly transitions: Transitions<P, Env, History>
   private readonly network: Network
   private readonly checker: PropertyChecker<P, Env, History>
@@ -61,7 +59,10 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
    */
   private readonly envelopesToDrop: IrrelevantEnvelopes<P, Env, History> | undefined
   private readonly irrelevanceCheck: IrrelevanceCheck<P, Env, History> | undefined
-  /** The events that `Bounds.excluded` forbids. Unset during the opening steps (`System.before`), which are exempt. */
+  /**
+   * The events that `Bounds.excluded` forbids. A system may prescribe the _opening steps_ with which every run begins
+   * (`System.before`). Those steps may use any event, so this field is unset while they run.
+   */
   private excluded: ExcludedEvents | undefined
   private readonly histories = new Interner<History>()
   /** Maps a history and the outputs of an event to the next history. */
@@ -100,8 +101,11 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     this.bitsStart = firstSlot + slots
     this.network = createNetwork(system.network, { firstSlot, bitsStart: this.bitsStart }, envelopes, pairCount)
 
-    // A liveness check assumes that every message in flight is eventually delivered. If a message that its recipient
-    // has ignored stayed in flight, it would get a second chance, which it does not have in reality.
+    // An idle delivery must take the message out of the network in three cases:
+    // - In a queue, the message would block those behind it.
+    // - The system asks for every delivery.
+    // - A liveness check assumes that every message in flight is eventually delivered. An ignored message that stayed
+    //   in flight would get a second chance, which it does not have in reality.
     this.countsIdleDeliveries = this.network.hasQueues || system.everyDelivery === true || hasLiveness(system)
 
     this.checker = new PropertyChecker(system, this.transitions, this.histories)
@@ -169,10 +173,10 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
   /** Returns the state after the events of `System.before`. */
   private runOpeningSteps(started: Int32Array): Int32Array {
-    const before = this.system.before ?? []
+    const openingSteps = this.system.before ?? []
     const losses = this.system.bounds?.losses ?? 0
 
-    return followSteps(started, before, {
+    return followSteps(started, openingSteps, {
       eventText: (event) => this.eventText(event),
       successors: (state, visit) => {
         this.expand(state, visit)
@@ -224,16 +228,16 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     for (let i = 0; i < count; i++) {
       const envelope = deliverable[i] ?? 0
       const slot = transitions.envelopes.to(envelope)
-      const outcomes = transitions.deliveryTransitions(state[slot] ?? 0, envelope)
-      for (let o = 0; o < outcomes.length; o++) {
-        const outcome = outcomes[o]
-        if (outcome === undefined) continue
-        if (outcome.idle && !countsIdleDeliveries) continue
-        if (this.skipAndCountIfBeyond(outcome)) continue
+      const alternatives = transitions.deliveryTransitions(state[slot] ?? 0, envelope)
+      for (let j = 0; j < alternatives.length; j++) {
+        const transition = alternatives[j]
+        if (transition === undefined) continue
+        if (transition.idle && !countsIdleDeliveries) continue
+        if (this.skipAndCountIfBeyond(transition)) continue
 
         this.copyToNext(state)
         network.deliver(this.next, envelope)
-        this.apply(slot, outcome)
+        this.apply(slot, transition)
         visit(this.next, eventId(eventKind.delivery, envelope))
       }
     }
@@ -261,6 +265,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   due(state: Int32Array): readonly number[] {
     const { transitions, deliverable } = this
     const count = this.listDeliverable(state)
+    // A delivery to a node that is down has no transitions.
     const isRecipientUp = (envelope: number): boolean =>
       transitions.deliveryTransitions(state[transitions.envelopes.to(envelope)] ?? 0, envelope).length > 0
 
@@ -282,12 +287,12 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const { transitions } = this
     const kind = kindOf(event)
     const subject = subjectOf(event)
-    if (kind === eventKind.delivery) return eventText.delivery(transitions.envelopes.value(subject))
-    if (kind === eventKind.loss) return eventText.loss(transitions.envelopes.value(subject))
-    if (kind === eventKind.duplicate) return eventText.duplicate(transitions.envelopes.value(subject))
+    if (kind === eventKind.delivery) return wording.delivery(transitions.envelopes.value(subject))
+    if (kind === eventKind.loss) return wording.loss(transitions.envelopes.value(subject))
+    if (kind === eventKind.duplicate) return wording.duplicate(transitions.envelopes.value(subject))
 
     const local = transitions.localEvent(subject)
-    return eventText.local(transitions.nodeAt(local.slot), local.event, this.system.bounds?.inputs ?? [])
+    return wording.local(transitions.nodeAt(local.slot), local.event, this.system.bounds?.inputs ?? [])
   }
 
   /** Describes an event for display, together with its message, if it has one. */
@@ -296,7 +301,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     if (kindOf(event) === eventKind.local) return { text }
 
     const envelope = this.transitions.envelopes.value(subjectOf(event))
-    return { text, delivery: { envelope, fate: fates[kindOf(event)] ?? 'delivered' } }
+    return { text, delivery: { envelope, fate: fateOfMessage(event) } }
   }
 
   /** Decodes a state for display. */
@@ -320,6 +325,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   }
 
   stateText(state: Int32Array): string {
+    // A node's _image_ is the value that its component stands for: its memory, timers and disk.
     const images = this.system.nodes.map((id, slot) => `${id} ${encode(this.transitions.image(state[slot] ?? 0))}`)
     const sent = this.inFlight(state).map(({ from, to, message }) => `${from} to ${to} ${encode(message)}`)
     return [...images, ...sent].join('\n')
@@ -328,10 +334,11 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   /** Lists, for the search's report, the behavior that the search has not explored. */
   leftOut(): readonly string[] {
     const { transitions } = this
-    const { bounds = {}, before = [] } = this.system
+    const { bounds = {}, before: openingSteps = [] } = this.system
 
     const notExplored = transitions.budget.leftOut()
-    if (before.length > 0) notExplored.push(`runs that begin otherwise than: ${before.map(describeStep).join('; ')}`)
+    if (openingSteps.length > 0)
+      notExplored.push(`runs that begin otherwise than: ${openingSteps.map(describeStep).join('; ')}`)
     if (bounds.excluded !== undefined) notExplored.push(`these events: ${bounds.excluded.map(describeStep).join('; ')}`)
 
     if (this.skippedTransitions > 0)
@@ -344,13 +351,15 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     }
     if (this.system.recovers === false) notExplored.push('restarts')
 
-    // A run that never delivers a message behaves as if the message were lost. A liveness check has no such runs.
+    // A search without losses usually misses nothing, because it has runs that never deliver a message. A liveness
+    // check ignores those runs as unfair, so it really leaves losses out.
     if (bounds.losses === undefined && hasLiveness(this.system)) notExplored.push('losses')
     else if (bounds.losses === undefined)
       notExplored.push('losses, but for this: a message that is never delivered is as good as lost')
     if (this.system.network !== 'duplicating' && transitions.budget.duplicate === undefined)
       notExplored.push('messages that arrive twice')
 
+    // `firesText` is the system's own description of the timeouts that its bounds prevent.
     if (bounds.firesText !== undefined) notExplored.push(bounds.firesText)
     if (this.system.sync === 'at once') notExplored.push('disks that are late: what is persisted is durable at once')
 
@@ -396,10 +405,10 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
       if (this.excluded?.has(event) === true) continue
       if (counter !== undefined && !transitions.budget.allowOrRecordRefusal(state[budgetSlot] ?? 0, counter)) continue
 
-      const outcomes = transitions.transitionsOf(localEvent, component)
-      for (let o = 0; o < outcomes.length; o++) {
-        const outcome = outcomes[o]
-        if (outcome === undefined || outcome.idle || this.skipAndCountIfBeyond(outcome)) continue
+      const alternatives = transitions.transitionsOf(localEvent, component)
+      for (let j = 0; j < alternatives.length; j++) {
+        const transition = alternatives[j]
+        if (transition === undefined || transition.idle || this.skipAndCountIfBeyond(transition)) continue
 
         this.copyToNext(state)
         if (counter !== undefined) this.spend(counter)
@@ -409,7 +418,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
           const nodeCount = this.system.nodes.length
           this.network.losePair(this.next, slot * nodeCount + slot)
         }
-        this.apply(slot, outcome)
+        this.apply(slot, transition)
         visit(this.next, event)
       }
     }
@@ -419,7 +428,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   private visitLosses(state: Int32Array, count: number, visit: (next: Int32Array, event: number) => void): void {
     const { budget } = this.transitions
     const counter = budget.loss
-    // Without a message there is nothing to lose, so the budget is not asked, and records no refusal.
+    // The budget counts the events that it refuses, for `leftOut`. So it is asked only if there is a message to lose.
     if (counter !== undefined && count > 0 && !budget.allowOrRecordRefusal(state[this.budgetSlot] ?? 0, counter)) return
 
     for (let i = 0; i < count; i++) {
@@ -443,17 +452,17 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
     for (const envelope of this.deliverable.slice(0, count)) {
       const slot = transitions.envelopes.to(envelope)
-      for (const outcome of transitions.deliveryTransitions(state[slot] ?? 0, envelope)) {
-        if (outcome.idle || this.skipAndCountIfBeyond(outcome)) continue
+      for (const transition of transitions.deliveryTransitions(state[slot] ?? 0, envelope)) {
+        if (transition.idle || this.skipAndCountIfBeyond(transition)) continue
         this.copyToNext(state)
         this.spend(counter)
-        this.apply(slot, outcome)
+        this.apply(slot, transition)
         visit(this.next, eventId(eventKind.duplicate, envelope))
       }
     }
   }
 
-  /** Counts a bounded event in the next state's budget. */
+  /** Adds 1 to a counter in the next state. All counters share one integer, in which this one begins at bit `shift`. */
   private spend(counter: Counter): void {
     const { next, budgetSlot } = this
     next[budgetSlot] = (next[budgetSlot] ?? 0) + (1 << counter.shift)
@@ -479,13 +488,14 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   /** Applies a node's transition to the next state: its new component, its outputs, and the messages that it sends. */
   private apply(slot: number, transition: Transition): void {
     const { component, sends, outputs } = transition
-    const before = this.next[slot] ?? 0
+    const previousComponent = this.next[slot] ?? 0
     this.next[slot] = component
     // `outputs` is the ID of the node's calls to `decide` and the like, or -1 if it made none.
     if (outputs >= 0) this.recordOutputs(outputs)
 
     const { envelopesToDrop, network } = this
-    if (envelopesToDrop !== undefined) envelopesToDrop.drop(this.next, before, transition)
+    // The node's change may have made messages irrelevant that are already in flight.
+    if (envelopesToDrop !== undefined) envelopesToDrop.drop(this.next, previousComponent, transition)
 
     for (let i = 0; i < sends.length; i++) {
       const envelope = sends[i] ?? 0
@@ -566,6 +576,13 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   }
 }
 
+/** What a delivery, a loss or a duplication does with its message. */
+function fateOfMessage(event: number): 'delivered' | 'lost' | 'doubled' {
+  const kind = kindOf(event)
+  if (kind === eventKind.loss) return 'lost'
+  return kind === eventKind.duplicate ? 'doubled' : 'delivered'
+}
+
 /**
  * Returns the local events of a node that a fair run cannot postpone forever: timeouts, syncs, restarts, and the client
  * inputs that the used budget (`spent`) still allows.
@@ -592,9 +609,9 @@ function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, His
 }
 
 /** The texts of events. Replay files identify events by these texts, so they must not change. */
-const eventText = {
+const wording = {
   delivery: ({ from, to, message }: Envelope<unknown>): string => `${to} receives ${encode(message)} from ${from}`,
-  duplicate: (envelope: Envelope<unknown>): string => `${eventText.delivery(envelope)}, and not for the last time`,
+  duplicate: (envelope: Envelope<unknown>): string => `${wording.delivery(envelope)}, and not for the last time`,
   loss: ({ from, to, message }: Envelope<unknown>): string => `${encode(message)} from ${from} to ${to} is lost`,
   records: ({ count, later }: LostRecords): string =>
     later === 0 ? `its newest ${count} records` : `the ${count} records before its newest ${later}`,
@@ -611,9 +628,9 @@ const eventText = {
       case 'restart':
         return `${node} starts`
       case 'damage':
-        return `${node} restarts without ${eventText.records(event)}`
+        return `${node} restarts without ${wording.records(event)}`
       case 'deliver':
-        return eventText.delivery({ from: event.from, to: node, message: event.message })
+        return wording.delivery({ from: event.from, to: node, message: event.message })
     }
   },
 }

@@ -54,17 +54,17 @@ const precisionMax = 100
  * Throws `MalformedHistory` if `JSON.parse` loses information: it silently rounds numbers, and keeps only the last of
  * two equal names. The text must be valid JSON.
  */
-function rejectLossyJson({ number, text }: Line): void {
+function rejectLossyJson({ number: firstLine, text }: Line): void {
   // A token is a bracket, a line break, a string (with its colon if it is a field's name), or a number.
   const tokens = /[{}[\]\n]|("[^"\\]*(?:\\.[^"\\]*)*")([ \t]*:)?|(-?\d[\d.eE+-]*)/g
   // For each object or array that encloses the token, the names of its fields so far.
   const enclosing: Set<string>[] = []
   // The text can be a whole file, so line breaks are counted for the error messages.
-  let line = number
+  let line = firstLine
 
   for (let found = tokens.exec(text); found !== null; found = tokens.exec(text)) {
     // The pattern's groups are a quoted string, the colon after it, and a number.
-    const [token, name = '', colon, digits] = found
+    const [token, quoted = '', colon, numeral] = found
     if (token === '\n') {
       line++
     } else if (token === '{' || token === '[') {
@@ -73,13 +73,13 @@ function rejectLossyJson({ number, text }: Line): void {
         throw new MalformedHistory(`line ${line}: values are nested more than ${depthMax} levels deep`)
     } else if (token === '}' || token === ']') {
       enclosing.pop()
-    } else if (digits !== undefined) {
+    } else if (numeral !== undefined) {
       // Only a long number, or one with an exponent, can be rounded. `exactNumber` throws if this one is.
-      if (digits.length > exactDigitsMax || /e/i.test(digits)) exactNumber(line, digits)
+      if (numeral.length > exactDigitsMax || /e/i.test(numeral)) exactNumber(line, numeral)
     } else if (colon !== undefined) {
-      if (enclosing.at(-1)?.has(name) === true)
-        throw new MalformedHistory(`line ${line}: the field ${excerpt(name)} appears twice`)
-      enclosing.at(-1)?.add(name)
+      if (enclosing.at(-1)?.has(quoted) === true)
+        throw new MalformedHistory(`line ${line}: the field ${excerpt(quoted)} appears twice`)
+      enclosing.at(-1)?.add(quoted)
     }
   }
 }
@@ -88,16 +88,16 @@ function rejectLossyJson({ number, text }: Line): void {
  * Parses a number. Throws `MalformedHistory` if a 64-bit float cannot hold it exactly, because two different values in
  * the history could then become equal.
  */
-export function exactNumber(line: number, digits: string): number {
-  const value = Number(digits)
-  const { significant } = decimal(digits)
+export function exactNumber(line: number, numeral: string): number {
+  const value = Number(numeral)
+  const { significant } = decimal(numeral)
   // The number is exact if printing the float with as many significant digits gives the same number again. Zero has no
   // significant digits, but `toPrecision` needs at least 1.
   const isPrintable = Number.isFinite(value) && significant.length <= precisionMax
   const written = isPrintable ? value.toPrecision(significant.length || 1) : ''
-  if (written !== '' && decimal(written).text === decimal(digits).text) return value
+  if (written !== '' && decimal(written).text === decimal(numeral).text) return value
 
-  const shown = digits.slice(0, 120)
+  const shown = numeral.slice(0, 120)
   throw new MalformedHistory(
     `line ${line}: the number ${shown} cannot be represented exactly in a 64-bit float: write values as strings, such as "${shown}", ` +
       'and count times from a later origin, such as the first event',
@@ -108,8 +108,9 @@ export function exactNumber(line: number, digits: string): number {
  * Takes a number in decimal notation apart. For `0.0120`, the `significant` digits are `120`, and `text` is `12e-3`.
  * That text is canonical: all spellings of a number have the same one.
  */
-function decimal(number: string): { readonly significant: string; readonly text: string } {
-  const [, sign = '', whole = '', fraction = '', exponent = '0'] = /^(-?)(\d*)\.?(\d*)(?:[eE](.*))?$/.exec(number) ?? []
+function decimal(numeral: string): { readonly significant: string; readonly text: string } {
+  const [, sign = '', whole = '', fraction = '', exponent = '0'] =
+    /^(-?)(\d*)\.?(\d*)(?:[eE](.*))?$/.exec(numeral) ?? []
   const significant = `${whole}${fraction}`.replace(/^0+/, '')
   const digits = significant.replace(/0+$/, '')
   // Each digit after the point lowers the power of ten by one, and each trailing zero that was removed raises it by

@@ -110,6 +110,7 @@ function findDisagreement(decided: readonly string[]): string | undefined {
   return decided.length > 1 ? `${decided.join(' and ')} are both decided` : undefined
 }
 
+/** A node that reaches round 2 has not decided in round 1. */
 function findLateDecision({ nodes }: Situation<BenOrState, DecidedValues>): string | undefined {
   const lateNode = nodes.find(({ state }) => state.round > 1)
   return lateNode === undefined ? undefined : `${lateNode.id} has not decided in round 1`

@@ -98,7 +98,7 @@ interface HandlerResult {
 export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null, never> {
   const { ones, liars } = bounds
   const honest = ids.slice(0, ids.length - liars)
-  const processes = honest.map((_, i) => stateAfterProposing(i < ones ? 1 : 0))
+  const processes = honest.map((_, i) => stateWithInitialValue(i < ones ? 1 : 0))
   const isUnanimous = ones <= 0 || ones >= honest.length
 
   const stepsOf = cachedSteps(bounds)
@@ -122,7 +122,7 @@ export function byzantineModel(bounds: ByzantineBounds): Model<BenOrState, null,
       {
         kind: 'always',
         name: 'validity: where all begin with a value it is decided, in round 1',
-        broken: (state) => (isUnanimous ? findLateDecision(state, ones > 0 ? 1 : 0) : undefined),
+        broken: (state) => (isUnanimous ? findLateOrWrongDecision(state, ones > 0 ? 1 : 0) : undefined),
       },
       ...groupInvariants(),
       { kind: 'sometimes', name: '0 is decided', seen: (state) => decidedValues(state).has(0) },
@@ -228,6 +228,7 @@ function suppliesFor(participant: BenOrState, peers: Peers): Supply[] {
  * value, which here is two. Each announcement names the round of its decision, and a liar may name any round.
  */
 function possibleDecisions({ decided }: Peers, { liars, rounds }: ByzantineBounds): Input[] {
+  // Rounds 1 to `rounds`, and one more, with which a liar names a round beyond the bound.
   const allRounds = Array.from({ length: rounds + 1 }, (_, i) => i + 1)
   const forgedRounds = liars > 0 ? allRounds : []
 
@@ -269,8 +270,9 @@ function repeated<T>(value: T, times: number): T[] {
 
 // Running the production class
 
-function stateAfterProposing(value: Bit): BenOrState {
-  // Proposing tosses no coin, so any result will do.
+/** The state of a participant that has been given its initial value, and has sent its first report. */
+function stateWithInitialValue(value: Bit): BenOrState {
+  // `propose` is the method that takes the initial value. It is unrelated to the second exchange, and tosses no coin.
   const unusedCoin = 0
   return runHandler(initialState(), unusedCoin, (benOr) => benOr.propose(value)).state
 }
@@ -301,6 +303,7 @@ function deliver(participant: BenOrState, input: Input, coin: Bit): HandlerResul
   const { round, waitsFor } = participant
   const [from, value] = present(votes[0], 'decisions alone do not complete an exchange')
   const earlyVotes = Object.fromEntries(votes.slice(1))
+  // `confirmation` is a third exchange, which only another variant of the protocol uses.
   const heard = [{ round, report: {}, proposal: {}, confirmation: {}, [waitsFor]: earlyVotes }]
   const lastVote: Vote = { type: waitsFor, round, value }
   return runHandler({ ...participant, heard, deciders }, coin, (benOr) => benOr.receive(lastVote, from))
@@ -380,7 +383,7 @@ function findDisagreement(state: State): string | undefined {
 }
 
 /** Describes a participant that has gone beyond round 1, or has decided something other than `value`. */
-function findLateDecision({ processes }: State, value: Bit): string | undefined {
+function findLateOrWrongDecision({ processes }: State, value: Bit): string | undefined {
   const position = processes.findIndex(
     ({ round, decided }) => round > 1 || (decided !== undefined && decided.value !== value),
   )
@@ -411,7 +414,7 @@ class ByzantineSpace extends ModelSpace<BenOrState, null, never> {
     }
   }
 
-  /** Tells the user what the exploration has not covered. */
+  /** Tells the user what the exploration has not covered: later rounds, and disks that are slow to sync. */
   override leftOut(): readonly string[] {
     return [`what follows when somebody is beyond round ${this.bounds.rounds}`, 'syncs that are late']
   }

@@ -29,7 +29,10 @@ export class DetectorQuality {
   private readonly downSince = new Map<NodeId, Milliseconds>()
   /** Processes that have started at least once. One that has not started yet has not crashed. */
   private readonly started = new Set<NodeId>()
-  /** The detection time of each pair whose suspicion of a crashed process is not known to be final yet. */
+  /**
+   * The detection times of crashed processes that are still down, by `nameOf(pair)`. Such a time is provisional,
+   * because the monitor may yet withdraw its suspicion.
+   */
   private readonly pendingDetections = new Map<string, Milliseconds>()
   /** The detection times of the final suspicions. */
   private readonly detectionTimes: number[] = []
@@ -49,15 +52,15 @@ export class DetectorQuality {
     for (const id of nodes) this.downSince.set(id, 0)
   }
 
-  /** Called after each event at node `at`. `suspects` tells whom that node's detector suspects now. */
-  observe(at: NodeId, now: Milliseconds, isUp: (id: NodeId) => boolean, suspects: (id: NodeId) => boolean): void {
+  /** Called after each event at the process `monitor`. `suspects` tells whom its detector suspects now. */
+  observe(monitor: NodeId, now: Milliseconds, isUp: (id: NodeId) => boolean, suspects: (id: NodeId) => boolean): void {
     this.addWatchedTime(now)
 
     const processes = new Set(this.pairs.map((pair) => pair.monitored))
     for (const id of processes) this.observeStatus(id, now, isUp(id))
 
     for (const pair of this.pairs) {
-      if (pair.monitor === at) this.observePair(pair, now, suspects(pair.monitored))
+      if (pair.monitor === monitor) this.observePair(pair, now, suspects(pair.monitored))
     }
   }
 

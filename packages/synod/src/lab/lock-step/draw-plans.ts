@@ -6,7 +6,7 @@
 
 import type { NodeId, RandomState } from '../../core/index.ts'
 import { chance, pick, shuffled, within, type Fault, type Json, type Plan } from '../../simulator/index.ts'
-import { bound, longestRun, pace, settingsOf, type LockStepDescription } from './lock-step-description.ts'
+import { defaultTiming, longestRun, pace, settingsOf, type LockStepDescription } from './lock-step-description.ts'
 
 /** Draws a run's settings. Most runs get the worst case: f liars, one of which is the sender. */
 export function drawSettings<State, Message>(
@@ -26,8 +26,8 @@ export function drawSettings<State, Message>(
   const strategies = ['random', ...Object.keys(attacks?.strategies ?? {})]
   const attack = attacks !== undefined && chance(stream, 0.3) ? attacks.strongest : pick(stream, strategies)
 
-  // `bound` supplies the default limit on a message's delay. `driftMax` limits the error in a clock's rate.
-  return { sender, faults: f, liars, attack, ...bound, driftMax: pick(stream, [0, 0.001, 0.01]) }
+  // `defaultTiming` supplies the default limit on a message's delay. `driftMax` limits the error in a clock's rate.
+  return { sender, faults: f, liars, attack, ...defaultTiming, driftMax: pick(stream, [0, 0.001, 0.01]) }
 }
 
 /** Draws the f for which the algorithm is configured. `tolerated` is the highest that it supports at this size. */

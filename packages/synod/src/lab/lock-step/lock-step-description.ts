@@ -21,7 +21,7 @@ import type { Attacks } from './traitors.ts'
 export interface LockStepSettings extends Timing {
   /** The node that proposes the value. */
   readonly sender: NodeId
-  /** f: the number of faulty nodes that the algorithm is configured for. */
+  /** The number of faulty nodes that the algorithm is configured for, which is f. */
   readonly faults: number
   /** The Byzantine nodes. */
   readonly liars: readonly NodeId[]
@@ -36,7 +36,7 @@ export interface LockStepDescription<State, Message> {
   readonly codec: Codec<LockStepMessage<Message>, Joined>
   /** The cluster sizes to draw from. */
   readonly sizes: readonly number[]
-  /** The number of faulty nodes that the algorithm tolerates in a cluster of this size. */
+  /** Returns f for a cluster of this size. It is the default for `LockStepSettings.faults`. */
   readonly faultsOf: (nodes: number) => number
   /** The values that the sender may propose. */
   readonly values: readonly Value[]
@@ -48,7 +48,7 @@ export interface LockStepDescription<State, Message> {
   ) => Synchronous<State, Message>
   /** Rewrites a correct message so that it carries `value`, as a liar would. The liar has only its own signing key. */
   readonly lie: (env: SigningEnvironment, message: Message, value: Value) => Message
-  /** The types of fault that the simulator may inject, such as `crash`. */
+  /** The types of fault that the simulator may inject, such as `crash`. This is unrelated to the number f. */
   readonly faults: readonly FaultType[]
   /** The algorithm's own properties, which must hold after the last round. */
   readonly properties: readonly FinalProperty<State>[]
@@ -69,7 +69,7 @@ export const pace: Milliseconds = 400
  * The default timing assumptions: a message takes at most `delayMax`, and clocks do not drift. Random runs stay well
  * within this delay, because there a message takes at most a fifth of `pace`, and a disk sync a few milliseconds.
  */
-export const bound: Timing = { delayMax: pace / 2, driftMax: 0 }
+export const defaultTiming: Timing = { delayMax: pace / 2, driftMax: 0 }
 
 /** A plan's settings, with defaults for those that it lacks. */
 export function settingsOf<State, Message>(
@@ -77,12 +77,13 @@ export function settingsOf<State, Message>(
   { nodes, settings }: Plan,
 ): LockStepSettings {
   const given = settings as Partial<LockStepSettings> | null
-  return { ...bound, sender: nodes[0] ?? '', faults: faultsOf(nodes.length), liars: [], ...given }
+  return { ...defaultTiming, sender: nodes[0] ?? '', faults: faultsOf(nodes.length), liars: [], ...given }
 }
 
 /** An upper bound on the time from the first proposal to the last decision. */
 export function longestRun({ faults, delayMax }: LockStepSettings): Milliseconds {
-  // A round takes about twice `delayMax`. Allow three times, and one extra round for the nodes that begin late.
+  // A round lasts about twice `delayMax`: a sender may begin it up to `delayMax` later than the receiver, and its
+  // message may take as long again. To be safe, allow three times `delayMax`, and one extra round for late starters.
   const rounds = faults + 1
   return (rounds + 1) * 3 * delayMax
 }

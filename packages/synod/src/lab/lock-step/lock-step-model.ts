@@ -46,7 +46,7 @@ export interface LockStepModel<State, Message, Memory> {
   readonly traitors: readonly (readonly NodeId[])[]
   /** The inputs to try if the sender is honest. */
   readonly values: readonly Value[]
-  /** How many honest messages of a run may miss their round, which breaks the assumption of synchrony. */
+  /** The most honest messages of a run that may miss their round, which breaks the assumption of synchrony. */
   readonly late: number
   /** Enumerates the message lists that a node may receive in a round. Each includes `timely`. */
   readonly deliveries: (view: TraitorView<Message, Memory>) => Iterable<readonly Incoming<Message>[]>
@@ -83,7 +83,7 @@ type TakeStep<State, Message, Memory> = Take<NodeState<State>, Progress<Message,
 
 /** What the steps of one model share. */
 interface Setup<State, Message, Memory> {
-  readonly parts: LockStepModel<State, Message, Memory>
+  readonly spec: LockStepModel<State, Message, Memory>
   /** One instance of the algorithm for each node, in the order of the nodes. */
   readonly algorithms: readonly Synchronous<State, Message>[]
   readonly signatures: VirtualSignatures
@@ -91,16 +91,16 @@ interface Setup<State, Message, Memory> {
 
 /** Builds the model, which combines the algorithm's production code with every possible behavior of the traitors. */
 export function lockStepModel<State, Message, Memory>(
-  parts: LockStepModel<State, Message, Memory>,
+  spec: LockStepModel<State, Message, Memory>,
 ): Model<NodeState<State>, Progress<Message, Memory>, never> {
-  const { nodes, properties } = parts
+  const { nodes, properties } = spec
   const signatures = new VirtualSignatures()
-  const algorithms = nodes.map((self) => parts.make({ self, ...signatures.port(self) }))
+  const algorithms = nodes.map((self) => spec.make({ self, ...signatures.port(self) }))
   const rounds = present(algorithms[0], 'there is a node').rounds
-  const setup = { parts, algorithms, signatures }
+  const setup = { spec, algorithms, signatures }
 
   return {
-    initial: initialStates(parts, algorithms),
+    initial: initialStates(spec, algorithms),
     names: nodes,
     // The model checker calls this for each state, to learn which steps are possible there.
     actions(state, take) {
@@ -126,7 +126,7 @@ export function lockStepModel<State, Message, Memory>(
 
 /** Offers the step that begins a round, in which all honest nodes send. */
 function offerSending<State, Message, Memory>(
-  { parts, algorithms }: Setup<State, Message, Memory>,
+  { spec, algorithms }: Setup<State, Message, Memory>,
   { processes, shared }: RunState<State, Message, Memory>,
   take: TakeStep<State, Message, Memory>,
 ): void {
@@ -134,29 +134,29 @@ function offerSending<State, Message, Memory>(
   const sent = processes.flatMap((nodeState, i) => {
     if (nodeState === null) return []
     const algorithm = present(algorithms[i], 'each node has an algorithm')
-    return sentBy(nodeAt(parts.nodes, i), round, nodeState, algorithm)
+    return sentBy(nodeAt(spec.nodes, i), round, nodeState, algorithm)
   })
-  const memory = parts.remember(shared.memory, sent)
+  const memory = spec.remember(shared.memory, sent)
   const firstReceiver = processes.findIndex((nodeState) => nodeState !== null)
 
   // The description of a run's first step also says who the traitors are.
-  const introduction = round > 1 ? '' : `${describeTraitors(traitorsAmong(parts.nodes, processes))}; `
-  const action = `round ${round}: ${introduction}${describeSends(parts, sent)}`
+  const introduction = round > 1 ? '' : `${describeTraitors(traitorsAmong(spec.nodes, processes))}; `
+  const action = `round ${round}: ${introduction}${describeSends(spec, sent)}`
   take(action, { shared: { ...shared, turn: firstReceiver, sent, memory } })
 }
 
 /** Offers a step for each distinct state that the honest node at index `turn` can reach by receiving this round. */
 function offerDeliveries<State, Message, Memory>(
-  { parts, algorithms, signatures }: Setup<State, Message, Memory>,
+  { spec, algorithms, signatures }: Setup<State, Message, Memory>,
   { processes, shared }: RunState<State, Message, Memory>,
   turn: number,
   take: TakeStep<State, Message, Memory>,
 ): void {
   const { round, late: lateSoFar, memory } = shared
-  const to = nodeAt(parts.nodes, turn)
+  const to = nodeAt(spec.nodes, turn)
   const nodeState = present(processes[turn] ?? undefined, 'an honest node has a state')
   const algorithm = present(algorithms[turn], 'each node has an algorithm')
-  const traitors = traitorsAmong(parts.nodes, processes)
+  const traitors = traitorsAmong(spec.nodes, processes)
 
   // Afterwards the next honest node receives. If there is none, the next round begins.
   const nextReceiver = processes.findIndex((other, i) => i > turn && other !== null)
@@ -167,15 +167,15 @@ function offerDeliveries<State, Message, Memory>(
   // Try every choice of late messages, with every choice of the traitors. Many combinations lead to the same state, and
   // only the first of those is offered.
   const offered = new Set<string>()
-  const lateAllowed = parts.late - lateSoFar
+  const lateAllowed = spec.late - lateSoFar
   for (const { timely, tooLate } of waysToDelay(shared.sent, to, lateAllowed)) {
-    for (const received of parts.deliveries({ round, to, traitors, timely, memory, signatures })) {
+    for (const received of spec.deliveries({ round, to, traitors, timely, memory, signatures })) {
       const nextState = algorithm.receive(nodeState, round, received)
       const outcome = JSON.stringify([nextState, tooLate.length])
       if (offered.has(outcome)) continue
       offered.add(outcome)
 
-      take(`round ${round}: ${to} hears ${describeDelivery(parts, received, tooLate)}`, {
+      take(`round ${round}: ${to} hears ${describeDelivery(spec, received, tooLate)}`, {
         process: [turn, nextState],
         shared: { ...progressAfter, late: lateSoFar + tooLate.length },
       })
@@ -294,8 +294,8 @@ export class LockStepSpace<State, Message, Memory> extends ModelSpace<
   Progress<Message, Memory>,
   never
 > {
-  constructor(parts: LockStepModel<State, Message, Memory>) {
-    super(lockStepModel(parts))
+  constructor(spec: LockStepModel<State, Message, Memory>) {
+    super(lockStepModel(spec))
   }
 
   override leftOut(): readonly string[] {

@@ -28,12 +28,15 @@ import {
   type ReferenceBranch,
 } from './reference-branch.ts'
 
-/** One of the two branches, at the first block of an epoch. Its block IDs are its name followed by the slot. */
+/**
+ * One of the two competing branches, named `a` and `b`. Its block IDs are its name followed by the slot. The protocol's
+ * type `Branch` is not a list of blocks, but the state that they lead to: stakes, checkpoints and counted votes.
+ */
 interface Side {
   readonly name: string
-  /** The newest block, with the stakes and checkpoints that the protocol's rules compute for it. */
+  /** The newest block, together with the `Branch` state that the protocol's rules compute for it. */
   readonly head: TreeEntry<Block, Branch>
-  /** The same branch, as the reference computes it. */
+  /** The same state, as the reference computes it. */
   readonly reference: ReferenceBranch
   /** How the protocol's rules have differed from the reference, if they have. */
   readonly mistake: string | undefined
@@ -170,11 +173,12 @@ function firstSide(name: string, options: ProofOfStakeOptions): Side {
 function addBlock(side: Side, votes: readonly Vote[], options: ProofOfStakeOptions): Side {
   const { name, head } = side
   const slot = head.block.slot + 1
-  // A block is a copy of its parent, with a new position. The branch keeps the version without votes as its head, so
-  // the next block does not inherit them.
-  const empty = { ...head.block, id: `${name}${slot}`, parent: head.block.id, producer: 'v0', slot }
-  const block = { ...empty, votes }
+  // The block is a copy of its parent, in a new position. The next block will be a copy of this one in turn, and must
+  // not inherit its votes. So the head keeps the version without votes.
+  const withoutVotes = { ...head.block, id: `${name}${slot}`, parent: head.block.id, producer: 'v0', slot }
+  const block = { ...withoutVotes, votes }
 
+  // Compute the state after the block in both ways.
   const branch = branchAfter(head, block, options)
   const reference = referenceAfter(side.reference, block, options)
 
@@ -182,13 +186,14 @@ function addBlock(side: Side, votes: readonly Vote[], options: ProofOfStakeOptio
   if (typeof reference === 'string') return { ...side, mistake: `block ${block.id} is invalid: ${reference}` }
   if (branch === undefined) return { ...side, mistake: `block ${block.id} is valid, but was rejected` }
 
-  // Also compare one epoch ahead, so that the late votes of the last epoch are counted.
-  const next = reference.epoch + 1
+  // Also compare the states that the next epoch would begin with if no further block came, which `branchIn` and
+  // `referenceIn` compute. Otherwise the late votes of the model's last epoch would never be counted.
+  const nextEpoch = reference.epoch + 1
   const difference =
     differenceOf(branch, reference) ??
-    differenceOf(branchIn(next, branch, block.id, options), referenceIn(next, reference, options))
+    differenceOf(branchIn(nextEpoch, branch, block.id, options), referenceIn(nextEpoch, reference, options))
   const mistake = side.mistake ?? (difference === undefined ? undefined : `branch ${name} ${difference}`)
-  return { name, head: { ...branch, block: empty, height: slot, arrival: slot }, reference, mistake }
+  return { name, head: { ...branch, block: withoutVotes, height: slot, arrival: slot }, reference, mistake }
 }
 
 /** The model for `synod explore`. */

@@ -1,7 +1,7 @@
 import { writeId, type BlockId } from '../../chain/index.ts'
 import { isNodeId, Writer, type NodeId, type Reader, type Signs } from '../../core/index.ts'
 
-/** A stakeholder's signed vote for block producers. It replaces the holder's previous vote. */
+/** A stakeholder's signed vote for block producers is called a choice. It replaces the holder's previous one. */
 export interface Choice {
   readonly holder: NodeId
   readonly producers: readonly NodeId[]
@@ -32,6 +32,7 @@ function statementOf(chain: BlockId, { producers, sequence }: Omit<Choice, 'sign
   writeId(chain, out)
   out.nodes(producers)
   out.u53(sequence)
+  // `control` is the writer's buffer, of which `length` bytes are used.
   return out.control.subarray(0, out.length)
 }
 

@@ -7,37 +7,41 @@ import type { Choice } from './choice.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
 /**
- * The state of a `DelegatedProofOfStake` node. Stakeholders elect a schedule of producers, which make blocks in turn,
- * one in each time _slot_. A _term_ is the time in which one schedule serves. A height is _proposed_ once more than two
- * thirds of the producers have confirmed it.
+ * The state of a `DelegatedProofOfStake` node.
  *
- * By signing a block, a node _locks_ itself: it will build on no branch with an earlier term than that block, or with
- * the same term and a lower proposed height. The fields `lockedTerm` and `locked` hold that term and that height.
+ * Stakeholders elect a schedule of producers, and a stakeholder's vote is called a _choice_. The producers make blocks
+ * in turn, one in each time _slot_. The _term_ numbers the schedules that a branch has had. A producer's block confirms
+ * earlier blocks, and a height is _proposed_ once more than two thirds of the producers have confirmed it.
  *
- * `locked` is declared through `WithLater`, so that it reads as a number although older programs may omit it.
+ * A node that signs a block _locks_ itself to that branch's term and proposed height, which `lockedTerm` and `locked`
+ * hold. After it has signed in term 2 with proposed height 10, for example, it builds only on a branch in a later term,
+ * or in term 2 with a proposed height of at least 10.
+ *
+ * `WithLater` declares `locked` so that it reads as a number, although a state from an older program may omit it.
  */
 export interface DelegatedProofOfStakeState extends SignedChainState<Block, Branch>, WithLater<Locked, 'locked'> {
   /** The last irreversible block. Every later chain contains it. */
   irreversible: BlockId
-  /** Each stakeholder's latest vote. */
+  /** Each stakeholder's latest choice. */
   readonly choices: Record<NodeId, Choice>
-  /** Each stakeholder's votes that are not irreversible yet, in the order of their numbers. */
+  /** Each stakeholder's choices that are not irreversible yet, oldest first. */
   pendingChoices?: Record<NodeId, Choice[]>
   /** The last block that this node produced, and the greatest height of its blocks on any branch. */
   produced: { readonly block: Block; readonly height: number }
-  /** The slots for which this node has signed a block. After a clock error, some of them may lie ahead. */
+  /** The slots for which this node has signed a block. If its clock was set back, some may be in the future. */
   producedSlots?: Record<number, true>
   /** The term of the node's lock. */
   lockedTerm?: number
   /**
-   * The slot from which this node applies the _safe_ election rules. Earlier slots follow the rules of releases before
-   * 0.2.0, under which the first voter decided alone, and an election during a fork could make two branches
-   * irreversible. It is 0 for a new chain, and undefined until the journal or the node's start has set it.
+   * Releases before 0.2.0 had unsafe election rules: the first voter decided alone, and an election during a fork could
+   * make two branches irreversible. A chain that began under those rules must switch at an agreed slot, and this is
+   * that slot. It is 0 for a new chain, and undefined until the journal or the node's start has set it.
    */
   safeElectionsFrom?: number
   /**
-   * The initial producers that have reported a later `safeElectionsFrom`, while this node assumes the default of 0. The
-   * node stops with an error once they are more than a third of the initial producers.
+   * A node that joins an old chain with an empty journal wrongly assumes that `safeElectionsFrom` is 0. These are the
+   * initial producers that have reported another value to it. The node stops with an error once they are more than a
+   * third of the initial producers, because they cannot then all be Byzantine.
    */
   dissenters?: readonly NodeId[]
 }

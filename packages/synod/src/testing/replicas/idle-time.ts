@@ -12,6 +12,17 @@ import type { ScenarioClock } from './scenario-clock.ts'
 // - a _sleep_ of the scenario
 // - an _alarm_, which a replica sets for itself, for example to time out a call or to retry an effect
 // - a _machine timer_, which the user's state machine has scheduled
+//
+// The scenario's clock jumps to the next of these events if waiting for it is pointless, which is so in two cases:
+//
+// - The cluster is _idle_: its replicas have finished all their work, and no machine timer is due.
+// - The cluster is _stalled_: it is not idle, but has long got nothing done, for example because it has no quorum.
+//
+// A scenario may also wait for something that never comes. It then fails with an error, in one of three ways:
+//
+// - It sleeps again and again while the cluster has no work (`throwIfPollingForever`).
+// - It has long neither called a replica nor slept (`throwIfScenarioIsInactive`).
+// - No event is left to jump to, and nothing has happened for a while (`throwIfNothingCanHappen`).
 
 interface IdleTimeParts {
   readonly clock: ScenarioClock
@@ -26,18 +37,17 @@ interface IdleTimeParts {
 
 // Durations in the world's time.
 
+/** The interval at which `review` examines the cluster. */
 const reviewEveryMs = 2
 /**
  * After the scenario has changed something, the members get this long to compare states, take snapshots and upgrade.
  */
 const settleMs = 3000
-/**
- * A cluster that gets nothing done for this long, as without a quorum, counts as idle. Any call has timed out by then.
- */
+/** A cluster that gets nothing done for this long is stalled. Any call has timed out by then. */
 const stalledMs = 35_000
-/** A scenario hangs if it makes no call for this long, while nothing at all is scheduled. */
+/** How long `throwIfNothingCanHappen` waits. */
 const quietMsMax = 10_000
-/** A scenario also hangs if it neither makes a call nor sleeps for this long, whatever else is scheduled. */
+/** How long `throwIfScenarioIsInactive` waits. */
 const withoutCallMsMax = 60_000
 
 // Limits that concern the scenario's clock.
@@ -98,23 +108,21 @@ export class IdleTime {
 
     const replicas = running()
     this.noteActivity(replicas)
-    this.throwIfScenarioIsStuck()
+    this.throwIfPollingForever()
+    this.throwIfScenarioIsInactive()
 
     // No time is skipped during a fault, or while the members may still be reacting to a change.
     if (isDisturbed() || world.now - this.changedAt < settleMs) return
 
     const untilTimer = this.timeUntilMachineTimer(replicas)
-    const isIdle = untilTimer > 0 && isAtRest(replicas)
+    const isIdle = untilTimer > 0 && haveFinishedAllWork(replicas)
     if (isIdle) this.idleAt = world.now
 
     const isStalled = world.now - Math.max(this.idleAt, this.appliedAt, this.scenarioActiveAt) >= stalledMs
     if (isIdle || isStalled) this.skipToNextEvent(replicas, untilTimer)
   }
 
-  /**
-   * Moves the scenario's clock to the next machine timer, sleep or alarm. `untilTimer` is the time until the machine
-   * timer.
-   */
+  /** Moves the scenario's clock to the next sleep or alarm, or to the machine timer that is due in `untilTimer` ms. */
   private skipToNextEvent(replicas: readonly Replica[], untilTimer: number): void {
     const { clock } = this.parts
 
@@ -157,22 +165,28 @@ export class IdleTime {
 
   /**
    * Returns the scenario's time at which the next sleep ends or the next alarm rings, or Infinity if there is none.
-   * Short alarms are ignored unless effects are pending, in which case they may be retries.
+   * A short alarm usually only polls for work, and is ignored. But while effects are pending, it may be a retry, so it
+   * counts.
    */
   private nextSleepOrAlarm(hasEffects: boolean): number {
-    const timers = [...this.parts.clock.timers]
-    const awaited = timers.filter(({ kind, delay }) => kind === 'sleep' || delay > pollingAlarmMsMax || hasEffects)
+    const sleepsAndAlarms = [...this.parts.clock.timers]
+    const awaited = sleepsAndAlarms.filter(
+      ({ kind, delay }) => kind === 'sleep' || delay > pollingAlarmMsMax || hasEffects,
+    )
     return awaited.reduce((earliest, { due }) => Math.min(earliest, due), Infinity)
   }
 
-  private throwIfScenarioIsStuck(): void {
-    const { world, clock } = this.parts
+  private throwIfPollingForever(): void {
+    const { clock } = this.parts
     if (this.sleepsWithoutWork > sleepsWithoutWorkMax && clock.now > pollingSuspectedAfterMs)
       throw new Error(
         `the scenario seems to poll for something that will not happen: it has slept ${sleepsWithoutWorkMax} times ` +
           'in a row while no command was applied, and no timer or effect was pending',
       )
+  }
 
+  private throwIfScenarioIsInactive(): void {
+    const { world, clock } = this.parts
     if (world.now - this.scenarioActiveAt < withoutCallMsMax) return
     const isSleeping = [...clock.timers].some(({ kind }) => kind === 'sleep')
     if (!isSleeping) throw hangError('has long made no call')
@@ -190,7 +204,7 @@ function hasPendingEffects({ machine, parts }: Replica): boolean {
 }
 
 /** Whether all replicas are serving, have no work or proposals in progress, and have applied the same commands. */
-function isAtRest(replicas: readonly Replica[]): boolean {
+function haveFinishedAllWork(replicas: readonly Replica[]): boolean {
   const commands = replicas[0]?.machine.state.commands
   return replicas.every(
     ({ state, local, proposer, machine }) =>

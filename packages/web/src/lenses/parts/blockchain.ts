@@ -1,9 +1,12 @@
 // What the playground's three blockchains share: a member's visible state (its look), the labels of blocks and
 // payments, and the sentences about new blocks and switches of branch.
 //
-// A member's real state (`ChainNodeState`) has a `tree` of all blocks that it knows, by ID. An ID is the block's hash.
-// `applied` lists the blocks of its current chain, from height 1 on, and the last of them is called its tip. `decided`
-// lists those that it has reported as confirmed or final.
+// A member's real state (`ChainNodeState`) has a `tree` of all blocks that it knows, by ID. `applied` lists the blocks
+// of its current chain, from height 1 on, and the last of them is called its tip. `decided` lists those that it has
+// reported as confirmed or final.
+//
+// A block's ID is its hash, which is too long to use. So there are two short forms: the page tells blocks apart by
+// their _key_ (`keyOf`), and the student reads their _name_ (`nameOf`).
 
 import type { ChainBlock, ChainNodeState, ExchangeMessage, Payment, TreeEntry } from 'synod/internal/chain'
 import type { NodeId } from 'synod/internal/core'
@@ -37,7 +40,7 @@ export interface ChainLook extends Look {
   readonly entries: () => readonly TreeEntry<ChainBlock>[]
   /** Looks up an older block, unless the member has deleted it. */
   readonly find: (id: string) => TreeEntry<ChainBlock> | undefined
-  /** The blocks of its current chain are confirmed or final up to this height. */
+  /** The height up to which its current chain is confirmed or final. */
   readonly decided: number
   /** One value for each member, such as its balance, according to this member's chain. */
   readonly perMember: { readonly title: string; readonly values: readonly string[] }
@@ -54,7 +57,7 @@ const blocksMax = 16
 /** It holds at most this many blocks of other branches. */
 const rivalsMax = 4
 
-/** The labels for the picture. `firm` is the protocol's word for a decided block, such as `confirmed`. */
+/** The labels for the picture. `firm` labels a decided block, as in `confirmed`, and `open` any other block. */
 export function chainTable(firm: string): Table {
   return { title: 'Height', columns: undefined, firm, open: `not ${firm} yet`, note: 'hash or slot' }
 }
@@ -81,16 +84,17 @@ export function lookAtChain<Block extends ChainBlock>(
     blocks: entries.map(shownBlock),
     entries: () => entries,
     find: (id) => tree.entries[id],
+    // After a switch of branch, the chain may be shorter than the list of blocks that were once reported as decided.
     decided: Math.min(decided.length, applied.length),
   }
 }
 
-/** The newest blocks of other branches. `open` lists the IDs of all known blocks after the last final one. */
+/** The newest blocks of other branches. `undecidedIds` lists all known blocks after the last final one. */
 export function rivalsOf<Block extends ChainBlock>(
   { applied, tree }: ChainNodeState<Block, unknown>,
-  open: readonly string[],
+  undecidedIds: readonly string[],
 ): readonly ShownBlock[] {
-  return open
+  return undecidedIds
     .slice(-blocksMax)
     .flatMap((id) => tree.entries[id] ?? [])
     .filter(({ block, height }) => applied[height - 1]?.id !== block.id)
@@ -180,7 +184,7 @@ function parentOf({ block: { parent } }: TreeEntry<ChainBlock>, look: ChainLook)
 
 /**
  * Reports that a member has switched to another branch, and has `lost` blocks that way. Returns no event if it has lost
- * none. `branch` describes the new branch, as in "a chain with more work".
+ * none. `branch` describes the new branch, as in "a chain with more work", and `why` explains the protocol's rule.
  */
 export function switched(id: NodeId, lost: readonly ShownBlock[], branch: string, why: Phrase): readonly Event[] {
   if (lost.length === 0) return []

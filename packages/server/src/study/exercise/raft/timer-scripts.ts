@@ -99,7 +99,10 @@ export const timerScripts: readonly Scripted<State, Message>[] = [
   },
 ]
 
-/** This script needs a log, so it belongs to the second stage. Node c rejects each request, as it lacks "x". */
+/**
+ * This script needs a log, so it belongs to the second stage. Node c lacks the entry "x", and therefore rejects each
+ * AppendEntries from its leader. It must restart its timer all the same.
+ */
 export const slowRepair: Scripted<State, Message> = {
   name: 'slow-repair',
   title: 'A follower that lacks entries does not time out',

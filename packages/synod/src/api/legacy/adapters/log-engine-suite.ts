@@ -34,7 +34,10 @@ export function logEngineClaims<State, Message, Durable, Node>(
   return suite.logEngineClaims(currentParts(parts), options)
 }
 
-/** Runs an engine in one simulated cluster with random faults, which `seed` determines. */
+/**
+ * Runs an engine in one simulated cluster with random faults, which `seed` determines. `dangers` enables optional kinds
+ * of fault. Returns how often each kind of event, such as `crash`, has happened.
+ */
 export function randomWorld<State, Message, Durable, Node>(
   parts: LogEngineParts<State, Message, Durable, Node>,
   seed: number,

@@ -9,7 +9,7 @@ export interface ClientState {
 }
 
 /**
- * Which responses a client records in the history that is checked for linearizability:
+ * Which responses count, in the sense that a client records them in the history that is checked for linearizability:
  *
  * - `accepted`: only the response that it is waiting for.
  * - `delivered`: every response that arrives. If two servers respond to one request, the second response has no
@@ -70,7 +70,8 @@ export class RegisterClient implements Protocol<ClientState, ClientMessage, neve
     const server = nameOf((this.nodeIndex + state.operations) % this.serverCount)
     state.operations++
 
-    // The ID only has to differ between this client's requests, and a client's index is never 0.
+    // The IDs are 1 × `nodeIndex`, 2 × `nodeIndex`, and so on. They only have to differ between this client's requests,
+    // which they do, because the servers come first and so a client's index is never 0.
     const request = state.operations * this.nodeIndex
     state.awaiting = request
     this.env.send(server, message(request))

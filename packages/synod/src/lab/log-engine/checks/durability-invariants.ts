@@ -17,7 +17,7 @@ export interface MayRepair {
   readonly durable: { readonly repair: unknown }
   /**
    * Once all of a member's records are durable, its state in memory must equal the state on disk. If it does not, this
-   * describes what the disk lacks. Otherwise it is undefined.
+   * describes both, as in "A; its disk has B". Otherwise it is undefined.
    */
   readonly unwritten: string | undefined
 }
