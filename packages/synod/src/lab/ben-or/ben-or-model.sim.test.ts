@@ -55,3 +55,28 @@ test('forgetting a proposal at a restart is detected', () => {
 
   expect(findings.find(({ kind }) => kind === 'always')?.property).toBe('durable before sent')
 })
+
+/** A buggy variant that begins with 0, whatever its input is. */
+class IgnoresInput extends BenOr {
+  override start(): void {
+    super.start()
+    this.propose(0)
+  }
+}
+
+test('deciding 0 although all nodes have the input 1 is detected', () => {
+  const make = (env: ConstructorParameters<typeof BenOr>[0]): BenOr =>
+    new IgnoresInput(env, ['a', 'b'], { ...defaultBenOrOptions, f: 0 })
+  const allBeginWithOne = benOrModel({ ...small, ones: small.participants })
+
+  const { findings } = search(new ActorSpace({ ...allBeginWithOne, make }))
+
+  expect(findings.find(({ kind }) => kind === 'always')?.property).toMatch(/^validity/)
+})
+
+test.each([0, small.participants])('the correct protocol decides the common input if %i nodes begin with 1', (ones) => {
+  const { findings, complete } = explore({ ones })
+
+  expect(findings.filter(({ kind }) => kind === 'always')).toEqual([])
+  expect(complete).toBe(true)
+})

@@ -84,7 +84,7 @@ export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment,
       {
         kind: 'always',
         name: 'validity: where all begin with a value it is decided, in round 1',
-        broken: (situation) => (isUnanimous ? findLateDecision(situation) : undefined),
+        broken: (situation) => (isUnanimous ? findLateOrWrongDecision(situation, ones > 0 ? 1 : 0) : undefined),
       },
       ...benOrInvariants
         .filter(({ name }) => name !== stepInvariantName)
@@ -110,8 +110,15 @@ function findDisagreement(decided: readonly string[]): string | undefined {
   return decided.length > 1 ? `${decided.join(' and ')} are both decided` : undefined
 }
 
-/** A node that reaches round 2 has not decided in round 1. */
-function findLateDecision({ nodes }: Situation<BenOrState, DecidedValues>): string | undefined {
+/** If all nodes begin with `input`, they must decide that value in round 1. Describes a violation of that rule. */
+function findLateOrWrongDecision(
+  { nodes, history }: Situation<BenOrState, DecidedValues>,
+  input: Bit,
+): string | undefined {
+  const wrongValue = history.decided.find((value) => value !== String(input))
+  if (wrongValue !== undefined) return `${wrongValue} is decided, although all began with ${input}`
+
+  // A node moves on to round 2 only if it has not decided.
   const lateNode = nodes.find(({ state }) => state.round > 1)
   return lateNode === undefined ? undefined : `${lateNode.id} has not decided in round 1`
 }
