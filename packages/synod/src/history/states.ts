@@ -4,7 +4,7 @@ import type { Model } from './model.ts'
 import { classAt } from './problem.ts'
 import type { Problem } from './problem.ts'
 
-/** Spreads 32 bits over 32 bits (the finalizer of MurmurHash3). */
+/** Scrambles a 32-bit integer, so that similar inputs get very different hashes (the finalizer of MurmurHash3). */
 export function mix(value: number): number {
   let h = value
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b)
@@ -22,6 +22,9 @@ function hashText(text: string): number {
 /** The estimated bytes per interned state, apart from its value and its encoding. */
 const stateOverhead = 120
 
+/** The number of integers in one slot of the transition table. */
+const transitionWidth = 3
+
 /**
  * Gives each of a model's states a small integer ID for a linearizability search, and caches the transitions between
  * them. A _call class_ is the ID of an operation together with its result.
@@ -33,6 +36,7 @@ const stateOverhead = 120
 export class States<Operation, Result, State> {
   private readonly model: Model<Operation, Result, State>
   private readonly problem: Problem<Operation, Result>
+  /** Enforces the search's limits on memory and time. `take` and `readClock` throw once a limit is reached. */
   private readonly meter: Meter
   /** `values`, `encodings` and `hashes` are indexed by state ID. */
   private readonly values: State[] = []
@@ -41,8 +45,11 @@ export class States<Operation, Result, State> {
   private readonly hashes: number[] = []
   /** Finds a state by its encoding. Each slot is one integer: the state's ID plus 1. */
   private stateTable = new Int32Array(64)
-  /** Each slot is three integers: a state's ID plus 1, a call class, and the ID of the next state or -1. */
-  private transitionTable = new Int32Array(3 * 64)
+  /**
+   * Finds a transition by its state and call class. Each slot is three consecutive integers: the state's ID plus 1, the
+   * call class, and the ID of the next state or -1. A slot's _offset_ is the index of its first integer.
+   */
+  private transitionTable = new Int32Array(transitionWidth * 64)
   private transitionCount = 0
 
   constructor(model: Model<Operation, Result, State>, problem: Problem<Operation, Result>, meter: Meter) {
@@ -82,29 +89,30 @@ export class States<Operation, Result, State> {
   }
 
   /** Returns the ID of the state after a call of this class, or -1 if the call's result is impossible in this state. */
-  next(state: number, callClass: number): number {
-    let slot = this.slotOf(state, callClass)
-    while (this.transitionTable[slot] !== 0) {
-      if (this.transitionTable[slot] === state + 1 && this.transitionTable[slot + 1] === callClass)
-        return this.transitionTable[slot + 2] ?? -1
-      slot += 3
-      if (slot === this.transitionTable.length) slot = 0
+  next(stateId: number, callClass: number): number {
+    let offset = this.firstOffset(stateId, callClass)
+    while (this.transitionTable[offset] !== 0) {
+      if (this.transitionTable[offset] === stateId + 1 && this.transitionTable[offset + 1] === callClass)
+        return this.transitionTable[offset + 2] ?? -1
+      offset = this.offsetAfter(offset)
     }
 
     // The transition is not cached, so the model has to run. That may be slow, so the time limit is checked first.
     this.meter.readClock()
     const { operation, result } = classAt(this.problem, callClass)
-    const before = this.value(state)
+    const before = this.value(stateId)
     const after = this.model.step(before, operation, result)
-    const next = this.idAfter(after, before, state)
+    const nextId = this.idAfter(after, before, stateId)
 
-    this.transitionTable[slot] = state + 1
-    this.transitionTable[slot + 1] = callClass
-    this.transitionTable[slot + 2] = next
+    // Cache the transition in the empty slot at which the lookup has ended.
+    this.transitionTable[offset] = stateId + 1
+    this.transitionTable[offset + 1] = callClass
+    this.transitionTable[offset + 2] = nextId
     this.transitionCount++
-    // The table, which has three integers per slot, grows when it is half full.
-    if (6 * this.transitionCount > this.transitionTable.length) this.growTransitionTable()
-    return next
+
+    const isOverHalfFull = 2 * transitionWidth * this.transitionCount > this.transitionTable.length
+    if (isOverHalfFull) this.growTransitionTable()
+    return nextId
   }
 
   /** Returns the ID of a step's resulting state, or -1 if the step was not possible. */
@@ -124,10 +132,17 @@ export class States<Operation, Result, State> {
     return this.values.length - 1
   }
 
-  /** Returns the offset in `transitionTable` at which the search for this state and call class begins. */
-  private slotOf(state: number, callClass: number): number {
-    const slots = this.transitionTable.length / 3
-    return 3 * (mix(Math.imul(state, 0x9e3779b1) ^ callClass) & (slots - 1))
+  /** Returns the offset in `transitionTable` at which the lookup for this state and call class begins. */
+  private firstOffset(stateId: number, callClass: number): number {
+    const slotCount = this.transitionTable.length / transitionWidth
+    const hash = mix(Math.imul(stateId, 0x9e3779b1) ^ callClass)
+    return transitionWidth * (hash & (slotCount - 1))
+  }
+
+  /** Returns the offset of the following slot in `transitionTable`. The first slot follows the last. */
+  private offsetAfter(offset: number): number {
+    const following = offset + transitionWidth
+    return following === this.transitionTable.length ? 0 : following
   }
 
   private growStateTable(): void {
@@ -147,12 +162,14 @@ export class States<Operation, Result, State> {
     const old = this.transitionTable
     this.meter.take(2 * old.byteLength)
     this.transitionTable = new Int32Array(2 * old.length)
-    for (let i = 0; i < old.length; i += 3) {
-      const statePlusOne = old[i] ?? 0
-      if (statePlusOne === 0) continue
-      let slot = this.slotOf(statePlusOne - 1, old[i + 1] ?? 0)
-      while (this.transitionTable[slot] !== 0) slot = slot + 3 === this.transitionTable.length ? 0 : slot + 3
-      this.transitionTable.set(old.subarray(i, i + 3), slot)
+    for (let oldOffset = 0; oldOffset < old.length; oldOffset += transitionWidth) {
+      const stateIdPlusOne = old[oldOffset] ?? 0
+      if (stateIdPlusOne === 0) continue
+
+      const callClass = old[oldOffset + 1] ?? 0
+      let offset = this.firstOffset(stateIdPlusOne - 1, callClass)
+      while (this.transitionTable[offset] !== 0) offset = this.offsetAfter(offset)
+      this.transitionTable.set(old.subarray(oldOffset, oldOffset + transitionWidth), offset)
     }
     this.meter.release(old.byteLength)
   }

@@ -147,7 +147,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly plan: Plan
   /** The subject's time scale, which is close to its timeouts. */
   private readonly pace: Milliseconds
-  /** Functions that remove the faults which the liveness check has left in place. */
+  /** The liveness check heals only its core. These functions remove the remaining faults, before any later phase. */
   private readonly pendingHeals: (() => void)[] = []
   private readonly world: World<Simulated>
   private readonly subjectRun: SubjectRun<Simulated, Node>
@@ -179,7 +179,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly reached: string[] = []
   /** The single messages that random faults have lost, duplicated or corrupted so far. */
   private readonly deviations: Deviation[] = []
-  /** The invariants' view of each node that has one. */
+  /** The invariants' view of each node that has one. It differs from the node's simulated machine, in `world`. */
   private readonly nodes: Node[] = []
   /** Whether the final checks of the clients' history are skipped. */
   private readonly unjudged: boolean
@@ -187,7 +187,10 @@ export class Run<Simulated extends SimulatedNode, Node> {
   /** Tells the caller that the run is not hanging. */
   private readonly beat: RunOptions['beat']
   private readonly observer: Partial<RunObserver<Node>>
-  /** Whether the run has stopped at a violation. */
+  /**
+   * Whether `runUntil` has ended with a violation, after which time no longer advances. `violation` is set earlier,
+   * during the event that causes it.
+   */
   private isOver = false
   /** The violation that ended the run, if any. */
   violation: Violation | undefined
@@ -279,7 +282,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     })
 
     for (const fault of plan.faults) this.faultInjector.schedule(fault)
-    for (const strike of plan.strikes ?? []) this.striker?.expect(strike)
+    for (const strike of plan.strikes ?? []) this.striker?.schedule(strike)
     for (const operation of plan.errands) this.administrator.schedule(operation)
     this.clients.schedule(plan.operations)
   }
@@ -304,7 +307,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.advance(plan.duration)
 
     // Copy the counts of the faults now. The liveness check injects faults of its own, which must not be counted.
-    const faults = new Map(world.fired)
+    const faultCounts = new Map(world.fired)
     const faultsOverlapped = this.measureOverlap()
 
     // `patience` is the time limit of the liveness check, and 0 turns that check off.
@@ -320,9 +323,9 @@ export class Run<Simulated extends SimulatedNode, Node> {
     const judged = this.violation === undefined && !this.unjudged
     if (judged) this.reportingExceptions(() => this.subjectRun.judge())
 
-    const strikes = this.striker?.fired ?? []
-    const fired = new Map<string, number>([...faults, ...strikes, ...this.administrator.successesByType])
-    const configured = new Set<string>([...plan.faults, ...plan.errands].map(({ type }) => type))
+    const strikeCounts = this.striker?.fired ?? []
+    const fired = new Map<string, number>([...faultCounts, ...strikeCounts, ...this.administrator.successesByType])
+    const plannedTypes = new Set<string>([...plan.faults, ...plan.errands].map(({ type }) => type))
     return {
       violation: this.violation,
       judged,
@@ -332,7 +335,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
       errands: this.administrator.outcomes,
       reached: this.reached,
       fired,
-      silent: [...configured].filter((type) => !fired.has(type)),
+      silent: [...plannedTypes].filter((type) => !fired.has(type)),
       ...(faultsOverlapped !== undefined && { faultsOverlapped }),
       deviations: this.deviations,
       progress,
@@ -436,9 +439,9 @@ export class Run<Simulated extends SimulatedNode, Node> {
   }
 
   /** Reports an exception in a node, or an endless loop at one instant, as a violation. */
-  private reportingExceptions(step: () => void): void {
+  private reportingExceptions(action: () => void): void {
     try {
-      step()
+      action()
     } catch (error) {
       if (error instanceof EndlessInstant) {
         this.fail('time goes on', error.message)
@@ -466,7 +469,9 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
     // `member` is the machine's process, or undefined after a crash. `halted` is set if it has stopped by itself.
     const isUp = machine.member !== undefined && machine.halted === undefined
-    // After a violation, or if the node is down, no invariant is checked. The observer must still learn of the change.
+
+    // The observer normally learns of a change at the end of this method. In these two cases we return before that, so
+    // tell it now.
     if (this.violation !== undefined || !isUp) this.observer.changed?.(id, isUp ? this.subjectRun.node(id) : undefined)
     if (this.violation !== undefined) return
 
@@ -506,10 +511,10 @@ export class Run<Simulated extends SimulatedNode, Node> {
       }
     }
 
-    for (const situation of this.unreachedGoals) {
-      if (!notPromise(situation.watch(node, this.nodes), 'the coverage goal', situation.name)) continue
-      this.reached.push(situation.name)
-      this.unreachedGoals = this.unreachedGoals.filter((other) => other !== situation)
+    for (const goal of this.unreachedGoals) {
+      if (!notPromise(goal.watch(node, this.nodes), 'the coverage goal', goal.name)) continue
+      this.reached.push(goal.name)
+      this.unreachedGoals = this.unreachedGoals.filter((other) => other !== goal)
     }
   }
 

@@ -1,7 +1,14 @@
 // The interfaces between the simulator and a system under test, which is called the subject.
 //
 // A `Subject` says what kinds of runs suit it. From that and a seed, the simulator generates a `Plan`, which lists the
-// faults and operations of one run. To run the plan, it calls the subject's `play`, and gets a `SubjectRun`.
+// faults and operations of one run. To run the plan, it calls the subject's `play`, and gets a `SubjectRun`. A run has
+// these phases:
+//
+// 1. Clients send operations while faults are injected. The invariants are checked after every event.
+// 2. The liveness check: a quorum of nodes, the _core_, is healed and must make progress.
+// 3. In some plans, an _outage_ (lasting faults at a minority of the nodes) or a _slowdown_ (all disks become slow).
+//    The cluster must keep serving, which the simulator checks through a `Service`.
+// 4. The final checks, such as linearizability.
 //
 // In the type parameters, `Simulated` is the process on a simulated machine, and `Node` is the view of that process
 // which invariants receive.
@@ -49,13 +56,19 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   readonly durable: boolean
   /** Limits the faults to the types that the protocol tolerates. Default: all types. */
   readonly faults?: readonly FaultType[]
-  /** Returns how many nodes of a cluster of this size may lose synced data, or be lost permanently. */
+  /** Returns how many nodes in a cluster of this size may be _frail_: they lose synced data, or are lost for good. */
   readonly frail: (nodes: number) => number
-  /** Whether the protocol's work ends with one decision. If so, the clients begin close to a fault. Default: false. */
+  /**
+   * Whether the protocol's work ends with one decision. If so, the first client operation is delayed until about when a
+   * fault starts, because the work might otherwise be over before any fault. Default: false.
+   */
   readonly decidesOnce?: boolean
   /** @internal Returns a plan's faults, adapted so that they coincide with the protocol's work. Default: unchanged. */
   readonly aimFaults?: (stream: RandomState, plan: Plan) => readonly Fault[]
-  /** Returns whether the protocol tolerates a plan's settings. `shrink` keeps the nodes that this requires. */
+  /**
+   * `shrink` simplifies a failed plan, for example by removing nodes. It skips a simpler plan for which this returns
+   * false, such as one with too few nodes left for its number of Byzantine ones.
+   */
   readonly tolerates?: (plan: Plan) => boolean
   /** Generates the protocol's settings for a run. The result must be a JSON value, and is stored in the plan. */
   settings(stream: RandomState, nodes: readonly NodeId[]): unknown
@@ -100,7 +113,10 @@ export interface Administration {
 export interface AdministrationContext {
   /** The initial members. */
   readonly nodes: readonly NodeId[]
-  /** Nodes that must not be removed, so that the disk losses on other nodes stay within what the protocol tolerates. */
+  /**
+   * Nodes with reliable disks that must not be removed. They make sure that the frail nodes, whose disks lose data, are
+   * outnumbered in every membership.
+   */
   readonly lasting: readonly NodeId[]
   /** @internal Whether the operations accompany strikes, which need them to take effect and to leave several voters. */
   readonly hasStrikes?: boolean
@@ -115,14 +131,15 @@ export interface RunContext<Simulated extends SimulatedNode> {
   /** Reports a violation that no invariant checks. The run ends with the first violation. */
   violation(invariant: string, message: string): void
   /**
-   * The run's checks by name, each with whether it has been in force: its precondition held, so it could have failed.
+   * The run's checks by name. A check's value is true once it has been _in force_: the run has reached the situation
+   * that the check examines, so a bug would have made it fail.
    */
   readonly checks?: Map<string, boolean>
   /** Call this regularly during long computations, so that the run is not mistaken for a hang. */
   beat(): void
 }
 
-/** A running cluster, as its clients and its monitoring see it during an outage. */
+/** A running cluster, as its clients and its monitoring see it during an outage or a slowdown. */
 export interface Service {
   /** The voters that are running, undamaged and honest. */
   readonly members: readonly NodeId[]
@@ -131,7 +148,8 @@ export interface Service {
   /** The member that was the leader when this object was created. */
   readonly leader: NodeId | undefined
   /**
-   * Submits a write at this member. `done` is called once. Unless it `isSmall`, it may be large enough to fill disks.
+   * Submits a write at this member, and calls `done` once with the outcome. The subject chooses the size of the write,
+   * which may be large enough to fill disks. `isSmall` asks for a small one.
    */
   write(id: NodeId, done: (isAcknowledged: boolean) => void, isSmall?: boolean): void
   /** The index of the last entry that this member has applied. */
@@ -142,11 +160,11 @@ export interface Service {
   problem(id: NodeId): string | undefined
   /** Whether this member knows of a leader. */
   hasLeader(id: NodeId): boolean
-  /** False if the plan's limits or delays leave no time for slow disks. A slowdown is then skipped. */
+  /** False if the plan's own limits or delays leave no room to slow the disks down further. The slowdown is skipped. */
   readonly hasTimeToSpare?: boolean
   /**
-   * Whether this member still follows `leader`, in the same term. Omit it if leadership may move without a fault, for
-   * example to a member with a higher priority.
+   * Whether this member still follows the leader in the field `leader` above, and in the same term. Omit this function
+   * if leadership may move without a fault, for example to a member with a higher priority.
    */
   readonly followsFirstLeader?: ((id: NodeId) => boolean) | undefined
 }
@@ -165,7 +183,8 @@ export interface SubjectRun<Simulated extends SimulatedNode, Node> {
    */
   node(id: NodeId): Node | undefined
   /**
-   * Submits a client operation. Call `answer` at most once, and pass the full response as `said` for the trace hash.
+   * Submits a client operation. Call `answer` at most once, with the outcome. Its optional `said` is the response as
+   * text, which goes into the hash by which two runs are compared.
    */
   submit(id: NodeId, client: string, operation: unknown, answer: (how: Answer, said?: string) => void): void
   /**
@@ -180,9 +199,9 @@ export interface SubjectRun<Simulated extends SimulatedNode, Node> {
    */
   changed?(id: NodeId): boolean
   /**
-   * Called when a `revert` fault copies a node's disk. Returns a function that tells whether the protocol can now
-   * tolerate the disk's return to that copy. The fault polls it, and waits until it returns true. Default: it does not
-   * wait.
+   * A `revert` fault copies a node's disk, and later replaces the disk with that copy. This method is called when the
+   * copy is made. It returns a function that tells whether the protocol can tolerate the replacement now, and the
+   * fault waits until that function returns true. Default: the fault does not wait.
    */
   diskCopied?(id: NodeId): () => boolean
   /** Returns whether a node is allowed to halt with this code. Any other halt is a violation. */

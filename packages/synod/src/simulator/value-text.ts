@@ -50,8 +50,8 @@ function nestedText(value: unknown): string {
 
 /** Only a single word goes without quotes, so that a string is not mistaken for a number, a boolean or more fields. */
 function stringText(text: string): string {
-  const isPlainWord = /^(?!(true|false|null)$)[a-z][\w.:/-]*$/i.test(text)
-  return isPlainWord ? text : JSON.stringify(text)
+  const isWord = /^[a-z][\w.:/-]*$/i.test(text)
+  return isWord && !/^(true|false|null)$/i.test(text) ? text : JSON.stringify(text)
 }
 
 /** A command is the value of a log entry. It is shown as the JSON value that it holds, or else by number and bytes. */

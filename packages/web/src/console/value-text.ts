@@ -14,10 +14,10 @@ export function valueText(value: Uint8Array): string | undefined {
   const text = textOf(value)
   if (text === undefined) return undefined
 
-  // Tabs and line breaks are the only control characters that text may contain. The pattern matches any other: a
-  // character that is neither a non-control character (`\P{Cc}`) nor one of those three.
-  const hasControlCharacter = /[^\P{Cc}\t\n\r]/u.test(text)
-  return hasControlCharacter ? undefined : text
+  // Tabs and line breaks are the only control characters (`\p{Cc}`) that text may contain. The pattern uses a double
+  // negation to subtract them: it matches whatever is not a printable character, a tab or a line break.
+  const hasOtherControlCharacter = /[^\P{Cc}\t\n\r]/u.test(text)
+  return hasOtherControlCharacter ? undefined : text
 }
 
 /**
@@ -55,7 +55,7 @@ export function editable(text: string): EditableText | undefined {
  */
 export function readable(text: string): string {
   const shown = isCompactJson(text) ? prettyJson(text) : text
-  return shown.replaceAll(/[\u202a-\u202e\u2066-\u2069]/g, (sign) => `\\u${sign.charCodeAt(0).toString(16)}`)
+  return shown.replaceAll(/[\u202a-\u202e\u2066-\u2069]/g, (control) => `\\u${control.charCodeAt(0).toString(16)}`)
 }
 
 const rowBytes = 8

@@ -15,8 +15,11 @@ import type { LogLook } from './parts/log-look.ts'
 import { accessOf, contentText, frameMeaning, isMembershipText, operationText, writeOf } from './parts/store-text.ts'
 
 interface MultiPaxosLook extends LogLook {
-  /** The protocol's own role. A canvasser asks whether it could win before it prepares a ballot, as in Pre-Vote. */
-  readonly state: MultiPaxosNode['state']['role']
+  /**
+   * The member's role in the protocol, whereas a look's `role` is only a drawing style. A canvasser asks whether it
+   * could win before it prepares a ballot, as in Pre-Vote.
+   */
+  readonly protocolRole: MultiPaxosNode['state']['role']
 }
 
 type Proposal = Extract<Message, { readonly type: 'accept' }>['proposals'][number]
@@ -37,6 +40,7 @@ const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
   table: {
     title: 'Slot',
     columns: undefined,
+    // The legend: for a cell that is final, for one that is not, and for a cell's note.
     firm: 'known to be chosen',
     open: 'accepted',
     note: 'number and color: ballot round',
@@ -84,7 +88,8 @@ function lookOf({ state }: MultiPaxosNode): MultiPaxosLook {
   const hasPromised = promised.round !== 0
   const promisedBallot = hasPromised ? ballotText(promised) : ''
 
-  // A lesson outlines a quorum by a fact that its members share, such as `stores SLOT ROUND`.
+  // A lesson can outline the members that share a fact, to show a quorum. These have the form `stores SLOT ROUND`, with
+  // the round from the cell's note.
   const storeFacts = cells.flatMap((cell, i) => (cell === undefined ? [] : `stores ${slotOf(i)} ${cell.note}`))
 
   return {
@@ -93,7 +98,7 @@ function lookOf({ state }: MultiPaxosNode): MultiPaxosLook {
     number: hasPromised ? `ballot ${promisedBallot}` : '',
     cells,
     firstCell,
-    state: role,
+    protocolRole: role,
     voters: state.memberships.at(-1)?.membership.voters ?? [],
     fields: { 'promised ballot': promisedBallot, 'chosen up to slot': decided },
     // The picture of logs uses Raft's terms. Multi-Paxos has nothing to show as nextIndex.
@@ -115,6 +120,7 @@ function tallyOf({ role, promises, activeMembership: { membership } }: MultiPaxo
   const { voters } = membership
   return {
     of: 'promises',
+    // A long promise arrives in several parts, and counts only once it is complete.
     from: voters.filter((id) => promises[id]?.complete === true),
     needed: majority(voters.length),
   }
@@ -185,11 +191,11 @@ function meaningOf(message: Message): Meaning {
 /** Reports that a member has taken a new role, or that a candidate tries again with a higher ballot. */
 function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { wasDown }: Past): readonly Event[] {
   // `ballotName` is text such as `ballot 2.a`.
-  const { state, number: ballotName } = now
-  const isNewBallot = state === 'candidate' && ballotName !== before.number
-  if (state === before.state && !isNewBallot) return []
+  const { protocolRole, number: ballotName } = now
+  const isNewBallot = protocolRole === 'candidate' && ballotName !== before.number
+  if (protocolRole === before.protocolRole && !isNewBallot) return []
 
-  switch (state) {
+  switch (protocolRole) {
     case 'canvasser':
       return [
         {
@@ -218,7 +224,7 @@ function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { w
       ]
     case 'follower':
       // Only a former leader steps down, and not if it has lost its role by crashing.
-      if (before.state !== 'leader' || wasDown) return []
+      if (before.protocolRole !== 'leader' || wasDown) return []
       return [
         {
           phrase: phrase`${[id]} steps down`,

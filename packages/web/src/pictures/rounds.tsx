@@ -10,8 +10,14 @@ import type { PictureProps } from './picture.ts'
 // All sizes are in pixels.
 const titlesHeight = 30
 const roundWidthMin = 80
+/** The space to the right and to the left of the decision cards. */
+const rightMargin = 6
+const decisionGap = 8
 
-/** A message that passes a value on. `said` holds the value, its round, and the chain of members that it claims. */
+/**
+ * A message that passes a value on. `said` holds the value, its round, and its _chain_: the members through which the
+ * value claims to have come. A chain should begin with the commander, who has the original value.
+ */
 type Relay = Message & { readonly said: NonNullable<LockStepMeaning['said']> }
 
 interface Layout {
@@ -43,7 +49,7 @@ export function Picture(props: PictureProps): JSX.Element {
   const cardHeight = isRoomy ? 46 : 32
 
   // The rounds share the width between the members' names and their decisions.
-  const roundsWidth = width - namesWidth - cardWidth - 14
+  const roundsWidth = width - namesWidth - cardWidth - (decisionGap + rightMargin)
   const rounds = roundsShown(record, at, Math.max(1, Math.floor(roundsWidth / roundWidthMin)))
   const roundWidth = roundsWidth / rounds.length
   const leftOf = (column: number): number => namesWidth + column * roundWidth
@@ -80,12 +86,12 @@ export function Picture(props: PictureProps): JSX.Element {
             </text>
           </g>
         ))}
-        <text class="band-title" x={width - 6 - cardWidth / 2} y={17}>
+        <text class="band-title" x={width - rightMargin - cardWidth / 2} y={17}>
           Decision
         </text>
         {members.map((id) => (
           <>
-            <Lane {...props} id={id} y={yOf(id)} end={width - 6 - cardWidth} />
+            <Lane {...props} id={id} y={yOf(id)} end={width - rightMargin - cardWidth} />
             <Decision {...props} {...layout} id={id} />
           </>
         ))}
@@ -111,28 +117,29 @@ export function Picture(props: PictureProps): JSX.Element {
   )
 }
 
-/** The run's sender, and f, the number of traitors to tolerate. A run from the model checker gets these defaults. */
+/** The commander (`sender`) and f, the number of traitors to tolerate. A model checker's run gets the defaults. */
 function settingsOf({ plan, members }: Recorded): Pick<LockStepSettings, 'sender' | 'faults'> {
   return { sender: members[0] ?? '', faults: 0, ...(plan?.settings as Partial<LockStepSettings> | undefined) }
 }
 
 /** The numbers of all f + 1 rounds. If more than `countMax` exist, a window of them that includes the current one. */
 function roundsShown(record: Recorded, at: number, countMax: number): readonly number[] {
-  // The current round is the highest that a member is in. A member counts one past the last round when it finishes,
-  // so one that has decided is a round behind its counter. Traitors are ignored, because they report no decision.
+  // The current round is the highest that a member is in. A member increments its `round` once more when it decides, so
+  // that last increment is taken back. For a traitor that cannot be done, because it reports no decision.
   const honest = record.members.filter((id) => !record.liars.includes(id))
   const states = honest.flatMap((id) => (lastLookAt(record, id, at) as LockStepLook | undefined) ?? [])
   const current = Math.max(1, ...states.map(({ round, decision }) => (decision === undefined ? round : round - 1)))
 
   const roundCount = Math.max(current, settingsOf(record).faults + 1)
   const shownCount = Math.min(countMax, roundCount)
-  const firstShown = Math.max(current, shownCount) - shownCount + 1
+  const lastShown = Math.max(current, shownCount)
+  const firstShown = lastShown - shownCount + 1
   return Array.from({ length: shownCount }, (_, i) => firstShown + i)
 }
 
 /**
- * Whether a receiver accepts the chain of a message. It must start with the sender. In round r, it must have exactly r
- * members, or at least r if they have signed.
+ * Whether a receiver accepts the chain of a message. The chain must start with the commander. In round r, it must have
+ * exactly r members, or at least r if they have signed.
  */
 function isValid(record: Recorded, { said: { chain, round, isSigned } }: Relay): boolean {
   return chain[0] === settingsOf(record).sender && (isSigned ? chain.length >= round : chain.length === round)
@@ -205,7 +212,7 @@ function Decision({ record, at, part, id, width, cardWidth, cardHeight, yOf }: M
   // "the default" is shortened to "default", which fits the card and names a CSS class.
   const decision = (lastLookAt(record, id, at) as LockStepLook | undefined)?.decision?.replace('the ', '')
   const isTraitor = record.liars.includes(id)
-  const x = width - 6 - cardWidth
+  const x = width - rightMargin - cardWidth
   return (
     <g class={`value-card decision is-${isTraitor ? 'traitor' : (decision ?? 'undecided')}`}>
       <rect

@@ -45,6 +45,7 @@ export class ExploredRecording implements Recorded, Past {
   readonly typicalLatency = 0.5
   readonly isOver = true
   readonly members: readonly NodeId[]
+  /** The messages as the page draws them: arrows from the step that sends each one to the step that delivers it. */
   readonly messages: Message[] = []
   readonly story: TimedEvent[] = []
   /** The Byzantine members. */
@@ -180,8 +181,8 @@ export class ExploredRecording implements Recorded, Past {
     const { member, rest } = actorOf(description, this.members)
     if (member === undefined) return
 
-    // The timeline also labels the action above the member's lane. It does so for a message from a member to itself
-    // that takes no time. The label is the description without the name and the colon or space after it.
+    // The action also gets a label above the member's lane in the timeline. To ask for such a label, we add a message
+    // from the member to itself that takes no time. Its text is the description without the leading name.
     const text = rest.replace(/^:? /, '')
     const { now } = this
     this.messages.push({ from: member, to: member, sent: now, arrives: now, isMissed: false, kind: 'client', text })
@@ -189,8 +190,8 @@ export class ExploredRecording implements Recorded, Past {
 
   /** Describes the delivery or loss of a message, and completes the message that was drawn when it was sent. */
   private recordDelivery({ envelope, fate }: NonNullable<Happening['delivery']>): void {
-    const { from, to, message } = envelope
-    const meaning = this.say(message)
+    const { from, to, message: content } = envelope
+    const meaning = this.say(content)
     if (fate === 'lost') this.narrate(phrase`“${meaning.text}” from ${[from]} to ${[to]} is lost`, 'broken')
     else this.narrate(phrase`${[to]} receives “${meaning.text}” from ${[from]}`, 'calm')
 
@@ -198,10 +199,11 @@ export class ExploredRecording implements Recorded, Past {
     const drawn = this.inFlight.get(envelope)
     if (drawn === undefined) return
 
+    // Replace the thin line of the message in flight with the finished arrow.
     const position = this.messages.indexOf(drawn)
     this.messages[position] = { ...drawn, ...meaning, arrives: fate === 'lost' ? undefined : this.now }
 
-    // If the network has duplicated the message, one copy has arrived, and the other is still in flight.
+    // If the network has duplicated the message, a second copy is still in flight. So put the thin line back as well.
     if (fate === 'doubled') this.messages.splice(position, 0, drawn)
     else this.inFlight.delete(envelope)
   }
@@ -212,12 +214,12 @@ export class ExploredRecording implements Recorded, Past {
     for (const envelope of this.inFlight.keys()) if (!messages.includes(envelope)) this.inFlight.delete(envelope)
 
     for (const envelope of messages) {
-      const { from, to, message } = envelope
+      const { from, to, message: content } = envelope
       if (from === to || this.inFlight.has(envelope)) continue
 
       // Until it is delivered, a message is drawn as a thin line, which is the kind `other`. `recordDelivery` gives it
       // its real kind.
-      const { text, isResponse = false } = this.say(message)
+      const { text, isResponse = false } = this.say(content)
       const drawn: Message = {
         from,
         to,

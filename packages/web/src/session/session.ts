@@ -29,7 +29,10 @@ interface Origin {
   readonly solution?: readonly ShownMove[]
 }
 
-/** A run's plan (its script of faults and requests, which the student's moves change), and the moment that is shown. */
+/**
+ * One version of a run: its plan, and the moment that is shown. A plan is the run's script of faults and client
+ * requests. Each of the student's moves (an `Edit`) changes the plan, and so makes a new version.
+ */
 interface Version {
   readonly plan: SwitchedPlan
   readonly at: number
@@ -48,8 +51,8 @@ export interface Work extends Version {
  * can play and change (free play, `player` is set), or the front page (neither is set). The views read the session's
  * fields and call its methods, and main.tsx calls `open` whenever the URL changes.
  *
- * Opening anything is asynchronous, and the student may navigate again meanwhile. Each request therefore carries an
- * `isWanted` function, and changes the page only if no later request has begun.
+ * Opening anything is asynchronous, and the student may navigate again meanwhile. Each navigation therefore carries an
+ * `isWanted` function, and changes the page only if no later navigation has begun.
  */
 export class Session {
   reading: Reading | undefined
@@ -71,8 +74,8 @@ export class Session {
   /** The URL fragment that opened the run. Undefined for a file, which may have changed by the next visit. */
   private hash: string | undefined
   private readonly saveWork: ((work: Work | undefined) => void) | undefined
-  /** Counts requests, because a later one may finish loading before an earlier one. */
-  private requestCount = 0
+  /** Counts navigations, because a later one may finish loading before an earlier one. */
+  private navigationCount = 0
 
   /** `saveWork` is called whenever the student's moves have changed, to store them in the browser's history. */
   constructor(saveWork?: (work: Work | undefined) => void) {
@@ -86,7 +89,7 @@ export class Session {
    * from the browser's history. If it is given, its run is opened instead, and the student's moves are restored.
    */
   async open(hash: string, fetchServedRun: () => Promise<string>, work?: Work): Promise<void> {
-    const isWanted = this.newRequest()
+    const isWanted = this.beginNavigation()
     const originalHash = work?.hash ?? hash
     this.isLoading = true
 
@@ -112,22 +115,23 @@ export class Session {
   /** What the browser's history needs to restore the run. Undefined if the run cannot be changed, or has no address. */
   get work(): Work | undefined {
     const { hash, player, versions } = this
+    // A player has `begin`, which starts its protocol with another plan, only if its run can be changed.
     if (hash === undefined || player?.begin === undefined || player.plan === undefined) return undefined
     return { hash, plan: player.plan, at: player.at, versions: [...versions] }
   }
 
   /** Opens a replay file at its end. Throws an error that says why it cannot. */
   async openArtefact(text: string, file = 'run.json'): Promise<void> {
-    const isWanted = this.newRequest()
+    const isWanted = this.beginNavigation()
     await this.showFile(await beginFile(file, text), isWanted)
   }
 
-  /** Supersedes all earlier requests. Returns a function that tells whether this one is still the latest. */
-  private newRequest(): () => boolean {
-    const request = ++this.requestCount
+  /** Supersedes all earlier navigations. Returns a function that tells whether this one is still the latest. */
+  private beginNavigation(): () => boolean {
+    const navigation = ++this.navigationCount
     // Any address that was being opened is abandoned now.
     this.isLoading = false
-    return () => request === this.requestCount
+    return () => navigation === this.navigationCount
   }
 
   private clear(): void {
@@ -185,7 +189,7 @@ export class Session {
 
     // The moves of the previous attempt must not come back after a reload.
     this.saveWork?.(undefined)
-    const isWanted = this.newRequest()
+    const isWanted = this.beginNavigation()
     await this.showChallenge(lesson, withSolution, isWanted)
     if (isWanted() && !withSolution) this.hash = challengeLink(lesson)
   }
@@ -196,7 +200,7 @@ export class Session {
     const started = await beginLessonRun(lesson, challenge.run)
 
     // The student's moves replace whatever the lesson's plan does after the challenge starts. So start the run again,
-    // with its plan cut off there. A run that cannot be changed has no plan, and is used as it is.
+    // with its plan cut off there. A run that cannot be changed lacks `plan` or `begin`, and is used as it is.
     const { plan } = started.record
     const shortenedRecord = plan && started.begin?.(until(plan, challenge.at))
     const record = shortenedRecord ?? started.record
@@ -300,7 +304,7 @@ export class Session {
     if (!members.includes(this.selected)) this.selected = members[0] ?? ''
   }
 
-  /** The number of edits that have not been undone. */
+  /** The number of the student's moves that have not been undone. */
   get moves(): number {
     return this.versions.length
   }

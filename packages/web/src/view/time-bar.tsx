@@ -32,7 +32,7 @@ export function TimeBar({ player, actions }: { readonly player: Player; readonly
           icon={isPlaying ? 'pause' : 'play'}
           act={() => play(!isPlaying)}
         />
-        <IconButton name="Step forward (→)" icon="on" act={() => step(1, /* keyEventsOnly */ false)} />
+        <IconButton name="Step forward (→)" icon="forward" act={() => step(1, /* keyEventsOnly */ false)} />
         <IconButton name="Next key event (Shift →)" icon="next" act={() => step(1, /* keyEventsOnly */ true)} />
         <output class="clock">{momentText(player.record, at)}</output>
         <p class="keys" aria-hidden="true">
@@ -107,11 +107,11 @@ function IconButton({ name, icon, act }: IconButtonProps): JSX.Element {
   )
 }
 
-/** SVG paths in a square of 20 units. `on` and `back` are single steps, and `next` and `previous` are jumps. */
+/** SVG paths in a square of 20 units. `forward` and `back` are single steps, and `next` and `previous` are jumps. */
 const shapes = {
   play: 'M6 3.5v13l11-6.5z',
   pause: 'M5 4h3.5v12H5zM11.5 4H15v12h-3.5z',
-  on: 'M5 4v12l8.5-6zM14 4h2v12h-2z',
+  forward: 'M5 4v12l8.5-6zM14 4h2v12h-2z',
   back: 'M15 4v12l-8.5-6zM4 4h2v12H4z',
   next: 'M3 4v12l7-6zM10 4v12l7-6zM17 4h1.5v12H17z',
   previous: 'M17 4v12l-7-6zM10 4v12l-7-6zM1.5 4H3v12H1.5z',

@@ -25,10 +25,10 @@ export async function devCertificates(dataDir: string, nodes: number): Promise<D
   if (missing.length > 0) {
     const { createCertificates } = await import('../../tls/certificates/create.ts')
     const members = new Map(missing.map((name) => [name, ['127.0.0.1', 'localhost']]))
+    // No client has to be listed: in a new directory, this always issues a certificate for one named "client".
     createCertificates({ directory, members, clients: [], days: 365, authorityDays: 3650, renew: false })
   }
 
-  // `clients` is empty above, because the first `createCertificates` always issues one for a client named "client".
   const clientFolder = join(directory, 'clients', 'client')
   const client = {
     cacert: join(clientFolder, 'ca.crt'),

@@ -57,14 +57,14 @@ const quotaWarningShare = 0.8
 const unhealthyAdvice =
   'fix the unhealthy members, and keep the others running (docs/operate/monitoring.md#member-conditions-and-fault-tolerance)'
 
-/** One member's response, or the reason why there is none. */
+/** The outcome of asking one address for its status: the member's `response`, or else an `error`. */
 export interface Answer extends MemberStatus {
   readonly url: string
   /** How long the request took. */
   readonly ms: number
 }
 
-/** A member that has returned its status. */
+/** A member whose `Answer` has a response. Most checks look only at these. */
 interface Responder {
   readonly name: string
   readonly url: string
@@ -92,6 +92,7 @@ export async function checkCluster(options: ClientOptions): Promise<Finding[]> {
     const others = await Promise.all(otherUrls.map(async (url) => askTimedStatus(client, url)))
     const answers = [...endpointAnswers, ...others]
 
+    // A member that we cannot reach may still be running. Its peers then report that they hear from it.
     const isHeard = (url: string): boolean =>
       members.some(({ id, clientUrls }) => clientUrls.includes(url) && isHeardByPeers(id, answers))
     return [
@@ -130,7 +131,7 @@ function findingsWithoutMemberList(answer: Answer): Finding[] {
 
 /** `isHeard` says whether other members report that they hear from this one. */
 function checkReachability(
-  { url, ms, response, error = '', refuses }: Answer,
+  { url, ms, response, error = '', refuses: hasRefused }: Answer,
   isHeard: boolean,
   members: readonly Member[],
 ): Finding {
@@ -144,7 +145,7 @@ function checkReachability(
   }
   if (isWaitingForQuorum(error))
     return problem(check, `the member is running, but cannot check permissions yet: ${error}`, waitingAdvice)
-  if (refuses === true) {
+  if (hasRefused === true) {
     const advice = 'check --user and the TLS flags of this command; the member does not need a restart'
     return problem(check, `the member is running, but refused the request: ${error}`, advice)
   }
@@ -226,16 +227,16 @@ function checkClusterIds(responders: readonly Responder[]): Finding {
 }
 
 function checkLeader(responders: readonly Responder[], members: readonly Member[]): Finding {
-  // With PBFT, a member that alone wants a new leader (a new "view") names none, although the others still process its
-  // requests. Such a member is left out, so that it does not count as a disagreement.
+  // With PBFT, a single member may ask for a new leader (a new "view") without the others joining it. It then names no
+  // leader, although the others still process its requests. It is left out, so that it does not count as disagreeing.
   const leaders = new Set(responders.flatMap(({ response }) => (isServedAlone(response) ? [] : response.leader)))
   if (leaders.size > 1) {
-    const views = responders
+    const opinions = responders
       .map(({ name, response }) => `${name} follows ${nameOf(response.leader, members)} in term ${response.raftTerm}`)
       .join('; ')
     return warning(
       'leader',
-      `the members disagree: ${views}`,
+      `the members disagree: ${opinions}`,
       'run this again; if it persists, check the network between them',
     )
   }
@@ -273,15 +274,22 @@ function nameWithId(id: bigint, members: readonly Member[]): string {
   return name === hexadecimal(id) ? name : `${name} (${hexadecimal(id)})`
 }
 
-/** Reports how many more members can fail before writes stop. The cases go from the worst to the best. */
+/**
+ * Reports how many more members can fail before writes stop. The cases go from the worst to the best.
+ *
+ * Of the `voters`, some are known to be `running`. Of those, some are `repairing`: they have lost data, and cannot vote
+ * until their peers have repaired them. `needed` is the size of a quorum. The quorum `isLost` if too few voters are
+ * running, unless a leader shows that we merely cannot reach them.
+ */
 function checkQuorum(answers: readonly Answer[], members: readonly Member[]): Finding {
   const { voters, running, repairing, needed, isLost } = quorumOf(answers, members)
   const faultModel = reportedFaultModel(answers.find(({ response }) => response !== undefined)?.response?.engine)
-  const { tolerance = Infinity, reasons = [] } = reportedHealth(answers, members) ?? {}
-  // There are two estimates of how many more voters may fail, and the lower one counts. `tolerance` is the members'
-  // own, but etcd and older Synod releases do not report it. The other comes from counting the running voters, without
-  // those that have lost data and cannot vote until their peers have repaired them.
-  const spareVoters = Math.min(tolerance, running - repairing - needed)
+
+  // There are two estimates of how many more voters may fail, and the lower one counts. One is the members' own, which
+  // etcd and older Synod releases do not report. The other comes from our count of the voters.
+  const { tolerance: reportedSpare = Infinity, reasons = [] } = reportedHealth(answers, members) ?? {}
+  const countedSpare = running - repairing - needed
+  const spareVoters = Math.min(reportedSpare, countedSpare)
 
   const why = reasons.length === 0 ? '' : ` (${reasons.join('; ')})`
   const damaged = repairing === 0 ? '' : ` (${repairing} cannot vote until repaired)`
@@ -289,8 +297,8 @@ function checkQuorum(answers: readonly Answer[], members: readonly Member[]): Fi
 
   if (isLost) return problem('quorum', `${found}: writes fail`, lostQuorumAdvice)
   if (running < needed) {
-    const seen = `only ${running} of ${voters} voters are reachable from here, but there is a leader, which needs ${needed}`
-    return warning('quorum', seen, 'run this again, from a machine that can reach all members')
+    const unreachable = `only ${running} of ${voters} voters are reachable from here, but there is a leader, which needs ${needed}`
+    return warning('quorum', unreachable, 'run this again, from a machine that can reach all members')
   }
   if (spareVoters < 0) {
     const advice = repairing > 0 ? stalledRepairAdvice(faultModel) : unhealthyAdvice

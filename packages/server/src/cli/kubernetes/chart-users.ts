@@ -66,6 +66,8 @@ export function imposeUsers(stored: Users, wanted: ChartUsers): void {
 
   // Delete all of the chart's roles and create them again, so that no old permission remains.
   for (const name of stored.roles.keys()) if (name.startsWith(rolePrefix)) applyChange({ type: 'roleDelete', name })
+
+  // Authentication can be enabled only if there is a user `root` with the role `root`.
   addUser(rootName, rootName)
   for (const [name, permissions] of wanted) {
     const role = rolePrefix + name

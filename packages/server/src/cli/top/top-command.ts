@@ -108,7 +108,7 @@ function periodSeconds(reports: readonly Report[]): number {
   return Math.ceil(Math.max(...reports.map(({ milliseconds }) => milliseconds)) / 1000)
 }
 
-/** The columns that identify a row in each list. */
+/** The load is grouped in several ways, each of which is called a list. These columns identify a row in each list. */
 const nameColumns: Readonly<Record<List, readonly ('client' | 'user' | 'method' | 'prefix')[]>> = {
   sources: ['client', 'user', 'method', 'prefix'],
   clients: ['client'],
@@ -117,6 +117,7 @@ const nameColumns: Readonly<Record<List, readonly ('client' | 'user' | 'method' 
   prefixes: ['prefix'],
 }
 
+/** `TIME/S` is the sum of the response times per second. */
 const rateTitles = ['REQUESTS/S', 'ERRORS/S', 'BYTES/S', 'TIME/S', 'WATCHES']
 
 function rateCells({ requests, errors, bytes, time, watches }: Record<Measure, number>): string[] {

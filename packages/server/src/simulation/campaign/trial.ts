@@ -9,6 +9,8 @@ import { Health, settleMs } from './health.ts'
 
 /** The client's default timeout for a call. */
 const timeoutMs = 10_000
+/** A call may end this much later than its timeout, before it counts as overdue. */
+const overdueMarginMs = 1000
 
 export const root: Credentials = { name: 'root', password: 'root' }
 
@@ -47,7 +49,7 @@ export class Trial {
   isHealed = false
   /** Set when the workloads should finish their current step and return. */
   isEnding = false
-  /** The acknowledged writes under `kv/`, with the simulated time of each response. */
+  /** The acknowledged writes to the test's keys (`kv/…`), with the simulated time of each response. */
   readonly writes: { readonly revision: number; readonly at: number }[] = []
   /** The values of the writes that were rejected. */
   readonly rejectedValues: Set<string> = new Set()
@@ -133,7 +135,7 @@ export class Trial {
     const overdueTimer = setTimeout(() => {
       if (!this.health.wasPaused(caller, start))
         throw violation('a call ends within its timeout', `${caller}: ${label}`)
-    }, timeoutMs + 1000)
+    }, timeoutMs + overdueMarginMs)
 
     const outcome = await makeCall().catch((error: unknown) => {
       if (isFailure(error)) return error
@@ -162,8 +164,9 @@ export class Trial {
    * it to another member, or it might be applied twice. So the write may time out, with an unknown outcome.
    */
   private wasWriteAtSlowMember(failure: Rejected | Unknown, start: number): boolean {
-    // A failure's message begins with the URL of the member that got the call.
+    // Clients get `settleMs` to adapt when a fault ends, so a member that was slow shortly before the call counts too.
     const slowMembers = this.health.slowMembers(start - settleMs)
+    // A failure's message begins with the URL of the member that got the call.
     return failure instanceof Unknown && slowMembers.some((name) => failure.message.startsWith(clientUrlOf(name)))
   }
 }

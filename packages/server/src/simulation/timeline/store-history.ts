@@ -50,11 +50,14 @@ export function keysAt(store: Store, revision: number): readonly KeyValue[] | un
  * - Who holds a lock.
  * - Which keys an expired lease has deleted.
  *
- * It also announces the moment at which a client's write is applied. The simulator can then inject a fault right there,
- * before the response is sent.
+ * It also _announces_ the moment at which a client's write is applied. The simulator can then inject a fault right
+ * there, before the response is sent.
  *
- * A revision does not say which request caused it. So the clients tell us what they write (`writeBegan`), and we match
- * writes with revisions by their keys and values.
+ * Both need to know which write has created a revision, and the revision itself does not say. So the clients tell us
+ * what they write (`writeBegan`), and we match writes with revisions by their keys and values. That happens twice:
+ *
+ * 1. As each revision is created, to announce its write (`announceOldest`).
+ * 2. At the end of the run, for the writes that are still _in doubt_ because no response came (`findEffects`).
  */
 export class StoreHistory {
   /** The process that asked for each lease. */
@@ -70,9 +73,9 @@ export class StoreHistory {
   private readonly lastDeletionByLease = new Map<bigint, number>()
   /** Every member reports the end of a lease, and only the first report counts. */
   private readonly endedLeases = new Set<bigint>()
-  /** The writes whose callers have no definite outcome so far, oldest first. */
+  /** The writes whose callers have no definite outcome so far, oldest first, each with what it asks for. */
   private readonly inDoubt = new Map<Call, readonly Branch[]>()
-  /** The writes that have not been announced as applied, oldest first. */
+  /** The writes that wait for their announcement, oldest first. After that, a write may still be in doubt. */
   private readonly unannounced = new Set<Call>()
   /** What each write in doubt did, as text. It is computed once, when the timeline is printed. */
   private effects: Map<Call, string> | undefined
@@ -148,8 +151,10 @@ export class StoreHistory {
   }
 
   /**
-   * The revision in which an ending lease has deleted its keys. A lease without keys creates none, and the store's
-   * current revision is then someone else's. It is the lease's only if it has deleted keys of that lease, just now.
+   * Called as a lease ends. Returns the revision in which its keys were deleted, or undefined if it had no keys.
+   *
+   * The end of a lease without keys creates no revision, so the store's current revision may be an unrelated one. That
+   * revision belongs to the lease only if it has deleted keys of this lease, and was created at this very instant.
    */
   private deletionByLease(id: bigint, currentRevision: number): Revision | undefined {
     if (this.lastDeletionByLease.get(id) !== currentRevision) return undefined
@@ -204,6 +209,7 @@ export class StoreHistory {
   writeBegan(call: Call, branches: readonly Branch[]): void {
     this.inDoubt.set(call, branches)
     this.unannounced.add(call)
+    // The timeline calls this at the end of the run, if the caller got no result, to print what the write did.
     call.effect = () => {
       this.effects ??= this.findEffects()
       return this.effects.get(call)

@@ -58,7 +58,10 @@ export function timelineText(run: Run, ending?: string): string {
   return [heading, ...texts, ...waits].join('\n')
 }
 
-/** Formats the important lines, and replaces each longer gap between them with a summary. */
+/**
+ * Formats the important lines, and replaces each longer gap between them with a summary. The last line is always
+ * important, so no gap is left over at the end.
+ */
 function fold(lines: readonly Line[], important: ReadonlySet<Line>): { texts: string[]; foldedCount: number } {
   const format = formatterOf(lines)
   const texts: string[] = []

@@ -8,15 +8,17 @@ import { watched, type Watchdog } from './watchdog.ts'
 
 /**
  * Plays one script of `synod exercise` against a student's class, and resolves with undefined if it passes. A script is
- * a hand-written scenario, which decides which messages arrive, whose timers fire, and who crashes.
+ * a hand-written scenario, which decides which messages arrive, whose timers fire, and who crashes. `scripted` is that
+ * scenario, and the interface `Script` has the commands that it can give.
  *
- * A monitor checks every step of the student's nodes, and keeps two results:
+ * A monitor checks every step of the student's nodes. Three terms describe what can go wrong:
  *
- * - `finding` is the first thing that went wrong, such as a vote that was not persisted.
- * - `violation` is the first broken invariant, such as two nodes that decide different values.
+ * - The monitor's `finding` is the first mistake, such as a vote that was not persisted.
+ * - The monitor's `violation` is the first real damage: a broken invariant, such as two different decisions.
+ * - A `Failure` is the report for the student: the finding, the script's notes, and a replay file.
  *
  * The script goes on after a finding, so that the report can show the damage that the mistake causes. It ends at a
- * violation. If the first thing to go wrong is itself a violation, the two are the same object.
+ * violation. If the first thing to go wrong is a violation, that same object is also the finding.
  */
 export async function runScript<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
@@ -50,8 +52,8 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   private readonly machines: ReadonlyMap<NodeId, Machine>
   private readonly generator = seeded(1)
   private readonly notes: string[] = []
-  /** Every message so far, with the function that records its arrival on the tape. */
-  private readonly envelopes = new Map<Envelope<Message>, () => void>()
+  /** The keys are all messages sent so far. Each has a function that records its arrival on the tape. */
+  private readonly arrivalRecorders = new Map<Envelope<Message>, () => void>()
   private inFlight: Envelope<Message>[] = []
   /** The function with which the current phase replaces each message that is sent, if it has one. */
   private alter: Phase<Message>['alter']
@@ -121,7 +123,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
   }
 
   sent<Type extends string>(from: NodeId, type: Type, to?: NodeId): Envelope<Extract<Message, { type: Type }>>[] {
-    return [...this.envelopes.keys()].filter(
+    return [...this.arrivalRecorders.keys()].filter(
       (envelope): envelope is Envelope<Extract<Message, { type: Type }>> =>
         envelope.from === from && envelope.message.type === type && (to === undefined || envelope.to === to),
     )
@@ -155,17 +157,20 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     for (const id of ids) this.start(id)
   }
 
+  /** Delivers the messages that match the filter, and loses the others. No time passes. */
   deliver(network: Filter<Message>): void {
     this.runFor(0, { clocks: [], network })
   }
 
+  /** Delivers messages that were sent earlier, even if they were lost or have already arrived. */
   deliverLate(envelopes: readonly Envelope<Message>[]): void {
     for (const envelope of envelopes) this.receive(envelope)
   }
 
   /**
-   * Alternates between delivering all messages and jumping to the next timer, until the phase's `until` holds or
-   * `duration` has passed. Returns whether `until` holds.
+   * Runs one phase of a script. Time passes only at the nodes in the phase's `clocks`, and only the messages that match
+   * its `network` filter arrive. The method alternates between delivering all messages and jumping to the next timer,
+   * until the phase's condition `until` holds or `duration` has passed. Returns whether the condition holds.
    */
   runFor(duration: Milliseconds, phase: Phase<Message>): boolean {
     const { clocks, alter } = phase
@@ -175,8 +180,8 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     if (alter !== undefined) this.inFlight = []
 
     let remaining = duration
-    let hasEnded = this.deliverInFlight(phase)
-    while (!hasEnded) {
+    let isConditionMet = this.deliverInFlight(phase)
+    while (!isConditionMet) {
       // Advance the running clocks to the next timer, or to the end of the phase. Without timers, the minimum is
       // Infinity.
       const delays = machines.flatMap(({ deadlines, now }) => [...deadlines.values()].map((at) => at - now))
@@ -186,13 +191,14 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
 
       remaining -= untilNextTimer
       for (const id of clocks) this.fireTimers(id)
-      hasEnded = this.deliverInFlight(phase)
+      isConditionMet = this.deliverInFlight(phase)
     }
 
     this.alter = undefined
-    return hasEnded
+    return isConditionMet
   }
 
+  /** Runs a phase whose condition must come true. If not, the student is shown the phase's `otherwise` and `hint`. */
   run(phase: Parameters<Script<State, Message>['run']>[0]): void {
     if (!this.runFor(this.timeLimit, phase))
       this.fail(`${phase.otherwise} The check waited for ${this.timeLimit / 1000} simulated seconds.`, phase.hint)
@@ -234,7 +240,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     if (this.machine(to).process === undefined) return
 
     this.tape.step(callText({ id: to, handler: 'receive', argument: message, from }))
-    const recordArrival = this.envelopes.get(envelope)
+    const recordArrival = this.arrivalRecorders.get(envelope)
     recordArrival?.()
     this.callHandler(to, (process) => process.receive(copy(message), from))
   }
@@ -288,7 +294,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     const send = (to: NodeId, content: unknown): void => {
       const message = copy(this.alter?.(content as Message) ?? (content as Message))
       const envelope = { from: id, to, message }
-      this.envelopes.set(envelope, this.tape.sent(id, to, message))
+      this.arrivalRecorders.set(envelope, this.tape.sent(id, to, message))
       this.inFlight.push(envelope)
     }
 

@@ -6,6 +6,9 @@ import { list, number, object, oneOf, parse, type Shape } from '../simulate/json
 /**
  * The recording of a run of a user's own protocol, called a tape in the code. It is the `recording` field of the replay
  * file, so that the playground can show the run without loading the protocol's module: opening a file never runs code.
+ *
+ * A run comes either from the simulator, where times are in milliseconds, or from the model checker or an exercise's
+ * script, where a time is the number of a step.
  */
 export interface Tape {
   /** The hash of the simulator's trace. It is empty in a run whose time is counted in steps. */
@@ -15,7 +18,7 @@ export interface Tape {
   readonly end: number
   /** Only in a run whose time is counted in steps: the text of each step, from step 1. */
   readonly steps?: readonly string[] | undefined
-  /** Each change of a member. `node` is missing while the member is down. */
+  /** Each change of a member's state, with its time. `node` is the new state, and is missing if the member is down. */
   readonly changes: readonly { readonly at: number; readonly id: NodeId; readonly node?: TapedNode | undefined }[]
   readonly messages: readonly TapedMessage[]
 }
@@ -50,13 +53,14 @@ export function withTape(text: string, tape: Tape | null): string {
  * which members exist. Throws `UsageError` with the path of the invalid value, beginning with `where`.
  */
 export function checkTape(where: string, tape: unknown, { nodes, errands: adminOperations }: Plan): void {
+  // An admin operation may add members to the initial `nodes`.
   const joining = adminOperations.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))
   parseTape(where, tape, [...nodes, ...joining])
 }
 
 /**
- * Returns the recording in a replay file from the model checker, or undefined if the file has none. `text` must be
- * valid apart from the recording. Throws `UsageError` if the recording is invalid.
+ * Returns the recording in a replay file whose time is counted in steps, or undefined if the file has none. `text` must
+ * be valid apart from the recording. Throws `UsageError` if the recording is invalid.
  */
 export function stepTapeIn(file: string, text: string): Tape | undefined {
   const { recording } = JSON.parse(text) as { readonly recording?: unknown }
@@ -84,6 +88,7 @@ function parseTape(where: string, tape: unknown, members: readonly NodeId[]): Ta
 
   const shape: Shape<Tape> = object({
     trace: text,
+    // `event` is a count of events, which has the same range as a time.
     violation: v.optional(v.object({ at: time, event: time, invariant: text, message: text }, 'an object')),
     end: time,
     steps: v.optional(list(text)),

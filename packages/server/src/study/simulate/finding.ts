@@ -14,39 +14,51 @@ import type { Thread } from './thread.ts'
 
 // What `synod simulate` does with a failed seed. It shrinks the run, by removing faults and requests from its plan for
 // as long as the same invariant still fails. It then saves the smallest plan as a replay file, and describes it.
+//
+// The size of a plan is its number of faults and requests. The output calls those "events".
 
-/** The limit on shrinking, in simulated events. A limit on real time would give a worse result on a busy machine. */
-const shrinkEventsMax = 5_000_000
+/**
+ * Shrinking stops once all its runs together have taken this many steps of the simulator. A limit on real time would
+ * give a worse result on a busy machine.
+ */
+const shrinkWorkMax = 5_000_000
 
 interface ShrinkStatistics {
-  /** The number of events in the original plan. */
+  /** The size of the original plan. */
   readonly from: number
-  /** The number of events in the smallest plan. */
+  /** The size of the smallest plan. */
   readonly to: number
   /** The number of runs that shrinking took. */
   readonly runs: number
   readonly seconds: number
   /**
-   * Why shrinking stopped early, if it did. Despite its name, `time limit` means that `shrinkEventsMax` was reached.
+   * Why shrinking stopped early, if it did. Despite its name, `time limit` means that `shrinkWorkMax` was reached.
    * The name cannot change, because scripts read it from `--json`.
    */
   readonly stoppedBy?: 'time limit' | 'interruption'
 }
 
-/** A failed run as it is saved: its plan, the hash of its events (`trace`), and its violation. */
+/** A failed run as it is saved: its plan, the hash of all that happened in it (`trace`), and its violation. */
 export interface SavedFailure extends Pick<Result, 'plan' | 'trace'> {
   readonly violation: NonNullable<Result['violation']>
-  /** Undefined if shrinking failed. The original run is then saved. */
+  /** How the run was shrunk. Undefined if that failed, in which case the original run is saved. */
   readonly shrunk: ShrinkStatistics | undefined
-  /** The reason why shrinking failed, if it did. */
+  /** Set exactly if `shrunk` is not: the reason why the run could not be shrunk. */
   readonly unshrunk: string | undefined
-  /**
-   * The replay file, or why it was not written. `needsModule` means that the run of a user's protocol was too long to
-   * record, so that the playground can show it only with the protocol's module.
-   */
-  readonly place:
-    | { readonly file: string; readonly bytes: number; readonly needsModule: boolean }
-    | { readonly file?: undefined; readonly why: string }
+  readonly place: ReplayFile | NotWritten
+}
+
+interface ReplayFile {
+  readonly file: string
+  readonly bytes: number
+  /** True if the run of a user's protocol was too long to record. The playground then needs the protocol's module. */
+  readonly needsModule: boolean
+}
+
+/** Takes the place of a `ReplayFile` that could not be written. */
+interface NotWritten {
+  readonly file?: undefined
+  readonly why: string
 }
 
 /** A seed whose run has violated an invariant, as opposed to one that crashed its thread. */
@@ -105,9 +117,9 @@ async function shrinkInThread(
   progress.setText(() => progressText)
 
   try {
-    const task = { plan, invariant, work: shrinkEventsMax, enough: stopFlag }
-    const smallest = await thread?.shrink(task, (events, runs) => {
-      progressText = `shrinking: ${counted(events, 'event')} after ${counted(runs, 'run')}`
+    const task = { plan, invariant, work: shrinkWorkMax, enough: stopFlag }
+    const smallest = await thread?.shrink(task, (planSize, runs) => {
+      progressText = `shrinking: ${counted(planSize, 'event')} after ${counted(runs, 'run')}`
     })
     return smallest === undefined ? { whyNot: 'it did not fail again, so it is not deterministic' } : { smallest }
   } catch (error) {
@@ -120,7 +132,7 @@ function writeReplayFile(
   file: string,
   { plan, trace, violation }: Pick<SavedFailure, 'plan' | 'trace' | 'violation'>,
   { record }: Protocol,
-): SavedFailure['place'] {
+): ReplayFile | NotWritten {
   const { invariant, message } = violation
 
   try {
@@ -172,7 +184,7 @@ function shrinkingText({ shrunk, unshrunk }: SavedFailure): string {
   return `${text} Shrinking ${reason}, so a smaller run may also fail.`
 }
 
-function placeText(place: SavedFailure['place']): string {
+function placeText(place: ReplayFile | NotWritten): string {
   if (place.file === undefined) return `Not written: ${place.why}`
 
   return `Written to ${place.file}, ${counted(place.bytes, 'byte')}.`

@@ -1,8 +1,9 @@
 import type { BlockId } from '../block-tree.ts'
 
 /**
- * What the fork choice rule compares. All heights are those of one branch, as of its last block. A block is "proposed"
- * once more than two thirds of the producers have confirmed it, and "irreversible" once it is final.
+ * What the fork choice rule compares. All heights are those of one branch, as of its last block. A block becomes final
+ * in two stages. It is "proposed" once more than two thirds of the producers have confirmed it, and "irreversible" once
+ * as many have built on a branch that shows it as proposed.
  */
 export interface Rank {
   readonly height: number
@@ -23,8 +24,9 @@ export interface TurnBlock extends Rank {
 }
 
 /**
- * The fork choice rule of delegated proof of stake. It returns the best branch that contains the last irreversible
- * block, and the first one seen if several are equal. `blocks` must list parents first.
+ * The fork choice rule of delegated proof of stake. Among the branches that contain the last irreversible block, it
+ * returns the head of the best one by `compareBranches`, in which length is only the last criterion. If several are
+ * equal, the first one seen wins. `blocks` must list parents first.
  */
 export function longestAboveIrreversible(blocks: readonly TurnBlock[], irreversible: BlockId): BlockId {
   const descendants = new Set([irreversible])

@@ -34,6 +34,9 @@ export function isSupermajority(stake: number, total: number): boolean {
  *
  * Votes that are included an epoch late lead to links that span two epochs. Such a link finalizes its source if the
  * checkpoint in between is justified (Buterin and others 2020, definition 4.9, for k = 2).
+ *
+ * `first` is the checkpoint from which the chain starts, which is final by definition. `total` is the stake of all
+ * validators together.
  */
 export function finalityOf(
   first: Checkpoint,
@@ -67,9 +70,9 @@ export function finalityAfter(
     if (!includes(justified, source)) continue
     if (!includes(justified, target)) justified.push(target)
 
-    const spansJustified =
+    const skipsJustifiedCheckpoint =
       target.epoch === source.epoch + 2 && justified.some((middle) => isBetween(middle, source, target))
-    const isFinal = target.epoch === source.epoch + 1 || spansJustified
+    const isFinal = target.epoch === source.epoch + 1 || skipsJustifiedCheckpoint
     if (isFinal && !includes(finalized, source)) finalized.push(source)
   }
   return { justified, finalized }

@@ -7,13 +7,13 @@ import type { Transition, Transitions } from './transitions.ts'
 /** The effects of an event that can interfere with another event. */
 interface Effect {
   /** The index of the node at which the event happens. */
-  readonly slot: number
+  readonly node: number
   /** The ID of the message that the event takes from the network, or -1 if it takes none. */
-  readonly envelope: number
-  /** The counter of bounded events that the event increments, if any. */
+  readonly takenMessage: number
+  /** A search has a budget for events such as crashes and losses. This is the counter that the event uses, if any. */
   readonly counter: Counter | undefined
   /** The event's possible results at its node: one for each combination of the handler's random choices. */
-  readonly transitions: readonly Transition[]
+  readonly results: readonly Transition[]
 }
 
 /**
@@ -32,40 +32,43 @@ export function commutation<P extends Participant, Env extends EnvironmentOf<P>,
   if (system.network === 'duplicating' || system.symmetric === true) return undefined
 
   const { budget, envelopes } = transitions
+  // A state of the system begins with one integer for each node, the ID of that node's own state.
   const effectOf = (event: number, state: Int32Array): Effect => {
-    // The subject is the ID of a local event (such as a timeout), or else of a message. `state[slot]` is the ID of the
-    // state of the node at which the event happens.
     const kind = kindOf(event)
-    const subject = subjectOf(event)
+
+    // A local event, such as a timeout, involves no message.
     if (kind === eventKind.local) {
-      const { slot, counter } = transitions.localEvent(subject)
-      return { slot, envelope: -1, counter, transitions: transitions.localTransitions(state[slot] ?? 0, subject) }
+      const localEventId = subjectOf(event)
+      const { slot: node, counter } = transitions.localEvent(localEventId)
+      return { node, takenMessage: -1, counter, results: transitions.localTransitions(state[node] ?? 0, localEventId) }
     }
 
-    const slot = envelopes.to(subject)
-    if (kind === eventKind.loss) return { slot, envelope: subject, counter: budget.loss, transitions: [] }
+    // Any other event loses, delivers or duplicates a message, and happens at the message's recipient.
+    const takenMessage = subjectOf(event)
+    const node = envelopes.to(takenMessage)
+    if (kind === eventKind.loss) return { node, takenMessage, counter: budget.loss, results: [] }
 
     const counter = kind === eventKind.duplicate ? budget.duplicate : undefined
-    return { slot, envelope: subject, counter, transitions: transitions.deliveryTransitions(state[slot] ?? 0, subject) }
+    return { node, takenMessage, counter, results: transitions.deliveryTransitions(state[node] ?? 0, takenMessage) }
   }
 
-  // A transition's `outputs` is -1 if it has none for the history.
+  // `outputs` is the ID of what a result adds to the history, or -1 if it adds nothing.
   const changesHistory = (effect: Effect): boolean =>
-    system.history !== undefined && effect.transitions.some(({ outputs }) => outputs >= 0)
+    system.history !== undefined && effect.results.some(({ outputs }) => outputs >= 0)
 
   // A set network merges identical messages. If one event takes a message from the network and the other sends the same
   // message again, their order decides whether it is in flight afterward.
-  const resends = (effect: Effect, envelope: number): boolean =>
-    system.network === 'set' && effect.transitions.some(({ sends }) => sends.includes(envelope))
+  const resends = (effect: Effect, message: number): boolean =>
+    system.network === 'set' && effect.results.some(({ sends }) => sends.includes(message))
 
   return {
     commute(event, other, state) {
       const a = effectOf(event, state)
       const b = effectOf(other, state)
-      if (a.slot === b.slot) return false
+      if (a.node === b.node) return false
       if (a.counter !== undefined && a.counter === b.counter) return false
       if (changesHistory(a) && changesHistory(b)) return false
-      return !resends(a, b.envelope) && !resends(b, a.envelope)
+      return !resends(a, b.takenMessage) && !resends(b, a.takenMessage)
     },
   }
 }

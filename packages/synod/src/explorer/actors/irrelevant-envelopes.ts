@@ -8,10 +8,15 @@ import type { Transition, Transitions } from './transitions.ts'
  * recipient has left behind. The user's function `System.dead` says which messages those are. This class removes them
  * from the model checker's states, so that states which differ only in such messages become one.
  *
- * An _envelope_ is the ID of a message, and a _component_ is the ID of one node's state. A state of the system is an
- * array with the component of each node, and a bit set of the envelopes in flight (32 to a word). For each component,
- * this class caches a _mask_: a bit set of the envelopes that are irrelevant to it. The search keeps discovering new
- * envelopes, so masks are extended on demand.
+ * The search works with integer IDs:
+ *
+ * - An _envelope_ is the ID of a message.
+ * - A _component_ is the ID of one node's state.
+ * - A `state` of the whole system is an array. It has the component of each node, and then a bit set of the envelopes
+ *   in flight. Envelope n is in word `n >>> 5` of that set, at bit `n & 31`.
+ *
+ * For each component, this class caches a _mask_: a bit set of the envelopes that are irrelevant to it. The search
+ * keeps discovering new envelopes, so masks are extended on demand.
  */
 export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentOf<P>, History> {
   private readonly system: System<P, Env, History>
@@ -29,11 +34,12 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
   }
 
   /**
-   * Removes the messages that a transition from the component `before` makes irrelevant. Messages that were already
-   * irrelevant are not in flight: they were removed earlier, or never added.
+   * Called when a node moves from the component `before` to `transition.component`. Removes the messages that this
+   * makes irrelevant. Those that were irrelevant before are not in flight: they were removed earlier, or never added.
    */
   drop(state: Int32Array, before: number, transition: Transition): void {
-    // The bits to clear are cached in the transition, and computed again once the search has found more envelopes.
+    // The bits to clear are cached in the transition, along with the number of envelopes that were known at the time
+    // (`examined`). They are computed again once the search has found more envelopes.
     const { size } = this.transitions.envelopes
     let cached = transition.newlyIrrelevant
     if (cached === undefined || cached.examined !== size) {
@@ -93,22 +99,25 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
   private isIrrelevant(component: number, envelope: number): boolean {
     const { transitions, system } = this
     const { from, to, message } = transitions.envelopes.value(envelope)
-    const view = transitions.view(component)
-    if (view.id !== to || system.dead === undefined) return false
+    const node = transitions.view(component)
+    const isRecipient = node.id === to
+    if (!isRecipient || system.dead === undefined) return false
 
-    // A node has a journal while its disk may still lose records. Such a loss could take it back to an old state, in
-    // which the message matters again.
-    if (transitions.image(component).journal !== undefined) return false
+    // A search may damage one node's disk, so that it loses records. Until then, the model keeps that node's `journal`.
+    // The loss could take the node back to an old state, in which the message matters again.
+    const mayLoseRecords = transitions.image(component).journal !== undefined
+    if (mayLoseRecords) return false
 
-    // With symmetry reduction, this also checks that the answer of `dead` does not depend on node names.
-    const isDeadIn = (state: StateOf<P>): boolean =>
+    // With symmetry reduction, `underAllRenamings` asks once for each permutation of the node names, to check that the
+    // answer does not depend on them. Its first argument is only a label for the error.
+    const isDeadIn = (nodeState: StateOf<P>): boolean =>
       underAllRenamings(
         '`irrelevant`',
         transitions.renamings,
-        (renamed) => system.dead?.(renamed(message), renamed(from), renamed(state), renamed(to)) === true,
+        (renamed) => system.dead?.(renamed(message), renamed(from), renamed(nodeState), renamed(to)) === true,
       )
     const mayCrash = (system.bounds?.crashes ?? 0) !== 0
-    return isDeadIn(view.state) && (!mayCrash || isDeadIn(view.durable))
+    return isDeadIn(node.state) && (!mayCrash || isDeadIn(node.durable))
   }
 }
 
@@ -133,7 +142,7 @@ export class IrrelevanceCheck<P extends Participant, Env extends EnvironmentOf<P
     this.irrelevantEnvelopes = irrelevantEnvelopes
   }
 
-  /** Throws `NotIrrelevant` if delivering an irrelevant one of these envelopes has an effect (is not `idle`). */
+  /** Throws `NotIrrelevant` if one of the deliverable envelopes is irrelevant, but its delivery has an effect. */
   checkState(state: Int32Array, deliverable: readonly number[]): void {
     const { envelopes } = this.transitions
     this.irrelevant = deliverable.filter((envelope) => this.irrelevantEnvelopes.has(state, envelope))

@@ -8,7 +8,10 @@ import type { NetworkKind } from './system.ts'
 export interface Layout {
   /** The index of the first of the network's own slots. */
   readonly firstSlot: number
-  /** The index at which the bit set of messages in flight begins. It has 32 bits per slot, and ends with the state. */
+  /**
+   * The index at which the bit set of messages in flight begins. It extends to the end of the state. Each of its slots
+   * is a _word_ of 32 bits, so bit n is in word `n >>> 5`, at position `n & 31`.
+   */
   readonly bitsStart: number
 }
 
@@ -119,10 +122,10 @@ class SetNetwork implements Network {
   }
 
   losePair(state: Int32Array, pair: number): void {
-    const bits = this.layout.bitsStart
-    const between = this.envelopes.between(pair)
-    const words = Math.min(between.length, state.length - bits)
-    for (let word = 0; word < words; word++) state[bits + word] = (state[bits + word] ?? 0) & ~(between[word] ?? 0)
+    const start = this.layout.bitsStart
+    const pairMask = this.envelopes.between(pair)
+    const words = Math.min(pairMask.length, state.length - start)
+    for (let word = 0; word < words; word++) state[start + word] = (state[start + word] ?? 0) & ~(pairMask[word] ?? 0)
   }
 
   protected has(state: Int32Array, envelope: number): boolean {

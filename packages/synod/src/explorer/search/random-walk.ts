@@ -67,7 +67,7 @@ class Walker {
   hasViolation = false
   private readonly space: Space
   private readonly stream: RandomState
-  /** Tracks which invariants have been violated, and which goals have been reached. */
+  /** Tracks the properties that a state has _decided_: an invariant by violating it, or a goal by reaching it. */
   private readonly decided: Decided
   /** The initial states. The first walk computes them, where running out of memory is handled. */
   private starts: readonly Int32Array[] = []
@@ -90,15 +90,15 @@ class Walker {
     this.visit(state, start, choices)
 
     while (!this.hasViolation && choices.length !== steps) {
-      const next = this.successors(state)
-      if (next.length === 0) {
+      const successors = this.successors(state)
+      if (successors.length === 0) {
         this.ends++
         return
       }
 
-      const chosen = choose(stream, next.length)
+      const chosen = choose(stream, successors.length)
       choices.push(chosen)
-      state = present(next[chosen], 'the chosen successor must exist')
+      state = present(successors[chosen], 'the chosen successor must exist')
       this.visit(state, start, choices)
     }
   }
@@ -129,6 +129,7 @@ class Walker {
   private successors(state: Int32Array): Int32Array[] {
     const { space } = this
     const all: Int32Array[] = []
+    // States get wider as the model discovers more messages, so an older state has to be padded first.
     space.successors(widened(space, state), (next) => void all.push(next.slice()))
     this.generated += all.length
     return all

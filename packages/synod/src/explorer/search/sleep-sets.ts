@@ -63,7 +63,9 @@ class SleepSearch {
    * ones, or `firstVisit`.
    */
   private readonly visitSets: number[] = []
+  /** For the report: how often a state was reached, whether it was new or not. */
   private generated = 0
+  /** For the report: the number of states without a successor. */
   private ends = 0
 
   constructor(space: Space, seed: number | undefined) {
@@ -72,28 +74,35 @@ class SleepSearch {
     this.independence = present(space.independence, 'sleep sets require a space that defines `independence`')
   }
 
+  /**
+   * Visits the states on the stack until none is left. A visit has two parts: it checks the state's properties, and it
+   * _expands_ the state, by following its events and pushing the successors. The search can end early in two ways:
+   *
+   * - A state violates a property, and `stop` is `violation`. The loop ends at once (`foundStopState`).
+   * - Memory runs out, `maxStates` is exceeded, or the caller stops the search. The states on the stack are then still
+   *   checked, but no longer expanded (`mayExpand`).
+   */
   *run(stop: 'violation' | 'never', maxStates: number): Searching {
     const { space, known, pending, parents } = this
+    // Collects the properties that some state has decided: an invariant by violating it, or a goal by reaching it.
     const decided = new Decided(space)
-    const none = this.sets.number([])
+    const emptySetId = this.sets.number([])
 
     // Initial states have the parent -1, and no sleeping events.
-    let hasMemory = withinMemory(() => space.starts((state) => this.reach(state, -1, none)))
-    // Becomes false if memory runs out, `maxStates` is exceeded, or the caller stops the search. The loop then goes on,
-    // but only to check the properties of the states that were already found.
+    let hasMemory = withinMemory(() => space.starts((state) => this.reach(state, -1, emptySetId)))
     let mayExpand = hasMemory
     let foundStopState = false
     let unexpanded = 0
     let state = new Int32Array(space.width)
 
     for (let taken = 1; pending.size > 0 && !foundStopState; taken++) {
+      // `state` is a buffer, into which `pop` copies the state. States get wider as the search discovers more messages.
       if (state.length < space.width) state = new Int32Array(space.width)
       const index = pending.pop(state)
       const wokenId = this.visitSets.pop() ?? firstVisit
-      const sleeping = this.sets.value(this.visitSets.pop() ?? none)
+      const sleeping = this.sets.value(this.visitSets.pop() ?? emptySetId)
       const isFirstVisit = wokenId === firstVisit
 
-      // `examine` records the properties that the state violates or satisfies, and says whether the search must stop.
       foundStopState = isFirstVisit && decided.examine(state, index, stop)
       mayExpand &&= known.size <= maxStates
       if (mayExpand && !foundStopState) {
@@ -116,12 +125,12 @@ class SleepSearch {
     return {
       states: known.size,
       generated: this.generated,
+      // A depth-first search has no levels to count.
       depth: 0,
       ends: this.ends,
       outOfMemory: !hasMemory,
       complete: mayExpand && !foundStopState,
-      // If memory ran out, the state that was being expanded has left the stack without being finished, so it counts
-      // too.
+      // If memory ran out, one more state is unfinished: the one that was being expanded, which has left the stack.
       pending: unexpanded + pending.size + (hasMemory ? 0 : 1),
       findings,
       unproven: unchecked(space).unproven,
@@ -134,49 +143,49 @@ class SleepSearch {
     const tried: number[] = []
     let successorCount = 0
     let lastEvent = -1
-    let successorSleepSet = 0
+    let successorSleepSetId = 0
 
     this.space.successors(state, (next, event) => {
       successorCount++
       if (sleeping.includes(event)) return
       if (woken !== undefined && !woken.includes(event)) return
 
-      // An event with a random choice has several successors, which arrive one after the other and share a sleep set.
-      // It consists of the events that sleep here or were tried before, if they commute with this event.
+      // An event with a random choice has several successors, which arrive one after the other. They all get the same
+      // sleep set: the events that commute with this one, among those that sleep here or have been tried here already.
       if (event !== lastEvent) {
         if (lastEvent >= 0) tried.push(lastEvent)
         lastEvent = event
         const commuting = [...sleeping, ...tried].filter((other) => this.independence.commute(other, event, state))
-        successorSleepSet = this.sets.number(commuting.toSorted((a, b) => a - b))
+        successorSleepSetId = this.sets.number(commuting.toSorted((a, b) => a - b))
       }
-      this.reach(next, index, successorSleepSet)
+      this.reach(next, index, successorSleepSetId)
     })
     if (successorCount === 0) this.ends++
   }
 
   /**
-   * Records a state that was reached from `parent`, and queues it if it has events to expand. `sleeping` is the ID of
+   * Records a state that was reached from `parent`, and queues it if it has events to expand. `sleepingId` is the ID of
    * the set of events that sleep there on this path.
    */
-  private reach(state: Int32Array, parent: number, sleeping: number): void {
+  private reach(state: Int32Array, parent: number, sleepingId: number): void {
     this.generated++
     // `add` returns the index of a new state, or the complement (`~`) of a known state's index, which is negative.
     const added = this.known.add(state)
     if (added < 0) {
-      this.reachAgain(state, ~added, sleeping)
+      this.reachAgain(state, ~added, sleepingId)
       return
     }
 
     this.parents.push(parent)
-    this.sleepSetIds.push(sleeping)
+    this.sleepSetIds.push(sleepingId)
     this.pending.push(state, added)
-    this.visitSets.push(sleeping, firstVisit)
+    this.visitSets.push(sleepingId, firstVisit)
   }
 
   /** Queues a known state for another visit if an event that has slept there so far does not sleep on this path. */
-  private reachAgain(state: Int32Array, index: number, sleeping: number): void {
+  private reachAgain(state: Int32Array, index: number, sleepingId: number): void {
     const sleptBefore = this.sets.value(this.sleepSetIds.at(index))
-    const sleepsNow = this.sets.value(sleeping)
+    const sleepsNow = this.sets.value(sleepingId)
     const woken = sleptBefore.filter((event) => !sleepsNow.includes(event))
     if (woken.length === 0) return
 

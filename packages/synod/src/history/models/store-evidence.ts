@@ -8,6 +8,9 @@ import { contains } from './store-run.ts'
 // A call has an unknown outcome if its client got no response. Such calls make the search slow, because each may have
 // taken effect at any later time, or never. But the store numbers its writes with consecutive revisions, and the other
 // responses reveal those numbers. That is often enough to tell what an unknown call did.
+//
+// Any call that got a response has the outcome `ok`, even if that response is an error. Besides the clients' calls, a
+// history has `observe` calls. Each lists revisions with their changes, as a watch or a member's log has shown them.
 
 /** One call of a history. `invoked` and `returned` are the times at which it began and ended. */
 type StoreCall = Call<StoreOperation, StoreResult>
@@ -49,7 +52,8 @@ export function narrowUnknownCalls(all: readonly StoreCall[], firstRevision: num
 
   return mergeObservations(calls).flatMap((call) => {
     const { operation, result, outcome } = call
-    // Keep completed calls as they are, and also the compactions that have survived the filter above.
+    // Only a call with an unknown outcome and no result is narrowed. An unknown compaction creates no revision, and
+    // those that are left may be needed to explain an error.
     if (outcome !== 'unknown' || result !== undefined || operation.type === 'compact') return [call]
     // An unknown read has no effect.
     if (!isWritingRequest(operation)) return []
@@ -85,13 +89,14 @@ function withoutIrrelevantCompactions(calls: readonly StoreCall[]): readonly Sto
 }
 
 /**
- * Whether `compaction` accounts for the `compacted` error of the call in the second argument.
+ * Whether `compaction` accounts for the `compacted` error of `failedCall`.
  *
  * A failed compaction or read names its revision, which can be compared. A failed transaction does not show which
  * revision it tried to read. For a transaction, the answer is therefore the one that keeps the most calls: yes for an
  * unknown compaction, so that it stays, and no for a completed one, so that the error counts as unexplained.
  */
-function mayExplain(compaction: StoreCall, { operation }: StoreCall): boolean {
+function mayExplain(compaction: StoreCall, failedCall: StoreCall): boolean {
+  const { operation } = failedCall
   const compactedRevision = compaction.operation.type === 'compact' ? compaction.operation.revision : 0
   if (operation.type === 'compact') return operation.revision <= compactedRevision
   if (operation.type === 'get') return (operation.revision ?? 0) < compactedRevision
@@ -114,7 +119,6 @@ function lastRelevantRevision(calls: readonly StoreCall[], newestSeen: number): 
   const unknownWrites = calls.filter(({ operation, outcome }) => outcome === 'unknown' && isWritingRequest(operation))
   const highestPossible = newestSeen + unknownWrites.length
 
-  // The outcome `ok` means that a response arrived, which may be an error.
   const failedCalls = calls.filter(({ outcome, result }) => outcome === 'ok' && result?.type === 'error')
   if (failedCalls.some(({ operation }) => operation.type === 'txn')) return highestPossible
   if (!failedCalls.some(({ result }) => result?.type === 'error' && result.error === 'compacted')) return newestSeen
@@ -201,6 +205,7 @@ function mergeObservations(calls: readonly StoreCall[]): readonly StoreCall[] {
     revisionsByInstant.delete(invoked)
     if (seen === undefined) return []
 
+    // The other observations of this instant, if there are any, have added no revision.
     const hasNothingToMerge = seen.length === operation.seen.length
     if (hasNothingToMerge) return [call]
 

@@ -36,8 +36,8 @@ const describedModel = describeModel({
 })
 
 /**
- * The model for `synod explore`. On the command line, `missed` defaults to 1. But replay files of earlier releases lack
- * that option and were recorded without missed turns, so here a missing value means 0.
+ * The model for `synod explore`. The command line always passes a value for `missed`, by default 1. Only a replay file
+ * from an earlier release lacks it. Such a file was recorded without missed turns, so a missing value means 0.
  */
 export const explorableProducers: Explorable = {
   ...describedModel,

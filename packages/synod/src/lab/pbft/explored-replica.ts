@@ -32,9 +32,13 @@ import {
 // This file defines the summaries, then builds real signed messages from them, and finally runs a step.
 
 export const replicas: readonly NodeId[] = ['a', 'b', 'c', 'd']
+/** The replicas in the form that `primaryOf` and `quorumOf` take. */
 const group = { replicas }
 
-/** The possible values of sequence number 1: one of two requests, or PBFT's null request, which fills a gap. */
+/**
+ * The possible values of sequence number 1: one of two requests, or PBFT's null request, which fills a gap. The string
+ * `'null'` is therefore a real value, which can be decided. JavaScript's `null` means that there is no value.
+ */
 export type Value = 'x' | 'y' | 'null'
 
 /** A value for sequence number 1 in a particular view, as it is proposed, accepted or prepared. */
@@ -215,9 +219,9 @@ export function viewChangeOf(by: NodeId, view: View, prepared: Claim | null): Vi
   if (known !== undefined) return known
 
   const { stable } = initialState(replicas)
-  const claim = { view, stable, prepared: prepared === null ? [] : [certificateOf(prepared)] }
-  const signature = signerOf(by).env.sign(viewChangeStatement(options.instance, claim))
-  const viewChange: ViewChange = { type: 'viewChange', ...claim, signer: by, signature }
+  const unsigned = { view, stable, prepared: prepared === null ? [] : [certificateOf(prepared)] }
+  const signature = signerOf(by).env.sign(viewChangeStatement(options.instance, unsigned))
+  const viewChange: ViewChange = { type: 'viewChange', ...unsigned, signer: by, signature }
   viewChangeCache.set(key, viewChange)
   return viewChange
 }
@@ -243,11 +247,7 @@ export function newViewOf(view: View, value: Value | null): NewView {
  * Puts a `Pbft` instance into the given state and runs `act`. Returns the new state and the messages sent. If an
  * assertion fails, the replica keeps its state, with the assertion's message in `failed`.
  */
-export function runStep(
-  id: NodeId,
-  before: ExploredReplica,
-  act: (pbft: Pbft) => void,
-): Outcome & { newView?: NewView } {
+export function runStep(id: NodeId, before: ExploredReplica, act: (pbft: Pbft) => void): Outcome {
   const sent: SentMessage[] = []
   let armed = false
 

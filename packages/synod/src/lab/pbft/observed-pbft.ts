@@ -19,9 +19,12 @@ import type { Attack } from './attacks.ts'
 import { LyingPbft, StartedPbft } from './simulated-pbft.ts'
 
 /**
- * One replica of a simulated run, as the invariants see it. The base class tracks two states across restarts: `state`
- * is in memory, and `durable` is what a power failure would leave. It keeps `durable` up to date by passing each synced
- * record to `restore`. The run calls `engine` each time that the replica starts.
+ * One replica of a simulated run, as the invariants see it. The object outlives the replica's restarts, and the run
+ * calls `engine` at each start.
+ *
+ * The base class tracks two states: `state` is the one in memory, and `durable` is what a power failure would leave.
+ * Whenever a record has been synced, the base class applies it to `durable`, by calling `restore` below.
+ * `applyDurable` makes it catch up on such records.
  */
 export class ObservedPbft
   extends EngineObserver<PbftState, Durable>
@@ -33,8 +36,8 @@ export class ObservedPbft
   private readonly attack: Attack | undefined
   /** Returns the current voters, to which a replica that joins later is introduced when it starts. */
   private readonly votersNow: () => readonly NodeId[]
-  /** What `changed` found at its previous call. */
-  private readonly seen = { changes: -1, failedViews: 0, reads: 0 }
+  /** The values that `changed` found at its previous call. */
+  private readonly seen = { counterSum: -1, failedViews: 0, reads: 0 }
   /** The highest configuration number that has been on the disk. That number increases with each change of voters. */
   private newestStored = 0
 
@@ -69,7 +72,10 @@ export class ObservedPbft
     return this.newestStored
   }
 
-  /** Describes what the replica is waiting for, for the report of a liveness violation. */
+  /**
+   * Describes what the replica is waiting for. The text is appended to its line in the report of a liveness violation,
+   * and so begins with a comma.
+   */
   get asks(): string {
     const { changing, stable, missing, viewChanges } = this.state
     const asked = Object.entries(viewChanges).map(([id, { view }]) => `${id} for ${view}`)
@@ -86,22 +92,26 @@ export class ObservedPbft
     const { seen } = this
     const { failedViews, reads } = this.state
 
-    // These counters never decrease, so their sum changes whenever one of them does.
-    const changes = this.incarnation + this.persisted + this.diskChanges
-    if (changes === seen.changes && failedViews === seen.failedViews && reads.length === seen.reads) return false
+    // These count the replica's starts, its records, and the changes of its durable state. None of them ever decreases,
+    // so their sum changes whenever one of them does.
+    const counterSum = this.incarnation + this.persisted + this.diskChanges
+    if (counterSum === seen.counterSum && failedViews === seen.failedViews && reads.length === seen.reads) return false
 
-    seen.changes = changes
+    seen.counterSum = counterSum
     seen.failedViews = failedViews
     seen.reads = reads.length
     return true
   }
 
   /**
-   * Describes any difference between memory and disk. Returns undefined if there is none, and also while they may
-   * rightly differ: some records are not yet written (`state.unwritten`) or synced, or a repair is in progress.
+   * Describes what the replica has changed in memory but has failed to write to its disk. Returns undefined if memory
+   * and disk agree.
    */
   get unwritten(): string | undefined {
-    if (!this.allDurable || this.state.unwritten.length > 0 || this.state.repair !== undefined) return undefined
+    // Memory and disk may rightly differ while records are on their way to the disk, and during a repair.
+    const hasRecordsOnTheWay = !this.allDurable || this.state.unwritten.length > 0
+    if (hasRecordsOnTheWay || this.state.repair !== undefined) return undefined
+
     const { state, durable } = this
     return isSameOnDisk(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
   }
@@ -142,7 +152,8 @@ function isSameOnDisk(a: PbftState, b: PbftState): boolean {
 
 function describeState(state: PbftState): string {
   const { view, changing, stable, history, compacted, snapshot } = state
-  const waits = changing === undefined ? '' : ' to come'
+  // During a view change, `view` is the view that the replica has asked for.
+  const viewText = changing === undefined ? `view ${view}` : `view ${view} to come`
   const log = `decided ${compacted} to ${decidedOf(state)} (${history.slice(0, 8)}), stable ${stable.sequence}`
-  return `view ${view}${waits}, ${log}, snapshot ${snapshot?.id.index}`
+  return `${viewText}, ${log}, snapshot ${snapshot?.id.index}`
 }

@@ -47,7 +47,8 @@ export const reportCoversCommits: Invariant<PbftNode> = {
     return (node) => {
       recordPreparations(node)
 
-      // A replica under repair reports nothing, and a report always covers what the replica has decided itself.
+      // There is nothing to check during a repair, in which a replica reports nothing. Nor is there if the replica has
+      // decided the sequence number itself, because a report always covers the replica's own decisions.
       const { id, state } = node
       const sequence = helpedThrough.get(id) ?? 0
       if (state.repair !== undefined || sequence <= decidedOf(state)) return undefined

@@ -30,12 +30,18 @@ export const roundsKeptAhead = 64
  * 2. Proposal: the value that a majority has reported, or `?` if there is none.
  * 3. Confirmation, only if the coin's option `confirmed` is set: the value that a majority has proposed, or `?`.
  *
- * After the last exchange, the node decides a value, adopts one, or tosses a coin (`endRound`). A node that decides
- * announces that to the others, and normally stops voting (`helpOrStop`).
+ * After the last exchange, the node decides a value, adopts one, or tosses a coin (`endRound`). The number of votes
+ * that each of these needs, including the "majority" above, depends on the fault model, and is in `thresholds`.
+ *
+ * A node that decides announces that to the others, and normally stops voting. With Byzantine faults, the others may
+ * still need its votes. It then keeps voting for a while, which is called helping (`helpOrStop`).
  *
  * The node's own votes are in `state.said`, whose index is the round minus 1. The votes that it has received are in
- * `state.heard`. Rounds count from 1, so round 0 means that the node has no input yet. The decision is reported through
- * `env.decide`, which is designed for a log of decisions. There is only one here, so its index is always 1.
+ * `state.heard`, and the announcements in `state.deciders`. Rounds count from 1, so round 0 means that the node has no
+ * input yet. `fold` applies one of the node's own votes, or its decision, to the state.
+ *
+ * The decision is reported through `env.decide`, which is designed for a log of decisions. There is only one here, so
+ * its index is always 1.
  */
 export class BenOr implements Protocol<BenOrState, Message, Durable> {
   state: BenOrState = initialState()
@@ -116,9 +122,10 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
 
     const same = this.announcementsOf(message.value)
     const needed = options.faults === 'crash' ? 1 : options.f + 1
-    // A decision in round r promises that all nodes start every later round with its value. A faulty node might claim
-    // too early a round, for which that is false. The latest claim is safe, because it is no earlier than an honest
-    // one.
+
+    // Our own announcement must name a round, and the others will count it as our vote in all rounds after that one.
+    // That is right only if some node had really decided by then. A faulty node might claim too early a round, so we
+    // take the latest one claimed, which is no earlier than the claim of an honest node.
     const latest = Math.max(...same.map(({ round }) => round))
     if (state.decided !== undefined) this.helpOrStop(state.decided)
     else if (same.length >= needed) this.decide(latest, message.value)
@@ -138,13 +145,15 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
       const votes = votesOf(state, state.waitsFor)
       if (votes.length < thresholds.enough) return
 
-      this.conclude(state.waitsFor, votes)
+      this.endExchange(state.waitsFor, votes)
+
+      // A helping node may just have cast the last vote that the others need from it.
       if (state.isHelping === true && state.decided !== undefined) this.helpOrStop(state.decided)
     }
   }
 
   /** Casts the vote of the next exchange, or ends the round after the last one. */
-  private conclude(exchange: Exchange, votes: readonly Choice[]): void {
+  private endExchange(exchange: Exchange, votes: readonly Choice[]): void {
     const next = exchanges[exchanges.indexOf(exchange) + 1]
     if (next === undefined || (next === 'confirmation' && !this.confirms)) {
       this.endRound(votes)
@@ -230,8 +239,8 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     // With crash faults, this node's announcement of its decision is enough for every other node to decide.
     if (options.faults === 'crash') return false
 
-    // The others count the announcement as this node's vote only in the rounds after the decision. So it is enough if
-    // the node has cast its real votes in the round of the decision. (With Byzantine faults, the proposal is the last.)
+    // In the rounds after the decision, the others count the announcement as this node's vote. Up to and including the
+    // round of the decision, they need real votes. With Byzantine faults, the last vote of a round is the proposal.
     const hasCastAllVotes = state.said[round - 1]?.proposal !== undefined
     if (hasCastAllVotes) return false
 

@@ -6,13 +6,19 @@ import { entryOf, type Entry, type Node } from './node.ts'
 import type { DelegatedProofOfStakeState } from './state.ts'
 import { choicesForNextBlock } from './voting.ts'
 
-// A producer's block also serves as its vote: it confirms the blocks from the height `confirmsFrom` on. A block with
-// confirmations from over two thirds of the producers is "proposed". Two rules keep finality safe:
+// Time is divided into slots, and the elected producers take turns to produce a block in each. A block also serves as
+// its producer's vote: it confirms the blocks of its branch from the height `confirmsFrom` on. A block with
+// confirmations from over two thirds of the producers is "proposed", which is the first stage of finality.
+//
+// Two rules keep finality safe:
 //
 // 1. A producer never confirms a height twice, even on different branches.
-// 2. Each block that it signs shows up to which height its branch is proposed. The highest such height is the
-//    producer's "lock", and it never builds on a branch that is proposed less far. Locks are compared by `term` first,
-//    which rises whenever newly elected producers take over.
+// 2. Once a producer has signed a block whose branch is proposed up to some height, it never builds on a branch that is
+//    proposed less far. That height is its "lock". A lock also has a `term`, which rises whenever newly elected
+//    producers take over, and a later term counts for more than any height.
+//
+// For rule 1, `state.produced.height` is the greatest height at which this node has signed a block, on any branch.
+// `state.produced.block` is the block that it signed last, which may be lower.
 
 /** A producer confirms only the blocks of this many rounds. In a round, each producer has one turn. */
 const roundsConfirmed = 8
@@ -69,9 +75,10 @@ function firstHeightToConfirm(node: Node, parent: Entry, slot: number): number {
   const highestSigned = Math.max(state.produced.height, parent.last[env.self]?.height ?? 0)
   const lowestAllowed = confirmableFrom(highestSigned)
 
-  // Do not confirm blocks that seem very old, because the real reason may be that our clock is far ahead. The others
-  // would then ignore our block until its slot comes. If its confirmations completed a quorum, we would be locked to
-  // it for all that time, and a chain that needs our confirmations would halt.
+  // Do not confirm blocks that seem very old, because the real reason may be that our clock is far ahead. In that case,
+  // the others ignore our new block until its slot comes. Suppose that its confirmations made some block proposed. That
+  // would raise our lock above every branch that the others have, so we could build on none of them until then. A chain
+  // that needs our confirmations would halt.
   const oldestSlot = slot - roundsConfirmed * parent.schedule.length
   for (const { block, height } of chain.tree.ancestry(parent.block.id)) {
     if (height < lowestAllowed) break

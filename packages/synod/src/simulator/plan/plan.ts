@@ -70,8 +70,9 @@ export interface Plan {
    */
   readonly patience: Milliseconds
   /**
-   * Lasting faults for a minority, one per member, injected after the liveness check has passed and the cluster has
-   * healed. The majority must keep making progress. Faults beyond the size of a minority are ignored.
+   * Lasting faults, each for a different member. They are injected after the liveness check has passed and the cluster
+   * has healed. Only a minority of the members is hit, and any further faults in the list are ignored. The majority
+   * must keep making progress.
    */
   readonly outage?: readonly LastingFault[]
   /** Slow disks for all nodes, after the liveness check and any outage. The cluster must keep serving. */

@@ -21,6 +21,9 @@ interface RunningStrike<Simulated extends SimulatedNode> {
  *    `of`, the moment must happen at the member with that role.
  * 2. If it has `after`, it then waits for that many milliseconds.
  * 3. It performs its action, such as crashing the member that voted.
+ *
+ * Most actions inject a fault. The action `reads` instead begins a period in which a client reads from every member
+ * right after each moment. That period is tracked here, because this class is the one that learns of the moments.
  */
 export class Striker<Simulated extends SimulatedNode> {
   /** For the run's statistics: how many steps each moment has triggered, under names such as `strike: vote`. */
@@ -29,7 +32,7 @@ export class Striker<Simulated extends SimulatedNode> {
   private readonly heldFrames: HeldFrames<Simulated>
   /** The strikes whose next step waits for a moment. */
   private readonly waiting = new Set<RunningStrike<Simulated>>()
-  /** A `reads` action asks that every member is sent a read after each moment. This is when that request expires. */
+  /** The time at which the period of a `reads` action ends. */
   private readsUntil: Milliseconds = 0
 
   constructor(context: StrikeContext<Simulated>) {
@@ -38,8 +41,8 @@ export class Striker<Simulated extends SimulatedNode> {
     context.target.onMoment((moment, id) => this.onMoment(moment, id))
   }
 
-  /** Schedules a strike for its planned time. */
-  expect(strike: Strike): void {
+  /** Makes a strike begin at its planned time. */
+  schedule(strike: Strike): void {
     const { context, heldFrames } = this
     const readUntil = (time: Milliseconds): void => {
       this.readsUntil = Math.max(this.readsUntil, time)
@@ -70,10 +73,11 @@ export class Striker<Simulated extends SimulatedNode> {
     this.armNextStep(running)
   }
 
-  /** Whether the strike's time is up, or all faults have ended. Its remaining steps are then dropped. */
+  /** Whether the strike's time is up, or all faults of the run have ended. Its remaining steps are then dropped. */
   private isOver(strike: Strike): boolean {
-    const { world, end } = this.context
-    return world.now >= Math.min(end, strike.at + strike.for)
+    const { world, end: endOfFaults } = this.context
+    const endOfStrike = strike.at + strike.for
+    return world.now >= Math.min(endOfFaults, endOfStrike)
   }
 
   /**
@@ -83,7 +87,7 @@ export class Striker<Simulated extends SimulatedNode> {
   private onMoment(moment: Moment, id: NodeId): void {
     const { world } = this.context
 
-    // A `reads` action covers every moment except `stored`, which is a follower's storing of new entries.
+    // By the definition of `reads`, no reads follow the moment `stored`, at which a follower has stored new entries.
     if (world.now < this.readsUntil && moment !== 'stored') world.schedule.after(0, () => this.readEverywhere())
 
     for (const running of this.waiting) {

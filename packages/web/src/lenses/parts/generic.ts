@@ -2,6 +2,9 @@
 // labels an encoded message, `narrate` describes the change from one look to the next, and `describe` labels a client's
 // operation. This file has the fallbacks for protocols without a lens, such as a user's own. They know nothing about a
 // state or a message, and show it field by field.
+//
+// In a look, `words` is the member's status text, such as "has decided", and `number` is its term as text. `role` is
+// only a drawing style.
 
 import type { SceneNode } from 'synod/internal/explorer'
 import type { ParticipantNode } from 'synod/internal/simulator'
@@ -9,9 +12,9 @@ import type { ExploredLens } from '../../recording/explored-lens.ts'
 import type { Lens, Look } from '../../recording/lens.ts'
 import type { Fields, Meaning } from '../../recording/message.ts'
 import { phrase } from '../../recording/phrase.ts'
-import { fieldsOf, logIn, numberIn, wordsOf, type FoundLog } from './generic-log.ts'
+import { fieldsOf, logIn, numberIn, wordsOf as bareValuesOf, type FoundLog } from './generic-log.ts'
 
-/** Every lens has labels for a table of log entries. These lenses draw no such table, so most of them are empty. */
+/** Every lens must supply a title and a legend for a table of log entries. These lenses draw none, so it is blank. */
 const table = { title: 'State', columns: undefined, firm: '', open: '', note: '' }
 
 /** Shows a simulated run. Its messages cannot be decoded without the protocol's codec, so they get no text. */
@@ -26,7 +29,7 @@ export function genericRunLens(title: string, describe: (operation: unknown) => 
       return stateLook(state, decided.length > 0 ? 'has decided' : '')
     },
     read: () => ({ kind: 'gives', text: '' }),
-    // The only news is a change of the status text (`words`), such as "has decided".
+    // The only news is a change of the status text.
     narrate: (id, now, before) => {
       if (now.words === (before?.words ?? '')) return []
       return [{ phrase: phrase`${[id]} ${now.words}`, tone: 'leads', isKeyEvent: true }]
@@ -77,12 +80,12 @@ export interface StateLook extends Look {
 }
 
 /**
- * The visible state for any value: its fields as text, with `words` as the status. If it has a log, then its role and
- * term are read too, from fields that are named as in Raft.
+ * The look for any state: its fields as text, with the given status. If the state has a log, it is taken to be that of
+ * a protocol like Raft. The look then also has the term, and the member's role replaces the status.
  */
-function stateLook(state: unknown, words: string): StateLook {
+function stateLook(state: unknown, status: string): StateLook {
   const fields = fieldTexts(state)
-  const look: Look = { role: 'follows', words, number: '', cells: [], firstCell: 0, fields }
+  const look: Look = { role: 'follows', words: status, number: '', cells: [], firstCell: 0, fields }
   const log = logIn(state)
   if (log === undefined) return look
 
@@ -130,8 +133,8 @@ function messageText(message: unknown): string {
 type Field = readonly [name: string, value: unknown]
 
 /**
- * Lists a message's values, with a request number last: `{ type: 'put', request: 1, value: 'A' }` is `put A (request
- * 1)`.
+ * Lists a message's values, with a request number last. For example, `{ type: 'put', request: 1, value: 'A' }` becomes
+ * `put A (request 1)`.
  */
 function valuesText(fields: readonly Field[]): string {
   const isRequestNumber = ([name, value]: Field): boolean => name === 'request' && typeof value === 'number'
@@ -148,7 +151,7 @@ function textOf(value: unknown): string {
   if (typeof value !== 'object') return JSON.stringify(value) ?? ''
 
   const isClientRequest = 'id' in value && 'operation' in value
-  if (isClientRequest) return `${wordsOf(value).join(' ')} (request ${textOf(value.id)})`
+  if (isClientRequest) return `${bareValuesOf(value).join(' ')} (request ${textOf(value.id)})`
 
   // Any other object becomes `name: value, name: value`, without its blank fields.
   return fieldsOf(value)

@@ -13,16 +13,23 @@ export interface SuspectingLook extends Look {
   readonly consensus: Readonly<Record<string, Cell | undefined>>
 }
 
-/** Labels a detector's message. One that names suspects is drawn prominently once, and all others as heartbeats. */
+/**
+ * Labels a detector's message. Most are drawn as heartbeats. A message that names suspects is drawn in full, but only
+ * the first time that it is sent on its link (`isOnce`).
+ */
 export function meaningOfDetector(message: DetectorMessage): Meaning {
   if (message.type !== 'suspicions' || message.suspected.length === 0) return { kind: 'beat', text: message.type }
   return { kind: 'asks', text: `I suspect ${message.suspected.join(', ')}`, isOnce: true }
 }
 
 /** Reports the changes in a member's list of suspects. */
-export function suspicions(id: NodeId, now: readonly NodeId[], before: readonly NodeId[]): readonly Event[] {
-  const added = now.filter((other) => !before.includes(other))
-  const removed = before.filter((other) => !now.includes(other))
+export function suspicions(
+  id: NodeId,
+  suspects: readonly NodeId[],
+  formerSuspects: readonly NodeId[],
+): readonly Event[] {
+  const added = suspects.filter((other) => !formerSuspects.includes(other))
+  const removed = formerSuspects.filter((other) => !suspects.includes(other))
 
   const events: Event[] = []
   if (added.length > 0)

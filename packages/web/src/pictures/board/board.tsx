@@ -18,7 +18,8 @@ interface BoardProps extends CardsProps {
  */
 export function Board({ children, phoneHeight, ...props }: BoardProps): JSX.Element {
   const { record, at } = props
-  // A member has no visible state (`lookAt`) while it is down, but also in the moment before it first starts.
+  // `lookAt` returns no state for a member that is down. It also returns none while a member is starting for the first
+  // time, which must not look like a crash.
   const isDown = (id: NodeId): boolean => lookAt(record, id, at) === undefined && !isYetToStart(record, id, at)
 
   return (

@@ -159,6 +159,7 @@ export const phaseScripts: Scripts = [
   {
     name: 'duplicates',
     title: 'A duplicated response counts once',
+    // A majority of four is three, so a and b make one only if b counts twice.
     nodes: 4,
     play(script) {
       script.note('a’s prepare reaches only b, whose promise arrives twice.')

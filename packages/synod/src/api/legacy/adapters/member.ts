@@ -1,6 +1,7 @@
 // Earlier releases exported `Member` with all of its fields and methods, including internal ones. Many have since been
-// renamed, or have moved into a part of the member such as `membership` or `disk`. Programs that use the released names
-// must keep working, so the package exports the subclass in this file in place of the current class.
+// renamed, or have moved into a part of the member such as `membership` or `disk`. Programs that use the "released"
+// names, those of any earlier release, must keep working. So the package exports the subclass in this file in place of
+// the current class.
 //
 // The subclass does three things:
 //

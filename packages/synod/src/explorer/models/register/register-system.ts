@@ -51,7 +51,7 @@ export function registerSystem<State, Internal extends { readonly type: string }
         brokenHistory: (history) =>
           isLinearizable(history) ? undefined : 'no order of the operations explains the answers',
       },
-      // The search must come across such a response. Otherwise the register could be linearizable by doing nothing.
+      // Some read must return a written value. Otherwise a register could be linearizable by doing nothing.
       {
         kind: 'sometimes',
         name: 'a value is read',

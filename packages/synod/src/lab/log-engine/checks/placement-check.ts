@@ -15,13 +15,10 @@ interface Cluster {
 }
 
 const samplesPerTimeout = 2
-/** Durations, in election timeouts. */
-const timeouts = {
-  /** The effects of a fault end within this time. */
-  recovery: 12,
-  /** A leader that an operator chose by a transfer may stay for this long, whatever its priority. */
-  choice: 300,
-}
+/** The effects of a fault end within this many election timeouts. */
+const recoveryTimeouts = 12
+/** A leader that an operator chose by a transfer may stay for this many election timeouts, whatever its priority. */
+const operatorsChoiceTimeouts = 300
 
 /** Returns a time that a draw from this distribution practically never exceeds. */
 function longestDraw(duration: Duration): Milliseconds {
@@ -40,13 +37,13 @@ interface Period {
  * healthy for some time: its "probation". This class checks in a simulated run that leadership settles where it should.
  *
  * It samples the cluster twice per election timeout. The cluster is "calm" while no voter has a fault or a backlog.
- * Once it has been calm for `timeouts.recovery`, two rules apply:
+ * Once it has been calm for `recoveryTimeouts`, two rules apply:
  *
  * 1. Leadership moves only to a higher priority.
  * 2. Leadership reaches the highest priority by the end of that voter's probation.
  */
 export class PlacementCheck<Simulated extends Checked> {
-  private readonly stage: RunContext<Simulated>
+  private readonly context: RunContext<Simulated>
   private readonly cluster: Cluster
   private readonly settlingCheck: Check
   /** The times at which an operator asks for a leadership transfer. */
@@ -67,10 +64,10 @@ export class PlacementCheck<Simulated extends Checked> {
   /** For how many election timeouts the cluster has been calm. */
   private calmTimeouts = 0
 
-  constructor(stage: RunContext<Simulated>, plan: Plan, cluster: Cluster) {
-    this.stage = stage
+  constructor(context: RunContext<Simulated>, plan: Plan, cluster: Cluster) {
+    this.context = context
     this.cluster = cluster
-    this.settlingCheck = declareCheck(stage, checkNames.placement)
+    this.settlingCheck = declareCheck(context, checkNames.placement)
     this.normalDelayMax = longestDraw(plan.latency) + longestDraw(plan.syncTime)
 
     // A plan has transfers in two places: among its admin operations (`errands`), and as a step of a scripted sequence
@@ -89,16 +86,19 @@ export class PlacementCheck<Simulated extends Checked> {
     this.disturbances = [...jumpsAndResets, ...requestedTransfers, ...strikesWithTransfer]
   }
 
-  /** How long the run must go on without faults: enough for the recovery and a first probation. */
+  /**
+   * How long the run must go on without faults. 30 election timeouts are enough for the recovery and for a first
+   * probation, which takes 10.
+   */
   get calmTime(): Milliseconds {
-    return 2.5 * timeouts.recovery * this.cluster.electionTimeout
+    return 2.5 * recoveryTimeouts * this.cluster.electionTimeout
   }
 
   /** Samples the cluster now, checks it if it has been calm for long enough, and schedules the next sample. */
   run(): void {
-    const { world } = this.stage
+    const { world } = this.context
     const running = [...world.nodes.values()].flatMap(({ id, member }) => (world.isUp(id) ? (member ?? []) : []))
-    // The member with the highest term, and then the highest commit index, knows the current voters and leader.
+    // The member with the highest term, and then the highest commit index (`decided`), knows the voters and the leader.
     const [newest] = running.toSorted((a, b) => b.status.term - a.status.term || b.status.decided - a.status.decided)
 
     const voters = newest?.status.membership.voters.map((id) => `${id} ${world.node(id).life}`).join() ?? ''
@@ -108,7 +108,7 @@ export class PlacementCheck<Simulated extends Checked> {
     this.previousCommitIndex = newest?.status.decided ?? 0
 
     const leader = newest?.status.leader
-    if (leader !== undefined && this.calmTimeouts > timeouts.recovery) {
+    if (leader !== undefined && this.calmTimeouts > recoveryTimeouts) {
       this.settlingCheck.markInForce()
       this.checkMove(leader)
       this.checkHighestLeads(leader)
@@ -120,7 +120,7 @@ export class PlacementCheck<Simulated extends Checked> {
 
   /** Whether all voters of this member's membership are healthy, caught up and fast enough to avoid elections. */
   private isCalm({ status: { membership } }: Simulated): boolean {
-    const { world } = this.stage
+    const { world } = this.context
     const { electionTimeout } = this.cluster
     // In a joint membership, the voters are still changing.
     if (isJoint(membership)) return false
@@ -137,7 +137,7 @@ export class PlacementCheck<Simulated extends Checked> {
       // Only current faults count: a member whose disk was damaged earlier is calm once it is healthy again.
       if (member === undefined || hasFault(world, id, membership.voters)) return false
 
-      // So can a slow voter. Its time to apply an entry counts four times, because that may take several steps.
+      // A slow voter can cause elections too. Applying an entry may take several steps, so that time counts four times.
       const delay = this.normalDelayMax + world.bottlenecks.syncTime(id) + 4 * world.bottlenecks.applyTime(id)
       if (delay > electionTimeout / 3) return false
 
@@ -154,14 +154,14 @@ export class PlacementCheck<Simulated extends Checked> {
     if (this.priorityOf(leader) <= this.priorityOf(previous))
       this.fail(`leadership moved from ${this.describe(previous)} to ${this.describe(leader)}`)
 
-    // Rule 2 counts a probation from `timeouts.recovery` on. A new leader starts all probations again, so go back
-    // there.
-    this.calmTimeouts = timeouts.recovery
+    // Rule 2 takes the calm time beyond `recoveryTimeouts` as the probation that has been served. A new leader starts
+    // all probations again, so that part of the calm time is forgotten.
+    this.calmTimeouts = recoveryTimeouts
   }
 
   /** Checks rule 2: no voter with the highest priority is still waiting after the end of its probation. */
   private checkHighestLeads(leader: NodeId): void {
-    const { member } = this.stage.world.node(leader)
+    const { member } = this.context.world.node(leader)
     if (member === undefined) return
 
     const { voters } = member.status.membership
@@ -170,15 +170,15 @@ export class PlacementCheck<Simulated extends Checked> {
 
     // The leader keeps the length of each voter's probation, in election timeouts.
     const isProbationOver = (id: NodeId): boolean =>
-      this.calmTimeouts > timeouts.recovery + member.health.candidates.of(id).probation
+      this.calmTimeouts > recoveryTimeouts + member.health.candidates.of(id).probation
     const overdue = voters.find((id) => this.priorityOf(id) === highest && isProbationOver(id))
     if (overdue !== undefined) this.fail(`${this.describe(leader)} still leads instead of ${this.describe(overdue)}`)
   }
 
   /** Whether an operator has transferred leadership so recently that the leader may stay, whatever its priority. */
   private get isOperatorsChoice(): boolean {
-    const { now } = this.stage.world
-    const hold = (timeouts.choice + timeouts.recovery) * this.cluster.electionTimeout
+    const { now } = this.context.world
+    const hold = (operatorsChoiceTimeouts + recoveryTimeouts) * this.cluster.electionTimeout
     return this.transferTimes.some((at) => at <= now && now < at + hold)
   }
 

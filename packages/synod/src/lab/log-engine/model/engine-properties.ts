@@ -32,8 +32,8 @@ export function engineProperties<State>(
 
   if (followerReads > 0) {
     const broken = (situation: SearchState<State>): string | undefined =>
-      staleAnswer(immediateAnswers(situation, engineOf))
-    const seen = (situation: SearchState<State>): boolean => immediateAnswers(situation, engineOf).length > 0
+      staleResponse(immediateResponses(situation, engineOf))
+    const seen = (situation: SearchState<State>): boolean => immediateResponses(situation, engineOf).length > 0
     properties.push({ kind: 'always', name: "followers' reads are linearizable", broken })
     properties.push({ kind: 'sometimes', name: "a follower's read is confirmed at once", seen })
   }
@@ -61,7 +61,7 @@ function enginesFrom<State>(make: (env: never) => ModeledEngine<State>): EngineO
 }
 
 /** A follower's request for a read index, and the `index` with which its leader responds. */
-interface Answer extends FollowerRead {
+interface ReadResponse extends FollowerRead {
   readonly index: number
 }
 
@@ -72,8 +72,8 @@ interface Answer extends FollowerRead {
  * The model sends no such requests, and only records them in the history. This returns the immediate responses that the
  * leaders would give if the requests arrived now. Checking those in every state covers every possible delay.
  */
-function immediateAnswers<State>({ nodes, history }: SearchState<State>, engineOf: EngineOf<State>): Answer[] {
-  const answers: Answer[] = []
+function immediateResponses<State>({ nodes, history }: SearchState<State>, engineOf: EngineOf<State>): ReadResponse[] {
+  const responses: ReadResponse[] = []
   for (const read of history.followerReads ?? []) {
     const leader = nodes.find(({ id, up }) => id === read.leader && up)
     if (leader === undefined) continue
@@ -81,15 +81,15 @@ function immediateAnswers<State>({ nodes, history }: SearchState<State>, engineO
     // A real member responds at once under the same conditions (`Reads.handleRequest`).
     const engine = engineOf(leader)
     const isConfirmed = engine.status.term === read.term && engine.isConfirmedBy?.(read.follower) === true
-    if (isConfirmed) answers.push({ ...read, index: engine.status.decided })
+    if (isConfirmed) responses.push({ ...read, index: engine.status.decided })
   }
-  return answers
+  return responses
 }
 
 /** Describes a response that misses an entry which was decided before its read began, or returns undefined. */
-function staleAnswer(answers: readonly Answer[]): string | undefined {
+function staleResponse(responses: readonly ReadResponse[]): string | undefined {
   // `least` is the last index that was decided when the read began.
-  const stale = answers.find(({ index, least }) => index < least)
+  const stale = responses.find(({ index, least }) => index < least)
   if (stale === undefined) return undefined
 
   const { leader, follower, index, least } = stale

@@ -5,7 +5,7 @@ import type { Check } from '../../../simulator/index.ts'
 // A "revert" is a fault in which a member's disk is replaced by an older copy, as when a virtual machine is restored.
 // The member cannot tell from its own disk. So each member saves "watermarks", which say how far each peer's journal
 // had got. A peer whose watermark is beyond the copy is a "witness". When the reverted member connects to a witness, it
-// must notice its loss, and record that on its disk.
+// must notice its loss, and mark its disk as reverted.
 
 /** How far a journal has got. Places are ordered by epoch first, and then by byte position. */
 interface JournalPlace {
@@ -13,7 +13,7 @@ interface JournalPlace {
   readonly position: number
 }
 
-/** The parts of a member's process that are read here. `journal.durable` counts the records that it has synced. */
+/** The parts of a member's process that are read here. `journal.durable` counts the records synced to its journal. */
 type WatchedMember = Pick<Member<never, never, never>, 'watermarks'> & {
   readonly journal: JournalPlace & { readonly durable: number }
   readonly state: { readonly runsEngine: boolean }
@@ -45,7 +45,7 @@ export interface RevertsContext {
   persisted(id: NodeId): number
 }
 
-/** A revert that its member has not noticed and recorded yet. */
+/** A revert for which the member has not marked its disk yet. */
 interface Unnoticed {
   readonly id: NodeId
   /** The peers that have saved a watermark beyond the copy. */
@@ -76,14 +76,14 @@ export class Reverts {
     this.members.set(id, member)
   }
 
-  /** Whether this member was reverted, and has not yet recorded that on its disk. */
+  /** Whether this member was reverted, and has not yet marked its disk accordingly. */
   isUnnoticed(id: NodeId): boolean {
     if (id !== this.unnoticed?.id) return false
 
-    // Bring `unnoticed` up to date first: the member may have recorded the revert since the last call.
-    const hasRecordedIt = this.members.get(id)?.watermarks?.saved?.isReverted === true
-    if (hasRecordedIt) this.unnoticed = undefined
-    return !hasRecordedIt
+    // Bring `unnoticed` up to date first: the member may have marked its disk since the last call.
+    const hasMarkedDisk = this.members.get(id)?.watermarks?.saved?.isReverted === true
+    if (hasMarkedDisk) this.unnoticed = undefined
+    return !hasMarkedDisk
   }
 
   /** Whether the member's engine has lost records, and does not know it yet. */
@@ -103,27 +103,30 @@ export class Reverts {
   /** Fails if the reverted member has accepted this witness's connection, and still handles messages. */
   private checkWitness(witness: NodeId, reverted: NodeId): void {
     const { world, check } = this.context
-    const machine = world.nodes.get(witness)
+    const witnessMachine = world.nodes.get(witness)
     // A witness whose own disk is damaged may have lost its evidence.
-    if (machine === undefined || machine.disk.isDamaged) return
+    if (witnessMachine === undefined || witnessMachine.disk.isDamaged) return
 
-    // A member that has noticed the revert ignores all messages while it records that, whoever connects to it.
+    // It is fine to accept the connection after noticing the revert. The member then stops its engine, and ignores all
+    // messages while it marks its disk.
     const handlesMessages = this.members.get(reverted)?.state.runsEngine === true
 
     // Tell the simulator that this run has put the check to the test.
     check.markInForce()
-    if (handlesMessages && machine.welcomedBy.has(reverted))
+    const hasAcceptedWitness = witnessMachine.welcomedBy.has(reverted)
+    if (handlesMessages && hasAcceptedWitness)
       check.fail(`${reverted} runs on an older copy of its disk, but accepted ${witness}, which has seen later writes`)
   }
 
   /**
-   * A reverted member normally halts once it has noticed. But if its copy has also lost the end of its journal, it goes
-   * straight into a repair. The invariants can resume following it only at a start, so in that case it is restarted.
+   * A reverted member normally notices the revert, halts, and is repaired after its next start. There is one other
+   * course: if the copy has also lost the end of its journal, the member knows at once that it lacks data, and goes
+   * straight into a repair. The invariants can resume following a reverted member only at a start, so this restarts it.
    */
   private restartIfRepairing(id: NodeId): void {
     const member = this.members.get(id)
-    // The sign of such a repair: the member has written to its journal, but knows of no earlier process
-    // (`history.runs`).
+    // A member's watermarks also list its own earlier processes (`history.runs`). It empties that list when it finds
+    // the end of its journal lost. So an empty list at a member that has synced records shows such a repair.
     const isRepairing = member?.watermarks?.history.runs.length === 0 && member.journal.durable !== 0
     if (!isRepairing) return
 
@@ -139,7 +142,7 @@ export class Reverts {
 
   /**
    * Called when a disk is copied. Returns a function that the simulator calls when it wants to revert to that copy. If
-   * every peer is a witness by then, the function records the revert and returns true. If it returns false, the
+   * every peer is a witness by then, the function begins to track the revert and returns true. If it returns false, the
    * simulator must leave the disk alone.
    */
   diskCopied(id: NodeId): () => boolean {
@@ -197,7 +200,7 @@ export class Reverts {
     return [...this.members.keys()].every((peer) => peer === id || isRemoved(peer) || witnesses.includes(peer))
   }
 
-  /** Records a revert, and returns true. Returns false instead if another revert is still unnoticed. */
+  /** Begins to track a revert, and returns true. Returns false instead if another revert is still unnoticed. */
   private tryRevert(id: NodeId, place: JournalPlace, { isHarmless }: Pick<Unnoticed, 'isHarmless'>): boolean {
     if (this.unnoticed !== undefined) return false
 

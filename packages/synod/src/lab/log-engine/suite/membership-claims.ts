@@ -1,6 +1,10 @@
 // The part of the conformance suite for log engines that covers membership changes. Each claim is proved in a fresh
 // `World`, which is a small simulated cluster. `commit(world, n)` has all running members apply the command number n.
 // `world.until(condition)` runs the world until the condition holds, and returns false on timeout.
+//
+// Most engines change their membership when the leader is asked to. An engine that does not trust its leader uses
+// "consent" instead: each member publishes its approval through the log. That uses up command numbers, which must keep
+// increasing. This is why the numbers below jump ahead after each change, as from 1 to 10.
 
 import { assert, membersOf, present, type NodeId } from '../../../core/index.ts'
 import { electionTimeout } from './engine-world.ts'
@@ -50,8 +54,8 @@ function proveAddition(world: World): void {
 
   commit(world, 20)
   world.start(joining)
-  // In an engine that uses consent, the leader is not trusted to report that the new member has caught up. The member
-  // announces that itself, by publishing its metadata.
+  // With consent, the leader is not trusted to report that the new member has caught up either. The member shows that
+  // itself, by publishing its metadata, which may be empty.
   if (world.suite.consentTo !== undefined) publish(world, [joining], '')
   assert(
     world.until(() => voters(world).includes(joining)),
@@ -61,7 +65,8 @@ function proveAddition(world: World): void {
   commit(world, 30)
   assert(appliedCommands(world, joining) === appliedCommands(world, 'a'), 'the new member must have all commands')
 
-  // In the smallest cluster, the remaining members need the new one for a quorum.
+  // Show that the new member really votes. Crash an old follower, after which the smallest cluster needs the new member
+  // for a quorum.
   const leader = awaitLeader(world)
   const other = others(world, leader).find((id) => id !== joining)
   world.crash(present(other, 'a member'))
@@ -119,6 +124,7 @@ function proveInvalidChangesRejected(world: World): void {
     const outcome = world.change(id, ...changes)
     return 'code' in outcome ? outcome.code : undefined
   }
+  // Each pair is the code with which an invalid change is rejected, and the expected code.
   const refusals = [
     [rejectionCode(follower, { type: 'remove', id: leader }), 'not-leader'],
     [rejectionCode(leader, { type: 'addVoter', id: follower, contact: '' }), 'exists'],
@@ -128,8 +134,9 @@ function proveInvalidChangesRejected(world: World): void {
   ] as const
   for (const [refused, expected] of refusals) assert(refused === expected, `${refused} instead of ${expected}`)
 
+  // Only one change may be pending at a time. To keep the first one pending, crash the followers, so that it cannot be
+  // committed. After half an election timeout, the leader has not stepped down yet.
   for (const id of others(world, leader)) world.crash(id)
-  // The leader no longer receives from the other members, but has not stepped down yet.
   world.run(electionTimeout / 2)
   assert(
     rejectionCode(leader, { type: 'addLearner', id: newNodeId(world), contact: '' }) === undefined,

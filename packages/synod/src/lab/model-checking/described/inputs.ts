@@ -7,8 +7,9 @@ const samples = 200
  * Picks the client inputs with which `synod explore FILE` checks a user's protocol. An input is a call of one of the
  * protocol's methods. The inputs come from the description's random generators, with a fixed seed.
  *
- * A search has only a few inputs, and finds most if they conflict. So they differ from each other if they can, and are
- * of each kind in turn. For a store, that gives a write, a read, another write, and so on, all of the same key.
+ * A search can afford only a few inputs, and is most likely to find a bug if they conflict. So the inputs differ from
+ * each other where possible, and the kinds of input take turns. For a store, that gives a write, a read, another write,
+ * and so on, all of the same key.
  */
 export function pickInputs(description: AnyDescription, count: number): readonly Input[] {
   const inputsByKind = sampleInputs(description)
@@ -44,6 +45,7 @@ function sampleInputs(description: AnyDescription): Input[][] {
   let firstPartition: string | undefined
 
   for (let i = 0; i < samples; i++) {
+    // A drawn input has the form `{ methodName: argument }`.
     const drawn = drawInput(description, stream) as Record<string, Json>
     for (const [method, argument] of Object.entries(drawn)) {
       const model = method === 'request' ? description.requests?.model : undefined

@@ -22,7 +22,7 @@ export function propertiesOf(
   description: AnyDescription,
   skipped: readonly string[],
 ): { readonly properties: readonly Property[]; readonly steps: readonly StepProperty<unknown>[] } {
-  const { situations = [], requests, settled } = description
+  const { situations: coverageGoals = [], requests, settled } = description
   const invariants: UserInvariant[] = invariantsOf(description).filter(({ name }) => !skipped.includes(name))
 
   const properties = invariants.filter(({ isStep }) => isStep !== true).map(stateProperty)
@@ -30,17 +30,22 @@ export function propertiesOf(
   // Unless the description says itself when a run is complete (`settled`), the protocol is expected to decide.
   if (settled === undefined) properties.push(someDecision)
 
-  // The description's `situations` are its coverage goals: conditions that some run should reach.
-  for (const { name, watch } of situations) {
-    const seen = (nodes: readonly ExploredNode[]): boolean => {
-      const isReached = watch()
-      return nodes.some((node) => node.up && notPromise(isReached(node, nodes), 'the coverage goal', name))
-    }
-    properties.push({ kind: 'sometimes', name, seen: (situation) => seen(participantsOf(situation)) })
-  }
+  for (const goal of coverageGoals) properties.push(goalProperty(goal))
 
   const steps = invariants.filter(({ isStep }) => isStep === true).map(stepProperty)
   return { properties, steps }
+}
+
+/** A condition that some run should reach. A description calls these its `situations`. */
+type CoverageGoal = NonNullable<AnyDescription['situations']>[number]
+
+function goalProperty({ name, watch }: CoverageGoal): Property {
+  const isReachedIn = (nodes: readonly ExploredNode[]): boolean => {
+    const watcher = watch()
+    // `notPromise` returns the watcher's result, and throws if the user has made the watcher async by mistake.
+    return nodes.some((node) => node.up && notPromise(watcher(node, nodes), 'the coverage goal', name))
+  }
+  return { kind: 'sometimes', name, seen: (searchState) => isReachedIn(participantsOf(searchState)) }
 }
 
 const someDecision: Property = {
@@ -51,6 +56,7 @@ const someDecision: Property = {
 
 /** The properties of a protocol that serves requests. `model` specifies what a single, correct server would respond. */
 function requestProperties({ model }: NonNullable<AnyDescription['requests']>): Property[] {
+  // `Past` is the history that has led to a state. Its `events` are the clients' requests and responses.
   const brokenHistory = ({ events }: Past): string | undefined => {
     const verdict = check({ model: model.name, events }, model)
     return verdict.outcome === 'not-linearizable' ? anomalyText(verdict, model) : undefined
@@ -69,7 +75,7 @@ function stateProperty(invariant: UserInvariant): Property {
   return {
     kind: 'always',
     name: invariant.name,
-    broken: (situation) => violationIn(invariant, [participantsOf(situation)]),
+    broken: (searchState) => violationIn(invariant, [participantsOf(searchState)]),
   }
 }
 
@@ -89,10 +95,10 @@ export function violationIn(
   states: readonly (readonly ExploredNode[])[],
 ): string | undefined {
   const watcher = watch()
-  for (const [step, nodes] of states.entries()) {
+  for (const [stateIndex, nodes] of states.entries()) {
     for (const [i, node] of nodes.entries()) {
       if (!node.up) continue
-      const isUnchanged = step > 0 && JSON.stringify(node) === JSON.stringify(states[step - 1]?.[i])
+      const isUnchanged = stateIndex > 0 && JSON.stringify(node) === JSON.stringify(states[stateIndex - 1]?.[i])
       if (isUnchanged) continue
 
       const broken = violationOf(watcher(node, nodes), 'the invariant', name)
