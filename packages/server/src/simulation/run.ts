@@ -57,8 +57,9 @@ export interface Run {
 const firstElectionLimitMs = 120_000
 
 /**
- * Runs one seed in a new world. If `only` is given, random faults with other numbers are left out. The caller must
- * already have called `intercept`, which puts the timers and sockets of Node.js under the simulation.
+ * Runs one seed in a new world. A replay can pass some of an earlier run's `randomFaults` as `only`, to leave out the
+ * others. The caller must already have called `intercept`, which puts the timers and sockets of Node.js under the
+ * simulation.
  */
 export async function runSeed(setup: Setup, seed: number, only?: readonly number[]): Promise<Run> {
   const { configs, faults, timeLimit, scenario, hasFullTimeline } = setup
@@ -111,7 +112,7 @@ async function waitForStartup(world: SimulatedWorld): Promise<void> {
   const tooSlow = `the members elected no leader within ${firstElectionLimitMs} ms of simulated time: their links or disks are too slow`
 
   const deadline = setTimeout(() => loop.fail(new Error(tooSlow)), firstElectionLimitMs)
-  await world.followedBy(world.members.length)
+  await world.waitForLeader(world.members.length)
   clearTimeout(deadline)
 
   // After the first election, the members publish their metadata. That takes fewer round trips and syncs than the

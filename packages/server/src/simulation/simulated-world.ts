@@ -53,7 +53,10 @@ export class SimulatedWorld implements World {
   private readonly programs = new Map<string, MemberProgram>()
   private readonly operator: Operator
 
-  /** A bottleneck is a link, a disk or a state machine that is slow for the whole run. */
+  /**
+   * `configs` has one configuration for each member. `plannedBottlenecks` lists the links, disks and state machines
+   * that are slow for the whole run.
+   */
   constructor(
     seed: number,
     configs: readonly ServerConfig[],
@@ -177,7 +180,10 @@ export class SimulatedWorld implements World {
     throw new TypeError(`no member or process is named ${name}: expected one of ${[...machines.keys()].join(', ')}`)
   }
 
-  /** Starts the seed's random faults. If `only` is given, faults with other numbers are left out. */
+  /**
+   * Starts the seed's random faults of these types. Each random fault has a number that identifies it within the seed.
+   * A replay can list some of these numbers in `only`, and then all other faults are left out.
+   */
   startFaults(types: readonly FaultType[], only: readonly number[] | undefined): void {
     this.faults.start(types, only, () => {
       const leader = this.leaderFollowedBy(this.majority)
@@ -201,21 +207,21 @@ export class SimulatedWorld implements World {
     const unfinished = this.faults.active
     await sleep(retransmissionMs)
     while (unfinished.some(({ end }) => end === Infinity)) await sleep(pollMs)
-    await this.followedBy(this.members.length)
+    await this.waitForLeader(this.members.length)
   }
 
   async leader(): Promise<string> {
     if (this.members.length === 0) throw new TypeError('there is no leader, because members is 0')
-    return this.followedBy(this.majority)
+    return this.waitForLeader(this.majority)
   }
 
-  /** Waits until `count` members follow one leader, and returns its name. */
-  async followedBy(count: number): Promise<string> {
+  /** Waits until one leader has `followerCount` followers, including itself, and returns its name. */
+  async waitForLeader(followerCount: number): Promise<string> {
     // A world without members has no leader to wait for.
-    if (count === 0) return ''
+    if (followerCount === 0) return ''
 
     for (;;) {
-      const leader = this.leaderFollowedBy(count)
+      const leader = this.leaderFollowedBy(followerCount)
       if (leader !== undefined) return leader
       await sleep(pollMs)
     }

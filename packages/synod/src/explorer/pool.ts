@@ -6,14 +6,14 @@ import { Interner } from './interner.ts'
 interface Pooled {
   /** The one object that stands for all equal values. */
   readonly value: unknown
-  /** A short string that identifies the value, such as `#12`. For a primitive value, it is the value's own text. */
+  /** The value's _short text_, which identifies it, such as `#12`. A primitive value has its own encoding here. */
   readonly text: string
 }
 
 /** A key of an object. */
 interface Field {
   readonly key: string
-  /** A short string, such as `,3:`, that replaces the key in the object's lookup text. */
+  /** Replaces the key in the object's lookup text, to keep that text small. For example, `,3:`. */
   readonly label: string
 }
 
@@ -33,8 +33,9 @@ interface Shape {
  * Keeps one copy of each distinct value, and of everything nested in it. The model checker sees many node states that
  * differ little. With the pool, their common parts are stored once, and can be compared by identity.
  *
- * A value is looked up by a text that is built from the short strings of its parts. If `[1,2]` is known as `#0`, then
- * `[[1,2],3]` has the lookup text `[#0,3]`. As in `encode`, the order of keys and undefined fields make no difference.
+ * An array or object is found by its _lookup text_, which is built from the short texts of its parts. If `[1,2]` has
+ * the short text `#0`, then `[[1,2],3]` has the lookup text `[#0,3]`. As in `encode`, the order of keys and undefined
+ * fields make no difference.
  */
 export class Pool {
   /** The values so far, by lookup text. */
@@ -43,7 +44,7 @@ export class Pool {
   private readonly keys = new Interner<string>()
   private readonly rootShape: Shape = { children: new Map(), fields: undefined }
 
-  /** Returns the value's canonical object, and a string that is unique to it. */
+  /** Returns the value's canonical object, and its short text. */
   intern<T>(value: T): { readonly value: T; readonly text: string } {
     return this.pooled(value) as { value: T; text: string }
   }
@@ -99,7 +100,7 @@ export class Pool {
     return shape.fields
   }
 
-  /** Adds a new value to the pool, and gives it the next short string. */
+  /** Adds a new value to the pool, and gives it the next short text. */
   private enter(lookupText: string, value: unknown): Pooled {
     const pooled = { value, text: `#${this.known.size}` }
     this.known.set(lookupText, pooled)

@@ -4,7 +4,7 @@ import type { Envelope } from './actors/system.ts'
 /** A system state as plain data, for programs that display a run. */
 export interface Scene {
   readonly nodes: readonly SceneNode[]
-  /** The messages in flight. Identical messages are the same object. */
+  /** The messages in flight. Copies of one message are represented by the same object, so `===` compares them. */
   readonly messages: readonly Envelope<unknown>[]
   /** The value of the system's `history`, if it has one. */
   readonly history?: unknown
@@ -27,7 +27,7 @@ export interface Happening {
   readonly delivery?: { readonly envelope: Envelope<unknown>; readonly fate: 'delivered' | 'doubled' | 'lost' }
 }
 
-/** A space that can show its states and events. */
+/** A model checker's state space that can decode its states and events, which it keeps as integers, for display. */
 export interface Shows {
   scene(state: Int32Array): Scene
   happening(event: number): Happening

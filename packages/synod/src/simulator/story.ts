@@ -30,10 +30,10 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
   ]
 
   // The run adds the nodes' log messages, and its result.
-  const { violation, simulated } = simulate(subject, plan, {
+  const { violation, simulated: endTime } = simulate(subject, plan, {
     log: (at, id, _level, message, fields) => events.push({ at, text: `${id} ${logText(message, fields)}` }),
   })
-  if (violation === undefined) events.push({ at: simulated, text: 'no violation' })
+  if (violation === undefined) events.push({ at: endTime, text: 'no violation' })
   else events.push({ at: violation.at, text: `"${violation.invariant}" is violated: ${violation.message}` })
 
   // These parts of the plan have no time, so they are listed before the timeline.
@@ -45,7 +45,7 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
 
   // Drop the planned events that the run did not reach. The sort is stable, so a planned event stays before the log
   // messages that it causes at the same time.
-  const lines = events.filter(({ at }) => at <= simulated).toSorted((a, b) => a.at - b.at)
+  const lines = events.filter(({ at }) => at <= endTime).toSorted((a, b) => a.at - b.at)
   return [...conditions, ...lines.map(({ at, text }) => `${at.toFixed(1).padStart(9)} ms  ${text}`)]
 }
 

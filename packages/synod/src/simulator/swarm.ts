@@ -51,6 +51,7 @@ const nodeNames = 'abcdefghijklmnopqrstuvwxyz'
 
 /** The faults that only Synod's production members can handle. A subject with such nodes sets `runsMembers`. */
 const memberOnlyFaults: ReadonlySet<FaultType> = new Set(['flapping', 'truncation', 'revert'])
+
 /**
  * Generates a run's plan from a seed. The seed also chooses which fault types occur at all, their frequency, the number
  * of nodes, the load and the latencies. This is swarm testing (Groce et al., ISSTA 2012): with one fixed mix, some
@@ -69,11 +70,13 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   options: SwarmOptions = {},
 ): Plan {
   const draws = new Draws(seed)
+  const { without = [] } = options
+  const isWanted = (part: OptionalPart): boolean => without !== 'all' && !without.includes(part)
+
+  // 1. The nodes, the length of the run, and the protocol's settings.
   const clusterStream = draws.for('swarm: the cluster')
   const size = options.nodes ?? pick(clusterStream, subject.sizes)
   const nodes = Array.from({ length: size }, (_, i) => nodeNames[i] ?? `n${i}`)
-  const { without = [] } = options
-  const isWanted = (part: OptionalPart): boolean => without !== 'all' && !without.includes(part)
 
   const withStrikes = size > 1 && drawHasStrikes(subject, draws, without)
   const paces = withStrikes ? between(clusterStream, 15, 45) : between(clusterStream, 30, 120)
@@ -82,38 +85,40 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const settings = subject.settings(draws.for('swarm: settings'), nodes)
   // Older subjects turn on fast failover by changing their settings. For all others, this is undefined.
   const fastSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
-  const { runsMembers = false } = subject
-  const tolerated = subject.faults ?? faultTypes
 
+  // 2. The random faults and the strikes. Only the "frail" nodes get faults that destroy durable data.
   const mix = draws.for('swarm: mix of faults')
-  // The nodes that may lose durable data.
   const frail = shuffled(mix, nodes).slice(0, subject.frail(nodes.length))
-  // Strikes need a cluster that works most of the time, so their runs have few other faults.
+  // The chance that a fault type occurs in this run at all. Strikes need a cluster that works most of the time, so
+  // their runs have few other faults.
   const typeProbability = withStrikes ? pick(clusterStream, [0, 0.05, 0.15]) : 0.4
   const drawnFaults =
     without === 'all' ? [] : drawFaults(subject, draws, { mix, nodes, frail, duration, typeProbability })
   const drawnStrikes = withStrikes ? drawStrikes(draws, { pace: subject.pace, duration, frail }) : undefined
 
-  // Other subjects than production members get none of `memberOnlyFaults`, except flapping if they have fast failover.
-  const isApplicable = ({ type }: Fault): boolean =>
-    runsMembers || !memberOnlyFaults.has(type) || (type === 'flapping' && fastSettings !== undefined)
-  const applicable = drawnFaults.filter(isApplicable)
+  const { runsMembers = false } = subject
+  const hasFastFailover = fastSettings !== undefined
+  const randomFaults = drawnFaults.filter(({ type }) => isApplicable(type, { runsMembers, hasFastFailover }))
 
-  // Pass the faults from before `without` is applied, so that leaving out a fault does not change the admin operations.
+  // 3. The admin operations, which may add nodes. `randomFaults` still includes the unwanted faults at this point, so
+  // that leaving out a fault does not change the admin operations.
   const errands = isWanted('errands')
-    ? drawErrands(subject, draws, { nodes, duration, faults: applicable }, drawnStrikes)
+    ? drawErrands(subject, draws, { nodes, duration, faults: randomFaults }, drawnStrikes)
     : []
   const addedNodes = addedNodesOf(errands)
-  const faults = [
-    ...applicable,
-    ...(subject.longPartitions === true && without !== 'all' ? drawLongPartition(draws, nodes, duration) : []),
-    ...drawFaultsOfAddedNodes(draws, applicable, nodes, addedNodes, { pace: subject.pace, duration }),
-  ]
 
+  // 4. The special faults.
+  const faults = [
+    ...randomFaults,
+    ...(subject.longPartitions === true && without !== 'all' ? drawLongPartition(draws, nodes, duration) : []),
+    ...drawFaultsOfAddedNodes(draws, randomFaults, nodes, addedNodes, { pace: subject.pace, duration }),
+  ]
   const finalPhase = drawFinalPhase(subject, draws, { nodes, settings, errands }, without)
   if (subject.outages === true && isWanted('slowDisk'))
     faults.push(...drawSharedSlowDisks(draws, nodes, duration, subject.pace))
 
+  // 5. The plan. It keeps the faults that the caller wants, and whose types the subject says that it tolerates.
+  const toleratedTypes = subject.faults ?? faultTypes
   const hasBottlenecks = runsMembers && isWanted('bottlenecks')
   const added = addedNodes.map(({ id }) => id)
   const plan: Plan = {
@@ -126,10 +131,10 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
       ...drawOperations(subject, draws, nodes, duration, options.load),
       ...drawClientOfAddedNodes(subject, draws, addedNodes, duration),
     ]),
-    faults: byTime(faults.filter(({ type }) => !without.includes(type) && tolerated.includes(type))),
+    faults: byTime(faults.filter(({ type }) => isWanted(type) && toleratedTypes.includes(type))),
     ...(drawnStrikes !== undefined && without !== 'all' && { strikes: strikesWithout(drawnStrikes.strikes, without) }),
     errands,
-    // Faults for single messages are added only by shrinking.
+    // A deviation is a fault of one single message. Only the shrinking of a failed plan adds any.
     deviations: [],
     ...(hasBottlenecks && { bottlenecks: drawBottlenecks(draws, nodes, { added }) }),
     duration,
@@ -138,11 +143,22 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     ...finalPhase,
   }
 
-  return aimAtWork(subject, draws, plan, without)
+  return alignFaultsWithOperations(subject, draws, plan, without)
 }
 
-/** Moves a plan's operations and faults so that the faults hit the protocol at work, if the subject asks for that. */
-function aimAtWork<Simulated extends SimulatedNode, Node>(
+/** Whether a subject's nodes can handle this type of fault. Any subject with fast failover can handle flapping. */
+function isApplicable(
+  type: FaultType,
+  { runsMembers, hasFastFailover }: { readonly runsMembers: boolean; readonly hasFastFailover: boolean },
+): boolean {
+  return runsMembers || !memberOnlyFaults.has(type) || (type === 'flapping' && hasFastFailover)
+}
+
+/**
+ * A fault that hits an idle protocol tests little. So a subject can ask to have the operations delayed until a fault
+ * (`decidesOnce`), and can adapt the faults to the operations (`aimFaults`). This applies both to a plan.
+ */
+function alignFaultsWithOperations<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
   plan: Plan,
@@ -202,9 +218,9 @@ function drawErrands<Simulated extends SimulatedNode, Node>(
   drawnStrikes: DrawnStrikes | undefined,
 ): readonly AdminOperation[] {
   // The administrator must keep enough members whose disks are reliable, so it needs to know the others.
-  const lossy = frailNodesOf({ faults, strikes: drawnStrikes?.strikes ?? [] })
-  if (drawnStrikes === undefined) return drawAdminOperations(subject, draws, nodes, duration, lossy)
-  return drawAdminOperationsAt(subject, draws, nodes, drawnStrikes.adminTimes, lossy)
+  const frail = frailNodesOf({ faults, strikes: drawnStrikes?.strikes ?? [] })
+  if (drawnStrikes === undefined) return drawAdminOperations(subject, draws, nodes, duration, frail)
+  return drawAdminOperationsAt(subject, draws, nodes, drawnStrikes.adminTimes, frail)
 }
 
 /**

@@ -23,10 +23,11 @@ interface HistoryProps {
 /** A key's versions, each with its difference from the one before. */
 export function History({ api, newest, current, restore }: HistoryProps): JSX.Element | null {
   const [shownCount, setCount] = useState(pageVersions)
-  // Each version is shown as a diff from the one before it, so one more is read than is shown. The query starts over if
-  // the key is deleted and created again (`name`), and is repeated after a write or a request for more (`version`).
+  // Each version is shown as a diff from the one before it, so one more is read than is shown.
   const { data, error } = useQuery(async () => versionsOf(api, newest, shownCount + 1), {
+    // The query starts over if the key is deleted and created again.
     name: newest.create_revision,
+    // The query is repeated whenever this text changes: after a write, or when the user asks for older versions.
     version: `${newest.mod_revision} ${shownCount}`,
   })
   // A key that has been written only once has no history to show.

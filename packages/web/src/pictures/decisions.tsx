@@ -11,7 +11,8 @@ import type { PictureProps } from './picture.ts'
  * member's input, vote and decision at the moment `at` of a recorded run, and whether the three properties hold.
  *
  * `part(name)` returns a CSS class if the current step of a lesson highlights that element. A lesson can highlight
- * `agreement`, `validity`, `termination`, the ring's parts, and the rows `input`, `vote` and `decided` or their cells.
+ * `agreement`, `validity`, `termination`, and the rows `input`, `vote` and `decided` or their cells. It can also
+ * highlight the parts of the ring of members, which `Board` draws beside the rows.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, part } = props

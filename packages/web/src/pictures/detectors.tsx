@@ -16,8 +16,9 @@ const latenciesShown = 30
  * there is none, the heartbeats that the first member has received. A step of a lesson (`scene`) can choose the view
  * `history` instead, which shows all suspicions over time.
  *
- * A lesson can highlight the ring's parts, `heard ID`, `row NAME` and `cell NAME ID`. NAME is `truth`, `by-OBSERVER`,
- * or the label of a row of the consensus protocol.
+ * `Board` draws the members in a ring beside the table. A lesson can highlight the parts of that ring, and also
+ * `heard ID`, `row NAME` and `cell NAME ID`. NAME is `truth`, `by-OBSERVER`, or the label of a row of the consensus
+ * protocol.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, scene } = props

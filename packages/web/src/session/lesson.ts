@@ -127,7 +127,8 @@ export interface Challenge extends Pick<Scene, 'shows'> {
   readonly at: number
   /**
    * One or more regular expressions. The challenge is solved when the sentences that describe the run match them in
-   * order. After a fault, the line that says whether a quorum is left can match too, as with `^Stopped`.
+   * order. After a fault, they are also matched against the page's status line, which begins with `Stopped` if too few
+   * members are left for a quorum.
    */
   readonly goal: string | readonly string[]
   /** The moves that the student may make: `"crash"` for any target, or `"crash a"` for one. */

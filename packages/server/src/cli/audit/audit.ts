@@ -146,8 +146,10 @@ async function readJournal(directory: string): Promise<Journal & { readonly isDa
 function replay(scan: Scan<Durable>): Pick<Journal, 'groups' | 'records'> {
   // The state starts without voters, and learns them from the records.
   const state = initialState([])
-  // To apply membership changes as the member did, PBFT needs the same two functions for interpreting requests.
+  // Members change their metadata (their "contact"), and consent to membership changes, by means of requests. To apply
+  // those as the member did, PBFT needs the member's own functions for validating a contact and reading its consent.
   const options = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }
+  // The voters, by the number of their configuration.
   const groups = new Map<number, Group>()
   const records: Durable[] = []
 

@@ -37,7 +37,7 @@ export interface DevOptions {
   readonly adversary?: string
   /** Warnings about etcd settings that have no effect in Synod. */
   readonly ignored?: readonly string[]
-  /** Errors for `ETCD_*` environment variables that would be unsafe to ignore. */
+  /** Error messages about `ETCD_*` environment variables that Synod does not read, but that are unsafe to ignore. */
   readonly unread?: readonly string[]
   /** The settings that all members share, under their camelCase names. */
   readonly [shared: string]: string | number | boolean | readonly string[] | undefined
@@ -140,7 +140,7 @@ function sharedFlags(options: DevOptions): string[] {
 }
 
 interface DevMember {
-  readonly process: MemberProcess
+  readonly child: MemberProcess
   readonly id: bigint
   /** Where the member serves clients. */
   readonly client: Address
@@ -150,7 +150,7 @@ interface DevMember {
 class DevCluster {
   private readonly options: DevOptions
   /** Undefined without TLS. */
-  private readonly certificates: DevCertificates | undefined
+  private readonly tlsCertificates: DevCertificates | undefined
   private readonly scheme: 'http' | 'https'
   /** The initial members, except those that were removed. */
   private members: readonly DevMember[]
@@ -166,13 +166,13 @@ class DevCluster {
 
   constructor(
     options: DevOptions,
-    certificates: DevCertificates | undefined,
-    signing: Pick<DevCertificates, 'signingFlagsOf'> | undefined,
+    tlsCertificates: DevCertificates | undefined,
+    signingKeys: Pick<DevCertificates, 'signingFlagsOf'> | undefined,
     adversaries: ReadonlyMap<string, Attack>,
   ) {
     this.options = options
-    this.certificates = certificates
-    this.scheme = certificates === undefined ? 'http' : 'https'
+    this.tlsCertificates = tlsCertificates
+    this.scheme = tlsCertificates === undefined ? 'http' : 'https'
     const dataDir = resolve(options.dataDir)
     this.logDescriptor = openLog(dataDir, 'cluster.log')
     this.removeSignalHandlers = onStopSignals(
@@ -181,16 +181,16 @@ class DevCluster {
       () => this.stopAtOnce(),
       serverStopSignals(),
     )
-    this.members = this.createMembers(dataDir, signing, adversaries)
+    this.members = this.createMembers(dataDir, signingKeys, adversaries)
   }
 
   /** Works out each member's flags and opens its log file. The processes are started later, by `run`. */
   private createMembers(
     dataDir: string,
-    signing: Pick<DevCertificates, 'signingFlagsOf'> | undefined,
+    signingKeys: Pick<DevCertificates, 'signingFlagsOf'> | undefined,
     adversaries: ReadonlyMap<string, Attack>,
   ): DevMember[] {
-    const { options, certificates } = this
+    const { options, tlsCertificates } = this
     const { nodes, basePort } = options
 
     // Each member takes two consecutive ports: the first for clients, and the second for peers.
@@ -211,8 +211,8 @@ class DevCluster {
         `--listen-client-urls=${client.url}`,
         `--initial-cluster=${initialCluster}`,
         `--initial-cluster-token=${token}`,
-        ...(certificates?.flagsOf(name) ?? []),
-        ...(signing?.signingFlagsOf(name) ?? []),
+        ...(tlsCertificates?.flagsOf(name) ?? []),
+        ...(signingKeys?.signingFlagsOf(name) ?? []),
         ...sharedFlags(options),
       ]
 
@@ -226,7 +226,7 @@ class DevCluster {
       // `synod start` cannot misbehave, so an adversary is run by a separate, hidden command.
       const command = attack === undefined ? ['start'] : ['cluster', 'adversary', `--attack=${attack}`]
       const memberProcess = new MemberProcess(name, flags, openLog(dataDir, `${name}.log`), watcher, command)
-      return { process: memberProcess, id: ids.get(name) ?? 0n, client }
+      return { child: memberProcess, id: ids.get(name) ?? 0n, client }
     })
   }
 
@@ -240,7 +240,7 @@ class DevCluster {
     )
     for (const text of this.options.ignored ?? []) this.print(text)
 
-    for (const member of this.members) member.process.start()
+    for (const member of this.members) member.child.start()
     void this.watchLeader(onReady)
 
     const exitCode = await this.stopRequest.promise
@@ -249,7 +249,7 @@ class DevCluster {
   }
 
   private stopAtOnce(): void {
-    for (const member of this.members) member.process.kill()
+    for (const member of this.members) member.child.kill()
     process.exit(exitCodes.failed)
   }
 
@@ -260,16 +260,16 @@ class DevCluster {
 
   private async stopAll(): Promise<void> {
     this.stopping = true
-    for (const { process } of this.members) process.terminate()
+    for (const { child } of this.members) child.terminate()
 
     // Kill the members that have not ended in time.
     const timer = new AbortController()
-    const allEnded = Promise.all(this.members.map(async ({ process }) => process.ended))
+    const allEnded = Promise.all(this.members.map(async ({ child }) => child.ended))
     // Aborting the timer, at the end of this method, rejects its promise. That rejection means nothing.
-    const timeout = sleep(stopTimeoutMs, 'late', { signal: timer.signal }).catch(() => 'done')
+    const timeout = sleep(stopTimeoutMs, 'timed out', { signal: timer.signal }).catch(() => 'aborted')
     const outcome = await Promise.race([allEnded, timeout])
-    if (outcome === 'late') {
-      for (const { process } of this.members) process.kill()
+    if (outcome === 'timed out') {
+      for (const { child } of this.members) child.kill()
       await allEnded
     }
     timer.abort()
@@ -292,9 +292,10 @@ class DevCluster {
   private async onExit(name: string, how: string, flags: readonly string[]): Promise<void> {
     if (this.stopping) return
 
-    const exited = this.members.find(({ process }) => process.name === name)?.process
+    // A member sets `gone` by telling this process that it is out of the cluster for good, and why.
+    const exited = this.members.find(({ child }) => child.name === name)?.child
     if (exited?.gone === 'removed') {
-      this.members = this.members.filter(({ process }) => process.name !== name)
+      this.members = this.members.filter(({ child }) => child.name !== name)
       this.print(`${styleText('bold', name)} was removed from the cluster and has exited`)
       this.stopIfNoMemberIsLeft(await this.pollMembers())
       return
@@ -322,7 +323,7 @@ class DevCluster {
     if (this.stopping) return
 
     // A member that is still starting does not respond yet, but counts as running.
-    const starting = this.members.filter(({ process }) => process.running && !process.ready)
+    const starting = this.members.filter(({ child }) => child.running && !child.ready)
     const respondingIds = reports.flatMap((report) => report?.id ?? [])
     const running = new Set([...respondingIds, ...starting.map(({ id }) => id)]).size
     const { quorum, terms } = faultModels[this.options.engine]
@@ -351,8 +352,8 @@ class DevCluster {
       return
     }
 
-    const lost = this.members.find(({ process }) => process.name === name)
-    const endpoints = `--endpoints ${this.endpoints()}${this.certificates?.clientFlags ?? ''}`
+    const lost = this.members.find(({ child }) => child.name === name)
+    const endpoints = `--endpoints ${this.endpoints()}${this.tlsCertificates?.clientFlags ?? ''}`
     const replacement = `m${nodes + 1}`
     this.print(`${what}: ${cause}. Remove it, and add another member in its place:`)
     this.print(`  ${invocation()} member remove ${hexadecimal(lost?.id ?? 0n)} ${endpoints}`)
@@ -385,7 +386,7 @@ class DevCluster {
   }
 
   private isEveryMemberServing(reports: readonly (MemberReport | undefined)[], leader: bigint): boolean {
-    const allReady = this.activeMembers.every(({ process }) => process.ready)
+    const allReady = this.activeMembers.every(({ child }) => child.ready)
     return allReady && reports.every((report) => servesClients(report, leader))
   }
 
@@ -401,7 +402,7 @@ class DevCluster {
 
   /** A member that was added later is shown by its ID. */
   private nameOf(member: bigint): string {
-    return this.members.find(({ id }) => id === member)?.process.name ?? `member ${hexadecimal(member)}`
+    return this.members.find(({ id }) => id === member)?.child.name ?? `member ${hexadecimal(member)}`
   }
 
   /**
@@ -409,7 +410,7 @@ class DevCluster {
    * quorum's size, but it is left out here once its process has exited.
    */
   private get activeMembers(): readonly DevMember[] {
-    return this.members.filter(({ process }) => process.gone === undefined || process.running)
+    return this.members.filter(({ child }) => child.gone === undefined || child.running)
   }
 
   private endpoints(): string {
@@ -424,23 +425,23 @@ class DevCluster {
   /** Stops when no member is left, neither a child process nor one that the user restarted. */
   private stopIfNoMemberIsLeft(reports: readonly (MemberReport | undefined)[]): void {
     const anyResponds = reports.some((report) => report !== undefined)
-    if (!anyResponds && !this.members.some(({ process }) => process.running)) this.stopRequest.resolve(exitCodes.failed)
+    if (!anyResponds && !this.members.some(({ child }) => child.running)) this.stopRequest.resolve(exitCodes.failed)
   }
 
   private async pollMember(member: DevMember): Promise<MemberReport | undefined> {
-    const report = await reportOf(member.client, this.certificates?.client)
+    const report = await reportOf(member.client, this.tlsCertificates?.client)
     // If the member is down, another server may have taken its port. Such a response does not count.
     return report?.id === member.id ? report : undefined
   }
 
   /** Prints the table of members, and some commands to try. */
   private printSummary(leader: string): void {
-    const rows = this.activeMembers.map(({ process, id, client }) => [
-      `  ${process.name}`,
+    const rows = this.activeMembers.map(({ child, id, client }) => [
+      `  ${child.name}`,
       client.url,
       hexadecimal(id),
-      `pid ${process.pid ?? '?'}`,
-      process.name === leader ? this.leaderWord : '',
+      `pid ${child.pid ?? '?'}`,
+      child.name === leader ? this.leaderWord : '',
     ])
     const endpoints = this.endpoints()
     this.print(`\n${table(rows)}\n`)
@@ -450,16 +451,17 @@ class DevCluster {
       this.print(`Web console: ${firstMember.client.url}/console/\n`)
     this.print('Try, in another terminal:')
     this.print(`  ${exportCommand('SYNOD_ENDPOINTS', endpoints)}`)
-    for (const line of this.certificates?.exports ?? []) this.print(`  ${line}`)
+    for (const line of this.tlsCertificates?.exports ?? []) this.print(`  ${line}`)
 
-    const tls = this.certificates !== undefined
+    const tls = this.tlsCertificates !== undefined
+    // With the default port, `put` and `get` find the cluster without a flag.
     const endpointsFlag = this.options.basePort === defaultPort ? '' : ` --endpoints 127.0.0.1:${this.options.basePort}`
     this.print(`  ${invocation()} put greeting hello${endpointsFlag}`)
     this.print(`  ${invocation()} get greeting${endpointsFlag}`)
     this.print(`  ${invocation()} status --endpoints ${endpoints}`)
 
     const etcdctlEndpoints = tls
-      ? `${this.activeMembers.map(({ client }) => client.url).join(',')}${this.certificates?.clientFlags}`
+      ? `${this.activeMembers.map(({ client }) => client.url).join(',')}${this.tlsCertificates?.clientFlags}`
       : endpoints
     // Only etcdctl before 3.4 needs the variable, and cmd.exe cannot set one for a single command.
     const etcdctl = isForCmd() ? 'etcdctl' : 'ETCDCTL_API=3 etcdctl'
@@ -480,7 +482,10 @@ class DevCluster {
   }
 }
 
-/** Whether the member follows `leader`, or serves clients without naming a leader. */
+/**
+ * Whether the member follows `leader`, or is known to serve clients although it names no leader (`serves`). A PBFT
+ * member does so while it is the only one that wants a new leader.
+ */
 function servesClients(report: MemberReport | undefined, leader: bigint): boolean {
   return report !== undefined && (report.leader === leader || report.serves)
 }

@@ -95,11 +95,9 @@ async function runMember(options: StartOptions, variant: Variant): Promise<numbe
   // With an empty environment, `ServiceManager` finds no systemd, and does nothing.
   const systemd = new ServiceManager(process.connected ? {} : process.env, log)
 
-  // SIGHUP stops only a member on a terminal that has no certificates. Any other member reloads its files instead.
-  const reloading = systemd.isService || config.tls.clients !== undefined || config.tls.peers !== undefined
-  const stopSignals = serverStopSignals({ reloading })
+  // The signal handlers are installed before the member exists.
   let serverOnceStarted: RunningServer | undefined
-  if (!stopSignals.includes('SIGHUP')) process.on('SIGHUP', () => reload(serverOnceStarted, log))
+  const stopSignals = setUpSighup(config, systemd, () => reload(serverOnceStarted, log))
   const removeStartupHandlers = exitAtOnceOn(stopSignals)
 
   // 2. Start the member.
@@ -118,7 +116,8 @@ async function runMember(options: StartOptions, variant: Variant): Promise<numbe
   removeStartupHandlers()
   announceServing(server, config, { systemd, log, asEtcd })
 
-  // 3. Serve until a stop is requested, or until the member halts by itself. Only a halt comes with a reason.
+  // 3. Serve until a stop is requested, or until the member halts by itself. `halt` is the reason for the halt, or
+  // undefined after a request to stop.
   const readyToStop = stopRequested.then(beforeStop).then(() => undefined)
   const halt = await Promise.race([readyToStop, server.halted])
 
@@ -233,6 +232,18 @@ async function untilStopRequested(signals: readonly NodeJS.Signals[]): Promise<v
       process.channel?.unref()
     }
   })
+}
+
+/**
+ * Decides what SIGHUP does, and returns all signals that stop the member. SIGHUP has two customary meanings: the
+ * terminal has closed, or a service should reload its files. So it is a stop signal for a member that runs on a
+ * terminal, unless that member is a systemd service or has certificates. In all other cases, it calls `onReload`.
+ */
+function setUpSighup(config: ServerConfig, systemd: ServiceManager, onReload: () => void): readonly NodeJS.Signals[] {
+  const hasCertificates = config.tls.clients !== undefined || config.tls.peers !== undefined
+  const stopSignals = serverStopSignals({ reloading: systemd.isService || hasCertificates })
+  if (!stopSignals.includes('SIGHUP')) process.on('SIGHUP', onReload)
+  return stopSignals
 }
 
 /** Reopens the log files, and reads the certificates again. `server` is undefined during startup. */

@@ -128,7 +128,7 @@ export async function checkAcknowledgedChange(trial: Trial): Promise<void> {
 
   // 4. Return the cluster to the state that the following checks expect.
   for (const restart of restarts.values()) restart()
-  await world.followedBy(world.members.length)
+  await world.waitForLeader(world.members.length)
   if (!trial.hasUsers) await disableAuthentication(admin)
   admin.close()
   await checkEveryMember(trial)

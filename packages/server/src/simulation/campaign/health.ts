@@ -56,7 +56,8 @@ export class Health {
       const isOnLinkToOtherClient = peer !== undefined && peer.name !== client && !this.isMember(peer.name)
       if (isOnLinkToOtherClient) continue
 
-      // A fault counts against its target if that is a member, and otherwise against the other end of its link.
+      // Only one end of a faulty link is counted as unhealthy, because a majority without that member does not need
+      // the link. We choose the target, or the peer if the target is another client's process.
       if (this.isMember(target.name)) unhealthy.add(target.name)
       else if (peer !== undefined) unhealthy.add(peer.name)
     }
@@ -72,6 +73,7 @@ export class Health {
     const calmSince = since - settleMs
     if (!this.hasMajority(client, calmSince)) return false
 
+    // A fault that hits only a client's process gives nobody a reason to switch to another member.
     const mayCauseFailover = ({ target, peer }: FaultRecord): boolean =>
       this.isMember(target.name) || peer !== undefined
     const lastedThroughout = ({ start, end }: FaultRecord): boolean => start < calmSince && end === Infinity
@@ -82,6 +84,7 @@ export class Health {
   areConnected(host: string, otherHost: string, since: number): boolean {
     const pair = new Set([host, otherHost])
     const separatesPair = ({ type, target, peer }: FaultRecord): boolean => {
+      // The fault must hit one of the two hosts. A faulty disk does not keep its host from talking.
       if (!pair.has(target.name) || faultKinds[type].affects === 'disk') return false
 
       const isOnLinkToThirdHost = peer !== undefined && !pair.has(peer.name)

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client, Condition, Written } from '@synod/client'
 import { Rejected } from '@synod/client'
-import { check, Recorder, register, verdictText } from 'synod/internal/history'
+import { check as checkHistory, Recorder, register, verdictText } from 'synod/internal/history'
 import type { RegisterOperation, RegisterResult } from 'synod/internal/history'
 import { scenarioHost } from '../os/speeds.ts'
 import { isFailure, root, think, violation } from './trial.ts'
@@ -55,6 +55,7 @@ export class Registers {
           guesses.set(key, operation.type === 'read' ? outcome : value)
         } else if (outcome instanceof Rejected) {
           recorder.rejected(session, trial.now, outcome.message)
+          // The checks of the watches verify later that a rejected value was never stored.
           trial.rejectedValues.add(value)
         } else {
           recorder.unknown(session, trial.now, outcome.message)
@@ -81,15 +82,17 @@ export class Registers {
     return outcome.succeeded
   }
 
+  /** Lists an acknowledged write for the checks of the watches, which expect to see its revision. */
   private recordWrite({ revision }: Written): void {
     this.trial.writes.push({ revision, at: this.trial.now })
   }
 
-  /** Throws a violation unless every key's history is linearizable. `markInForce` records that this was a real test. */
+  /** Throws a violation unless every key's history is linearizable. */
   check(): void {
+    // A run without a successful write proves nothing, so only other runs count as a test of this guarantee.
     if (this.trial.writes.length > 0) this.trial.markInForce('reads and writes are linearizable')
     for (const { key, recorder } of this.recorders) {
-      const verdict = check(recorder.history(), register())
+      const verdict = checkHistory(recorder.history(), register())
       if (verdict.outcome !== 'linearizable')
         throw violation('reads and writes are linearizable', `${key}: ${verdictText(verdict, register())}`)
     }

@@ -58,7 +58,7 @@ export async function checkRenewals(trial: Trial): Promise<void> {
   restart()
 
   // Wait until all members follow one leader again.
-  await world.followedBy(world.members.length)
+  await world.waitForLeader(world.members.length)
   await checkEveryMember(trial)
 
   await Promise.all(renewals.map(async (renewal) => checkTimeLeft(trial, client, renewal)))

@@ -66,6 +66,7 @@ export class Listener extends ReferencedObject implements Handle {
     const socket = new Socket(process, this.port, server.allowHalfOpen)
     socket.setKeepAlive(server.keepAlive, 1000 * server.keepAliveInitialDelay)
     socket.localAddress = address
+    // A socket starts out with its machine's network address, but a loopback connection uses loopback at both ends.
     if (isLoopback(address)) client.localAddress = address
 
     const opener = client.process.host

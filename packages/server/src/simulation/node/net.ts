@@ -31,15 +31,15 @@ export function redirectNet(): void {
   // and `bridge` passes data and events between the two. The simulated one allows half-open connections, so that the
   // real one's own setting decides when to close.
   redirectMethod(net.Socket.prototype, 'connect', ({ process, self }, ...values) => {
-    const { host, port, listener } = readArguments(process, values)
+    const { host, port, listener: onConnect } = readArguments(process, values)
     bridge(self, connectIn(process, { host, port, allowHalfOpen: true, timeout: self.timeout }))
-    return listener === undefined ? self : self.once('connect', listener)
+    return onConnect === undefined ? self : self.once('connect', onConnect)
   })
 
   // On a socket that is not connected yet, only store the timeout, for `connect` above to pass on. Once the socket is
   // connected, this code is not reached, because `bridge` gives the socket its own `setTimeout`.
-  redirectMethod(net.Socket.prototype, 'setTimeout', ({ self }, timeout: number, listener?: () => void) => {
-    if (listener !== undefined) self.once('timeout', listener)
+  redirectMethod(net.Socket.prototype, 'setTimeout', ({ self }, timeout: number, onTimeout?: () => void) => {
+    if (onTimeout !== undefined) self.once('timeout', onTimeout)
     return Object.assign(self, { timeout })
   })
 }
@@ -47,12 +47,12 @@ export function redirectNet(): void {
 /** What `net.connect(...values)` does in a simulated process. */
 export function connectIn(process: Process, ...values: unknown[]): Socket {
   const options = readArguments(process, values)
-  const { host = 'localhost', port, allowHalfOpen, timeout, signal, listener } = options
+  const { host = 'localhost', port, allowHalfOpen, timeout, signal, listener: onConnect } = options
 
   const socket = new Socket(process, machineOf(process).nextEphemeralPort(), allowHalfOpen)
   socket.connecting = true
   socket.setKeepAlive(Boolean(options.keepAlive), options.keepAliveInitialDelay)
-  if (listener !== undefined) socket.once('connect', listener)
+  if (onConnect !== undefined) socket.once('connect', onConnect)
   if (timeout !== undefined) socket.setTimeout(timeout)
   if (signal !== undefined) addAbortSignal(signal, socket)
 
@@ -123,6 +123,7 @@ function dial(socket: Socket, host: string, port: number): void {
     else network.schedule.after(pauseMs, () => attempt(2 * pauseMs))
   }
 
+  // `attempt` takes no simulated time, so the handshake's round trip is spent before the first one.
   const roundTrip = network.delay(outbound) + network.delay(inbound)
   network.schedule.after(roundTrip, () => attempt(firstSynPauseMs))
 }

@@ -17,13 +17,16 @@ export interface Transaction {
  * `Malformed` unless the bytes are exactly one transaction.
  */
 export function parseTransaction(bytes: Uint8Array): Transaction {
-  const input = new BlockReader(bytes)
-  const transaction = readTransaction(input)
-  if (input.left > 0) throw new Malformed(`${input.left} bytes follow the transaction`)
+  const reader = new BlockReader(bytes)
+  const transaction = readTransaction(reader)
+  if (reader.left > 0) throw new Malformed(`${reader.left} bytes follow the transaction`)
   return transaction
 }
 
-/** Minimum sizes of an input, an output and a transaction. */
+/**
+ * The minimum sizes of an input, an output and a transaction. `reader.count` takes such a size: it reads the length of
+ * a list, and throws if the remaining bytes cannot hold that many elements.
+ */
 const inputBytesMin = 41
 const outputBytesMin = 9
 export const transactionBytesMin = 60
@@ -40,59 +43,59 @@ const lockTimeBytes = 4
  * Reads the next transaction: a version, the SegWit marker (optional), inputs, outputs, witnesses (only with the
  * marker), and a lock time.
  */
-export function readTransaction(input: BlockReader, hasher: DoubleSha256 = new DoubleSha256()): Transaction {
-  const start = input.at
-  input.take(versionBytes)
+export function readTransaction(reader: BlockReader, hasher: DoubleSha256 = new DoubleSha256()): Transaction {
+  const start = reader.at
+  reader.take(versionBytes)
 
   // A SegWit transaction keeps its signatures apart, as "witnesses". It is marked by the bytes 0 and 1 at this point.
-  const hasWitnesses = input.left > 1 && input.bytes[input.at] === 0 && input.bytes[input.at + 1] === 1
-  if (hasWitnesses) input.take(segwitMarkerBytes)
+  const hasWitnesses = reader.left > 1 && reader.bytes[reader.at] === 0 && reader.bytes[reader.at + 1] === 1
+  if (hasWitnesses) reader.take(segwitMarkerBytes)
 
-  const inputsStart = input.at
+  const inputsStart = reader.at
   // Each input is an outpoint, a script and a sequence number.
-  const inputCount = input.count(inputBytesMin)
+  const inputCount = reader.count(inputBytesMin)
   if (inputCount === 0) throw new Malformed(`a transaction without inputs at offset ${start}`)
 
   let coinbase: Uint8Array | undefined
   for (let i = 0; i < inputCount; i++) {
-    const outpoint = input.take(outpointBytes)
-    const script = takePrefixedBytes(input)
+    const outpoint = reader.take(outpointBytes)
+    const script = takePrefixedBytes(reader)
     if (inputCount === 1 && spendsNothing(outpoint)) coinbase = script
-    input.take(sequenceBytes)
+    reader.take(sequenceBytes)
   }
 
   // Each output is an amount and a script.
-  const outputCount = input.count(outputBytesMin)
+  const outputCount = reader.count(outputBytesMin)
   for (let i = 0; i < outputCount; i++) {
-    input.take(amountBytes)
-    takePrefixedBytes(input)
+    reader.take(amountBytes)
+    takePrefixedBytes(reader)
   }
-  const outputsEnd = input.at
+  const outputsEnd = reader.at
 
-  if (hasWitnesses) skipWitnesses(input, inputCount)
-  const lockTime = input.take(lockTimeBytes)
+  if (hasWitnesses) skipWitnesses(reader, inputCount)
+  const lockTime = reader.take(lockTimeBytes)
 
   // The ID covers everything but the marker and the witnesses.
-  const { bytes } = input
+  const { bytes } = reader
   const hashed = hasWitnesses
     ? joinBytes([bytes.subarray(start, start + versionBytes), bytes.subarray(inputsStart, outputsEnd), lockTime])
-    : bytes.subarray(start, input.at)
+    : bytes.subarray(start, reader.at)
   hasher.bytes(hashed)
   return { id: hashText(hasher.hash), size: hashed.length, coinbase }
 }
 
 /** Each input has one witness, which is a list of byte strings. */
-function skipWitnesses(input: BlockReader, inputCount: number): void {
+function skipWitnesses(reader: BlockReader, inputCount: number): void {
   for (let i = 0; i < inputCount; i++) {
     // An item has at least one byte, its length.
-    const itemCount = input.count(1)
-    for (let item = 0; item < itemCount; item++) takePrefixedBytes(input)
+    const itemCount = reader.count(1)
+    for (let item = 0; item < itemCount; item++) takePrefixedBytes(reader)
   }
 }
 
 /** Reads a length, and then that many bytes. */
-function takePrefixedBytes(input: BlockReader): Uint8Array {
-  return input.take(input.count(1))
+function takePrefixedBytes(reader: BlockReader): Uint8Array {
+  return reader.take(reader.count(1))
 }
 
 /**

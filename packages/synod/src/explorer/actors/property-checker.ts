@@ -20,9 +20,11 @@ import type {
 import type { Transitions } from './transitions.ts'
 
 /**
- * One of the user's properties. The name of its function tells what it reads: `brokenHistory` reads the history (the
- * recorded outputs of the nodes), `sent` reads a message in flight, and `broken`, `seen` and `holds` read the nodes
- * together with the history.
+ * One of the user's properties. It is an object with one of these functions, which differ in what they read:
+ *
+ * - `brokenHistory` reads the history, which is what the system has recorded of the nodes' outputs.
+ * - `sent` reads one message in flight.
+ * - `broken`, `seen` and `holds` read the nodes together with the history.
  */
 type UserProperty<P extends Participant, History> = SystemProperty<StateOf<P>, MessageOf<P>, History>
 
@@ -31,16 +33,24 @@ type UserProperty<P extends Participant, History> = SystemProperty<StateOf<P>, M
  * nodes and the history without the messages in flight. Each situation is checked once, however many states contain it.
  *
  * A state is an array of IDs. It begins with the ID of each node's state (a _component_), followed by that of the
- * history. A state _decides_ a property if it violates an `always` property or satisfies any other, and a property is
- * _open_ until some state has decided it. Sets of properties are bit masks, in which bit i stands for `properties[i]`.
+ * history.
  *
- * With symmetry reduction, each property is also evaluated with the nodes renamed, to verify that names do not matter.
+ * An `always` property must hold in every state, so the search looks for a state that violates it. For any other
+ * property, it looks for a state that satisfies it. Such a state _decides_ the property, and until one is found, the
+ * property is _open_. Sets of properties are bit masks, in which bit i stands for `properties[i]`.
+ *
+ * With symmetry reduction, the search treats states as equal if they differ only in the nodes' names. That is valid
+ * only if no property depends on those names. So each property is evaluated again under each _renaming_ (the type
+ * `Names`), which permutes the nodes' names. Wherever a renaming is optional, undefined keeps the original names.
  */
 export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>, History> {
   /** The built-in properties, followed by the user's. */
   readonly properties: readonly Property[]
   private readonly userProperties: readonly UserProperty<P, History>[]
-  /** The names of the built-in properties, which fail inside a handler run: the assertions and the step properties. */
+  /**
+   * The names of the built-in properties: the protocol's assertions, and the system's checks of single steps. They are
+   * checked while a node handles an event, and a violation leaves that node in the phase `failed`.
+   */
   private readonly builtInNames: readonly string[]
   private readonly transitions: Transitions<P, Env, History>
   private readonly histories: Interner<History>
@@ -64,8 +74,8 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   private readonly historyMask: number
   /** The properties that read the whole situation. */
   private readonly situationMask: number
-  /** Undefined, which stands for the original names, followed by every renaming of the nodes. */
-  private readonly allNames: readonly (Names | undefined)[]
+  /** Undefined, for the original names, followed by every renaming. */
+  private readonly originalAndRenamings: readonly (Names | undefined)[]
   /** Caches the renamed node views, by renaming and component. */
   private readonly views: SituationNode<StateOf<P>>[][] = []
 
@@ -82,7 +92,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     ])
 
     this.transitions = transitions
-    this.allNames = [undefined, ...transitions.renamings]
+    this.originalAndRenamings = [undefined, ...transitions.renamings]
     this.histories = histories
     this.situationIds = new Int32Array(system.nodes.length + 1)
     this.initialHistory = system.history?.initial as History
@@ -108,6 +118,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   check(state: Int32Array, open: number, sent: readonly Envelope<MessageOf<P>>[]): number {
     const history = state[this.situationIds.length - 1] ?? 0
     let decided = (this.decidedByHistory[history] ??= this.checkHistory(history))
+    // Until some node has failed anywhere in the search, no state can contain a failed one.
     if (this.transitions.anyFailed) decided |= this.checkFailures(state)
     if (this.readsNetwork(open)) decided |= this.checkNetwork(sent)
     if ((open & this.situationMask) !== 0) decided |= this.checkSituation(state, open)
@@ -135,19 +146,23 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   // it has the wrong type, such as a promise. Their other arguments name the function for that error.
 
   private checkNetwork(sent: readonly Envelope<MessageOf<P>>[]): number {
-    return this.decideEach(this.networkMask, (property, names) => {
+    return this.decideEach(this.networkMask, (property, renaming) => {
       if (!('sent' in property)) return false
       return sent.some(({ message }) =>
-        notPromise(property.sent(names === undefined ? message : names.rename(message)), 'the property', property.name),
+        notPromise(
+          property.sent(renaming === undefined ? message : renaming.rename(message)),
+          'the property',
+          property.name,
+        ),
       )
     })
   }
 
   private checkHistory(historyId: number): number {
-    return this.decideEach(this.historyMask, (property, names) => {
+    return this.decideEach(this.historyMask, (property, renaming) => {
       if (!('brokenHistory' in property)) return false
       const violation = violationOf(
-        property.brokenHistory(this.history(historyId, names)),
+        property.brokenHistory(this.history(historyId, renaming)),
         'the property',
         property.name,
       )
@@ -198,9 +213,10 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   }
 
   private evaluateSituation(state: Int32Array, open: number): number {
-    const situations = this.allNames.map((names) => this.decoded(state, names))
-    return this.decideEach(open & this.situationMask, (property, names) => {
-      const decoded = present(situations[this.allNames.indexOf(names)], 'the state must be decoded for every renaming')
+    const situations = this.originalAndRenamings.map((renaming) => this.decoded(state, renaming))
+    return this.decideEach(open & this.situationMask, (property, renaming) => {
+      const index = this.originalAndRenamings.indexOf(renaming)
+      const decoded = present(situations[index], 'the state must be decoded for every renaming')
       if ('broken' in property)
         return violationOf(property.broken(decoded), 'the property', property.name) !== undefined
       if ('holds' in property) return notPromise(property.holds(decoded), 'the property', property.name)
@@ -214,15 +230,15 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
    */
   private decideEach(
     among: number,
-    decides: (property: UserProperty<P, History>, names: Names | undefined) => boolean,
+    decides: (property: UserProperty<P, History>, renaming: Names | undefined) => boolean,
   ): number {
     let bits = 0
     for (const [i, property] of this.userProperties.entries()) {
       if ((among & this.bit(i)) === 0) continue
       const decided = decides(property, undefined)
       if (decided) bits |= this.bit(i)
-      for (const names of this.transitions.renamings)
-        if (decides(property, names) !== decided)
+      for (const renaming of this.transitions.renamings)
+        if (decides(property, renaming) !== decided)
           throw new NamesMatter(`symmetry cannot be used: the property "${property.name}" depends on node names`)
     }
     return bits
@@ -230,32 +246,32 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   private findFailedNode(state: Int32Array): { readonly property: string; readonly text: string } | undefined {
     for (let slot = 0; slot < this.situationIds.length - 1; slot++) {
-      const image = this.transitions.image(state[slot] ?? 0)
-      if (image.phase === 'failed') return image
+      const node = this.transitions.image(state[slot] ?? 0)
+      if (node.phase === 'failed') return node
     }
     return undefined
   }
 
-  /** Turns a state's IDs into the values that properties read, with the nodes renamed if `names` is given. */
-  private decoded(state: Int32Array, names?: Names): Situation<StateOf<P>, History> {
+  /** Turns a state's IDs into the values that properties read, and applies the renaming if there is one. */
+  private decoded(state: Int32Array, renaming?: Names): Situation<StateOf<P>, History> {
     const historySlot = this.situationIds.length - 1
     const nodes: SituationNode<StateOf<P>>[] = []
     for (let slot = 0; slot < historySlot; slot++) {
-      const renamedSlot = names?.slot(slot) ?? slot
-      nodes[renamedSlot] = this.view(state[slot] ?? 0, names)
+      const renamedSlot = renaming?.slot(slot) ?? slot
+      nodes[renamedSlot] = this.view(state[slot] ?? 0, renaming)
     }
-    return { nodes, history: this.history(state[historySlot] ?? 0, names) }
+    return { nodes, history: this.history(state[historySlot] ?? 0, renaming) }
   }
 
-  private view(component: number, names: Names | undefined): SituationNode<StateOf<P>> {
-    if (names === undefined) return this.transitions.view(component)
-    const views = (this.views[this.transitions.renamings.indexOf(names)] ??= [])
-    return (views[component] ??= names.rename(this.transitions.view(component)))
+  private view(component: number, renaming: Names | undefined): SituationNode<StateOf<P>> {
+    if (renaming === undefined) return this.transitions.view(component)
+    const views = (this.views[this.transitions.renamings.indexOf(renaming)] ??= [])
+    return (views[component] ??= renaming.rename(this.transitions.view(component)))
   }
 
-  private history(id: number, names?: Names): History {
+  private history(id: number, renaming?: Names): History {
     const history = this.histories.size === 0 ? this.initialHistory : this.histories.value(id)
-    return names === undefined ? history : names.rename(history)
+    return renaming === undefined ? history : renaming.rename(history)
   }
 
   /** Returns the bit of the user's property with this index. */

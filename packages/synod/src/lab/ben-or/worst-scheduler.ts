@@ -7,7 +7,8 @@
 // coin. A _private_ coin is each participant's own, and a _common_ coin shows all of them the same result.
 //
 // The schedulers run the production class in a `ManualWorld`. There a message stays in `world.underWay` until the
-// scheduler delivers it.
+// scheduler delivers it. The class's method `propose` gives a participant its input bit, and is not the proposal of a
+// round.
 
 import { assert, choose, present, seeded, type NodeId } from '../../core/index.ts'
 import {
@@ -50,8 +51,8 @@ export function benOrWorld(n: number, options: Partial<BenOrOptions> & Pick<BenO
  *
  * The scheduler sees all states, and shows each participant as few votes as it can for the _leading_ value, the one
  * with more votes. So a round ends in a decision only if so many coins have come up alike that the majority cannot be
- * hidden. Nobody crashes. In the Byzantine variant, the scheduler also controls the last f participants, which vote
- * against the leading value.
+ * hidden. Nobody crashes. In the Byzantine variant, the scheduler also controls the last f participants, the _liars_.
+ * They report the opposite of the leading value, and propose '?'.
  */
 export function roundsAgainstTheWorst(n: number, options: Pick<BenOrOptions, 'f' | 'faults'>, seed: number): number {
   const world = benOrWorld(n, options, seed)
@@ -91,9 +92,11 @@ export function expectedRounds(n: number, { f, faults }: Pick<BenOrOptions, 'f' 
   if (faults === 'byzantine') return 2 ** (n - f - 1)
 
   // With crash faults, one side of the coin must still have a majority after the scheduler has hidden f of its votes.
-  // Count the outcomes in which that side is heads. There are as many again for tails.
+  // So the side needs a majority plus f of the n coins. Count the outcomes in which that side is heads. There are as
+  // many again for tails.
+  const headsNeeded = Math.floor(n / 2 + f) + 1
   let outcomesForHeads = 0
-  for (let heads = Math.floor(n / 2 + f) + 1; heads <= n; heads++) outcomesForHeads += binomial(n, heads)
+  for (let heads = headsNeeded; heads <= n; heads++) outcomesForHeads += binomial(n, heads)
   return 2 ** n / (2 * outcomesForHeads)
 }
 
@@ -215,6 +218,7 @@ function enterRound(world: BenOrWorld, round: number, value: Bit): void {
 /** Returns what a participant reports in the round after `round`, or undefined if it has not got that far. */
 function nextValueOf(world: BenOrWorld, id: NodeId, round: number): Bit | undefined {
   const report = world.node(id).state.said[round]?.report
+  // A report is always a bit, although its type also allows '?'.
   return report === '?' ? undefined : report
 }
 
@@ -238,10 +242,13 @@ function deliverInFlight(world: BenOrWorld, type: Exchange, round: number, from:
 export function roundsWithConfirmation(n: number, f: number, seed: number): number {
   const world = benOrWorld(n, { f, coin: { type: 'common', seed, confirmed: true } })
   const majority = Math.floor(n / 2) + 1
-  // For each exchange: how many participants get to see as many votes for the leading value as possible.
+  // For each exchange, the number of "favored" participants, which see as many votes for the leading value as possible.
   const schedule = [
+    // A bare majority sees the leading value win, and proposes it.
     ['report', majority],
+    // Only one participant sees all those proposals, and confirms the value.
     ['proposal', 1],
+    // A bare majority sees that confirmation, and adopts the value. The others toss the coin.
     ['confirmation', majority],
   ] as const
 
@@ -252,7 +259,7 @@ export function roundsWithConfirmation(n: number, f: number, seed: number): numb
       const votes = world.ids.map((from) => ({ from, value: voteOf(world, from, exchange, round) }))
       const sorted = leadingValueLast(votes)
       for (const [i, to] of world.ids.entries()) {
-        // Each participant sees n − f votes: the last ones, which favor the leading value, or else the first ones.
+        // Each participant sees n − f votes. A favored one misses the first f, and any other misses the last f.
         const shown = i < favoredCount ? sorted.slice(f) : sorted.slice(0, n - f)
         handOverVotes(world, to, exchange, round, shown)
       }

@@ -173,7 +173,8 @@ function coverageGoals(): readonly Situation<Node>[] {
     whenever('estimates from earlier rounds differ', ({ state }) => hasRivalEstimates(state)),
     // A coordinator's `answers` has true for each node that adopted the proposal, and false for each nack.
     whenever('a nack', ({ state }) => Object.values(state.answers).includes(false)),
-    // The node suspects another node that has in fact reached a decision.
+    // The node suspects another node that has in fact reached a decision. Despite the goal's name, the suspected node
+    // need not be the current coordinator.
     whenever('a coordinator is suspected by mistake', (node, nodes) =>
       nodes.some(
         ({ id, state }) =>

@@ -56,11 +56,12 @@ type Node = ParticipantNode<StrongState>
 
 /**
  * The longest delay that the perfect detector allows a message. It must exceed the longest time for which the simulator
- * makes a link lose messages, which is 4 × `pace`, a tenth of the time that a run is given to finish.
+ * makes a link lose messages, or the detector would suspect a running node. That time is 4 × `pace`, where `pace` is
+ * the time scale of a run.
  */
 const delayMax: Milliseconds = 6 * pace
 
-/** A detector that is never wrong. `place().output` is the part of the node's state in which it keeps its own. */
+/** Creates a detector that is never wrong. The detector stores its state inside the node's, at `place().output`. */
 const createPerfectDetector: DetectorMaker = (env, nodes, place) =>
   new PerfectDetector(env, nodes, { ...heartbeatInterval, delayMax }, () => place().output)
 
@@ -158,6 +159,7 @@ function aimFaults(stream: RandomState, { nodes, operations, faults }: Plan): re
     for: pace,
   }))
 
+  // A single node has no links on which to lose messages.
   const links = allLinks(nodes)
   const loss: Fault[] = links.length === 0 ? [] : [{ type: 'loss', at: first.at, for: 4 * pace, share: 0.4, links }]
 

@@ -29,6 +29,7 @@ export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lo
   name: 'dolev-strong',
   codec: dolevStrongCodec,
   sizes: [2, 3, 4, 4, 5, 5, 6, 7],
+  // How many nodes may be faulty. `make` receives this number as `faults`.
   faultsOf: (nodes) => nodes - 1,
   values,
   make: (env, nodes, { sender, faults }) => new DolevStrong(env, nodes, { instance, sender, faults }),
@@ -37,6 +38,7 @@ export const dolevStrongSubject: LockStepSubject<DolevStrongState, Message> = lo
   lie: (env, _, value) =>
     countersigned(env, { protocol: 'dolev-strong', instance, sender: env.self }, { value, signatures: [] }),
   attacks: signedAttacks({ protocol: 'dolev-strong', instance, values, hasOnlyTheseValues: false }),
+  // The types of fault that the simulator may inject.
   faults: ['crash', 'powerCut', 'stall'],
   rules: signedRules(({ extracted }: DolevStrongState) => extracted, extractedMax),
   properties: [sameExtracted],

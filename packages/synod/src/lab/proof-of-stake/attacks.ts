@@ -102,7 +102,8 @@ export function rewritePast({ checkpoint }: { readonly checkpoint: boolean }): b
   const { state: truth } = real.node('a')
   const deceive = (): void => deliver(newNode, 'new', chainOf(forged.node('b').state))
 
-  // The attacker comes first, and tries again after the node has been given the real checkpoint.
+  // The attacker comes first, and tries again after the operator has named the real checkpoint. Without the defense,
+  // the node is not waiting for a checkpoint, and ignores `trust`.
   deceive()
   newNode.ask('new', (node) => void node.trust(truth.finalized))
   deceive()

@@ -9,6 +9,7 @@ import {
   type DifficultyRules,
 } from '../../protocols/proof-of-work/index.ts'
 
+/** The parameters of one run of `timewarp`. */
 export interface Timewarp {
   /** The number of difficulty adjustments during the attack. */
   readonly periods: number

@@ -20,7 +20,8 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 //
 // A block becomes irreversible in two stages. It is "proposed" once over two thirds of the producers have confirmed it,
 // and irreversible once as many have shown that they know this. An election yields the `next` schedule, which takes
-// over when the block that elected it is irreversible. That "handover" begins a new `term`.
+// over when the block that elected it is irreversible. That "handover" begins a new `term`, whose number is the height
+// of that block.
 //
 // Slots before `safeElectionsFrom` keep the election rules of earlier releases (`earlier-rules.ts`).
 
@@ -37,9 +38,9 @@ export function producerOf(slot: number, { schedule }: Pick<Branch, 'schedule'>)
 
 /** The values by which the fork choice rule compares this branch with others. */
 export function rankOf({ height, term = 0, proposed, irreversible, electedAt = 0 }: Branch): Required<Rank> {
-  // Under the earlier rules, a handover can come before its election (at the height `electedAt`) is irreversible. A
-  // longer branch must not undo it, because the old producers may have shut down. So the election ranks as
-  // irreversible.
+  // Under the earlier rules, a handover can come before the electing block, at the height `electedAt`, is irreversible.
+  // The old producers may shut down after the handover, so a longer branch must not undo it. The electing block
+  // therefore ranks as irreversible. Under the current rules, it always is irreversible already.
   return { height, term, proposed, irreversible: Math.max(irreversible, electedAt) }
 }
 
@@ -85,9 +86,10 @@ function officeAfter(parent: Branch, block: Block): Office | undefined {
   if (next === undefined || agreement.irreversible < next.height)
     return { ...agreement, schedule, electedAt, term, next }
 
-  // Hand over. The old producers may have made a block after the election irreversible too, but that does not count:
-  // they decide only up to the election. Another branch may hand over with fewer blocks after the election, and the new
-  // producers must be free to choose between the two. So they start without confirmations, from the election's height.
+  // The election is irreversible, so hand over. The old producers have authority only up to the electing block. Suppose
+  // that block 10 held the election, and that this block would make block 11 irreversible too. Another branch may hand
+  // over without block 11, and the new producers must be free to choose between the two branches. So only block 10
+  // counts as irreversible, and the blocks after it start again without confirmations.
   return {
     ...freshAgreement(agreement.height, next.height),
     schedule: next.schedule,

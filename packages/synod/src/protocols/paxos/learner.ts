@@ -17,13 +17,13 @@ export function onAccepted(paxos: Replica, { ballot, value }: Accepted, from: No
   // `state.votes` has one group for each ballot, in ascending order, with the acceptors that voted in it. Take this
   // acceptor out of its earlier group, and add it to the group of this ballot.
   const groups = state.votes.map((votes) => without(from, votes)).filter((votes) => votes.from.length > 0)
-  const oldGroup = groups.find((votes) => isSame(votes.ballot, ballot))
-  const votes: Votes = { ballot, value, from: [...(oldGroup?.from ?? []), from].toSorted() }
-  const otherGroups = groups.filter((group) => group !== oldGroup)
-  state.votes = [...otherGroups, votes].toSorted((a, b) => (isLower(a.ballot, b.ballot) ? -1 : 1))
+  const sameBallot = groups.find((votes) => isSame(votes.ballot, ballot))
+  const joined: Votes = { ballot, value, from: [...(sameBallot?.from ?? []), from].toSorted() }
+  const otherGroups = groups.filter((group) => group !== sameBallot)
+  state.votes = [...otherGroups, joined].toSorted((a, b) => (isLower(a.ballot, b.ballot) ? -1 : 1))
 
   // Without a quorum, keep waiting, with a timer in case the other acceptances are lost.
-  if (votes.from.length < quorums.accept) return armRetry(paxos)
+  if (joined.from.length < quorums.accept) return armRetry(paxos)
 
   learn(paxos, { ballot, value })
   // If acceptors respond only to the proposer, the other nodes depend on it for the outcome.

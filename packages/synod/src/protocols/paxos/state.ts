@@ -12,7 +12,7 @@ export interface PaxosState {
 
   // Proposer
 
-  /** The last round that this node began. Durable. */
+  /** The last round that this node began. A ballot is a round number together with its proposer. Durable. */
   round: number
   /** The value that this node was asked to propose. */
   wish: Command | undefined
@@ -20,7 +20,7 @@ export interface PaxosState {
   attempt: Attempt | undefined
   /** The number of this node's ballots that were preempted. Each one lengthens the backoff. */
   refusals: number
-  /** The highest competing round reported in a refusal. */
+  /** The highest round that an acceptor has named when it refused one of this node's ballots. */
   heard: number
 
   // Learner
@@ -33,7 +33,10 @@ export interface PaxosState {
 /** This proposer's ballot in progress. */
 export interface Attempt {
   readonly ballot: Ballot
-  /** The proposal that each promising acceptor had accepted, or null if none. Complete once there is a quorum. */
+  /**
+   * Phase 1: for each acceptor that has promised, the proposal that it had accepted before, or null if none. Promises
+   * are collected until there is a quorum.
+   */
   readonly promises: Record<NodeId, Proposal | null>
   /** Phase 2: the proposed value. Set once, since a ballot has one value. */
   value: Command | undefined

@@ -41,7 +41,10 @@ interface Finalization {
   readonly node: NodeId
   /** The block and its descendants up to the one with the deciding votes. */
   readonly blocks: readonly Block[]
-  /** The stakes with which those votes were counted, or lower ones. */
+  /**
+   * The stakes on that branch after those votes were counted. A leak since then may have made them lower than the
+   * stakes with which the votes were weighed.
+   */
   readonly stakes: Branch['stakes']
 }
 
@@ -62,6 +65,7 @@ export function watchConflicts(options: ProofOfStakeOptions): (node: WatchedChai
 
   return ({ id, state }) => {
     const conflicts: Conflict[] = []
+    // `state.decided` lists the node's finalized blocks, oldest first. Skip those that were examined before.
     const firstNew = state.decided.findLastIndex((block) => seen.has(block)) + 1
 
     for (const block of state.decided.slice(firstNew)) {
@@ -86,35 +90,36 @@ function entryIn({ tree }: ProofOfStakeState, id: BlockId): TreeEntry<Block, Bra
 }
 
 /**
- * Finds out how the block `final` was finalized. Votes are carried by later blocks, so this looks for the earliest
- * block whose branch has enough of them. If there is none, it returns `final` alone with its own stakes, so that no
+ * Finds out how `finalEntry` was finalized. Votes are carried by later blocks, so this looks for the earliest block
+ * whose branch has enough of them. If there is none, it returns the final block alone with its own stakes, so that no
  * later votes or leaks can excuse a conflict.
  */
 function finalizingBranch(
   state: ProofOfStakeState,
-  final: TreeEntry<Block, Branch>,
+  finalEntry: TreeEntry<Block, Branch>,
   options: ProofOfStakeOptions,
 ): Omit<Finalization, 'node'> {
-  const later = Object.values(state.tree.entries).filter(({ height }) => height > final.height)
+  const later = Object.values(state.tree.entries).filter(({ height }) => height > finalEntry.height)
 
   for (const entry of later.toSorted((a, b) => a.arrival - b.arrival)) {
-    // Votes are counted when an epoch ends, so advance the entry's branch to the current epoch. Two epochs after the
-    // entry's own, all its votes have been counted. Going further would only add leaks that played no part.
-    const ownEpoch = entry.checkpoints[1].epoch
+    // Votes are counted when an epoch ends, so `branchIn` advances the entry's branch to the current epoch. Two epochs
+    // after the entry's own, all its votes have been counted. Going further would only add leaks that played no part.
+    const [, { epoch: ownEpoch }] = entry.checkpoints
     const epoch = Math.min(epochOf(state.slot, options), ownEpoch + 2)
     const { finalized, stakes } = branchIn(epoch, entry, entry.block.id, options)
-    if (entryIn(state, finalized.root).height < final.height) continue
+    const finalizedHeight = entryIn(state, finalized.root).height
+    if (finalizedHeight < finalEntry.height) continue
 
     // This branch finalizes the block. Collect the blocks between the two, in no particular order.
-    const blocks = [final.block]
+    const blocks = [finalEntry.block]
     let current = entry
-    while (current.height > final.height) {
+    while (current.height > finalEntry.height) {
       blocks.push(current.block)
       current = entryIn(state, current.block.parent)
     }
     return { blocks, stakes }
   }
-  return { blocks: [final.block], stakes: final.stakes }
+  return { blocks: [finalEntry.block], stakes: finalEntry.stakes }
 }
 
 /** Adds up the stake that is slashable, and the innocent stake that has leaked, on two conflicting branches. */
@@ -123,8 +128,8 @@ function blameFor(atFork: Branch['stakes'], first: Finalization, second: Finaliz
   // A block carries votes directly, and also inside its `proofs`, which are pairs of conflicting votes.
   const votes = blocks.flatMap((block) => [...block.votes, ...block.proofs.flat()])
   // Its `equivocations` name the producers that have signed two blocks for one slot.
-  const proposers = blocks.flatMap(({ equivocations }) => equivocations.map(({ producer }) => producer))
-  const culprits = new Set([...guiltyOf(votes), ...proposers])
+  const doubleProducers = blocks.flatMap(({ equivocations }) => equivocations.map(({ producer }) => producer))
+  const culprits = new Set([...guiltyOf(votes), ...doubleProducers])
 
   let guilty = 0
   let leaked = 0

@@ -29,8 +29,8 @@ export function leaderAt(slot: number, chain: BlockId, { genesis }: ProofOfStake
 }
 
 /**
- * The first slot of an epoch in which this validator votes, or undefined if it is not a validator. The rotation spreads
- * votes across the epoch.
+ * The slot from which this validator may cast its vote in this epoch, or undefined if it is not a validator. The
+ * validators get consecutive slots, which spreads their votes across the epoch. Each epoch shifts the turns by one.
  */
 export function votingSlot(
   validator: NodeId,

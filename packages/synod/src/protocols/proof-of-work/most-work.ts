@@ -6,7 +6,7 @@ export interface Branch {
 
 /**
  * The fork choice rule ("Bitcoin", §5, §11): the branch with the most work wins, not the longest. The first one
- * received wins a tie, so a node switches only for strictly more work.
+ * received, which has the lower `arrival`, wins a tie. So a node switches only for strictly more work.
  */
 export function mostWork<B extends Branch & { readonly arrival: number }>(first: B, ...others: readonly B[]): B {
   return others.reduce((best, branch) => (isBetter(branch, best) ? branch : best), first)

@@ -36,7 +36,7 @@ export type Fault =
   | (OnNode & { readonly type: 'drift'; readonly rate: number })
   | { readonly type: 'jump'; readonly at: Milliseconds; readonly node: NodeId; readonly by: Milliseconds }
   // Processes
-  /** Each event takes `turn` milliseconds. */
+  /** The process needs `turn` milliseconds to handle each event. */
   | (OnNode & { readonly type: 'slow'; readonly turn: Milliseconds })
   /** The process is paused. */
   | (OnNode & { readonly type: 'stall' })
@@ -74,7 +74,10 @@ export type Fault =
   /** The process is killed, and one of its journal or snapshot files is truncated or deleted. */
   | (OnNode & { readonly type: 'truncation' })
   | (OnNode & {
-      /** The disk is copied at `at`. Later the process is killed, and after `for` it starts on that copy. */
+      /**
+       * The disk is copied at `at`. Once the copy is old enough, the process is killed. It stays down for `for`
+       * milliseconds, and then starts on that copy.
+       */
       readonly type: 'revert'
       /** The minimum age of the copy. The fault also waits until the system under test can tolerate the loss. */
       readonly age: Milliseconds

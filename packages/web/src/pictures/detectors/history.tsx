@@ -55,7 +55,7 @@ export function History(props: PictureProps): JSX.Element {
 
 /** The timelines about one member: one for each other member that is running. */
 function About({ record, at, part, id }: PictureProps & { readonly id: NodeId }): JSX.Element {
-  // A look is a member's visible state, and is undefined while it is down. A period that ends at `at` still lasts.
+  // A look is a member's visible state, and is undefined while the member is down.
   const crashes = periodsOf(record, id, at, (look) => look === undefined)
   const currentCrash = crashes.find(({ end }) => end === at)
 
@@ -127,7 +127,7 @@ function verdictOf(tracks: readonly Track[], at: number): Verdict {
   return { name: suspecting.length === 1 ? 'suspected-by-one' : '', words: phrase`suspected by ${suspecting}` }
 }
 
-/** The periods up to `at` in which a member's look meets a condition. */
+/** The periods up to `at` in which a member's look meets a condition. A period that still lasts ends at `at`. */
 function periodsOf(
   record: Recorded,
   id: NodeId,

@@ -39,10 +39,10 @@ export function clientAt(record: Recorded, at: number, { sequence, requests }: P
     needed: faultsTolerated + 1,
   })
 
-  // Prefer a client whose request has got the sequence number. A faulty primary may have given that number to several
-  // requests, so take the one with the most replies. Not every request comes from a client's call.
+  // Prefer a client whose request has got the sequence number. Requests that no client has made are left out.
   const calls = record.calls.filter((call) => call.at <= at)
   const numberedRequests = [...requests.values()].filter((request) => calls.some(({ text }) => text === request))
+  // A faulty primary may have given that number to several requests, so take the one with the most replies.
   const mostAnswered = numberedRequests
     .map(clientOf)
     .toSorted((a, b) => a.replies.length - b.replies.length)

@@ -47,7 +47,7 @@ export async function checkEtcdSettings(
   const findings = [...etcd.findings, ...checked.findings]
   if (checked.options === undefined) return { findings }
 
-  // Now translate all other paths, which are the options whose names end in `File` or `Dir`.
+  // Now translate all other paths: the options whose names end in `File` or `Dir`, except for `configFile`.
   const paths = Object.entries(checked.options).flatMap(([key, value]) =>
     /(?<!config)File$|Dir$/.test(key) && typeof value === 'string' ? [[key, etcd.locate(value)] as const] : [],
   )
@@ -62,11 +62,12 @@ export async function checkEtcdSettings(
  */
 async function resolveAcceptedSettings(
   file: string,
-  { args, variables, unresolved }: EtcdDeployment,
+  { args, variables, unresolved: settingsWithoutValue }: EtcdDeployment,
   readConfigFile: ReadConfigFile,
 ): Promise<CheckedSettings> {
   const all = { flags: groupFlags(args), variables }
-  const findings = unresolved.map((name) =>
+  // Some values cannot be read here, such as those from a Kubernetes Secret.
+  const findings = settingsWithoutValue.map((name) =>
     problem('settings', `${name} gets its value from outside ${file}`, 'check a copy that has the value written out'),
   )
   const reportRefusal = (why: string): void => {
@@ -87,7 +88,7 @@ async function resolveAcceptedSettings(
     reportRefusal(resolution.refusal)
     return { findings }
   }
-  return unresolved.length > 0 ? { findings } : { findings, options: resolution.options }
+  return settingsWithoutValue.length > 0 ? { findings } : { findings, options: resolution.options }
 }
 
 /** Tries each flag and each variable alone. Reports those that Synod refuses, and returns the others. */

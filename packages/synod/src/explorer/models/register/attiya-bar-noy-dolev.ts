@@ -2,12 +2,13 @@ import type { NodeId, Protocol } from '../../../core/index.ts'
 import { nothing, type RegisterEnvironment, type RegisterMessage } from './messages.ts'
 import { registerSystem, type RegisterBounds, type RegisterSystem } from './register-system.ts'
 
-/** The version of a value: a logical clock, and the server that wrote it, which breaks ties. */
+/** Orders the writes. It has a logical clock, and the writing server's name to break ties. */
 interface Sequence {
   readonly clock: number
   readonly server: NodeId
 }
 
+/** A _version_ of the register: a value, and the position of its write in the order. */
 interface Versioned {
   readonly sequence: Sequence
   readonly value: string

@@ -23,7 +23,10 @@ export interface OpenRead {
   readonly member: NodeId
   /** The highest index that any member had decided when the read arrived. */
   readonly decided: Index
-  /** Tracks the read's "witnesses": the members that a chain of messages has reached since the read arrived. */
+  /**
+   * Tracks the read's "witnesses". The member at which the read arrived is the first witness. Any member that receives
+   * a message which a witness sent after becoming one is a witness too.
+   */
   readonly witnesses: ReadWitnesses
   /** For each witness, the lowest term in which it has been since it became one. */
   readonly terms: Map<NodeId, Term>
@@ -107,7 +110,10 @@ export class ReadChecks {
     return overlay(env, { readable })
   }
 
-  /** Called after each event at a member. Marks as confirmed there each open read for which it has heard enough. */
+  /**
+   * Called after each event at a member. It records the member's decided index and term. If the member now knows
+   * enough witnesses of an open read, it marks that read as confirmed at the member.
+   */
   observe(id: NodeId): void {
     const status = this.context.status(id)
     if (status === undefined) return
@@ -115,7 +121,8 @@ export class ReadChecks {
 
     for (const read of this.open) {
       const { witnesses, terms } = read
-      if (!witnesses.hasHeard(id) || witnesses.knowsConfirmation(id)) continue
+      const isWitness = witnesses.hasHeard(id)
+      if (!isWitness || witnesses.knowsConfirmation(id)) continue
 
       terms.set(id, Math.min(status.term, terms.get(id) ?? Infinity))
       if (this.canConfirm(read, id, status)) witnesses.confirm(id, this.context.event())
@@ -175,9 +182,10 @@ export class ReadChecks {
     // Byzantine members count as heard, because they may respond before they are asked.
     const heard = voters.filter((id) => known.includes(id) || liars.has(id))
 
-    // Among n voters, two sets of sizes h and q share at least h + q - n. If that is at least f + 1, which the fault
-    // model calls `witnesses`, then one of the shared members is honest.
+    // Among n voters, two sets of sizes h and q share at least h + q - n members.
     const sharedWithAnyQuorum = heard.length + faultModel.quorum(voters.length) - voters.length
-    return sharedWithAnyQuorum >= faultModel.witnesses(voters.length)
+    // This is f + 1, one more than can be Byzantine. Despite its name, it is unrelated to the witnesses of a read.
+    const enoughForOneHonest = faultModel.witnesses(voters.length)
+    return sharedWithAnyQuorum >= enoughForOneHonest
   }
 }

@@ -44,10 +44,12 @@ export function storeService<Message, Durable>(
     return status.leader === leader && status.term === term
   }
 
-  // The simulator slows the disks down only if the cluster can be expected to cope, which takes two things.
+  // The simulator slows the disks down only if the cluster can be expected to cope (`hasTimeToSpare`). The network must
+  // not have long delays, and two more conditions must hold.
   //
   // First, PBFT works only on the log indexes within a window. That must have room for a request from each member and a
-  // checkpoint, or the members wait for each other's syncs. The other engines have no window.
+  // checkpoint, or the members wait for each other's syncs. We ask for two indexes per voter. The other engines have no
+  // window.
   const hasRoomForAll = members.every((id) => {
     const { window, membership } = member(id).status
     return window === undefined || window.high - window.low >= 2 * membership.voters.length
@@ -68,6 +70,7 @@ export function storeService<Message, Durable>(
     // `done` is told whether the write succeeded.
     write: (id, done, isSmall = false) => {
       const isLarge = !isSmall && acknowledgedWrites < largeWrites
+      // A large write fills an eighth of a segment file, up to 64 KiB.
       const bytes = isLarge ? Math.min(member(id).options.segmentBytes / 8, 64 * 1024) : 1
       member(id).submit(deletionOfMissingKey(bytes), {
         applied: () => {
