@@ -55,12 +55,12 @@ export async function shrinkFailure(setup: Setup, original: Run): Promise<Failur
   const failsInSameWay = (run: Run): boolean => signatureOf(run) === signatureOf(original)
   const isAborted = (): boolean => setup.signal?.aborted === true
 
-  // Step 1: shrinking needs a failure that repeats, so run the seed again unchanged. An equal checksum shows that all
-  // events had the same times. Mere values may differ between the runs, such as IDs from a library's pool.
+  // Step 1: shrinking needs a failure that repeats, so run the seed again unchanged. The checksum covers the times of
+  // all events, but not their contents, which may harmlessly differ: a library may hand out other IDs, for example.
   const repeated = await runSeed(setup, seed, original.randomFaults)
   if (isAborted()) return partlyShrunk(original, original)
   if (!failsInSameWay(repeated) || repeated.checksum !== original.checksum)
-    return { run: original, remark: differenceBetween(original, repeated) ?? differenceCauses }
+    return { run: original, remark: differenceBetween(original, repeated) ?? nondeterminismAdvice }
 
   // Step 2: try to remove all faults at once, then each half, each quarter and so on, down to single faults.
   let smallest = repeated
@@ -113,7 +113,7 @@ function shrunkText({ randomFaults: before }: Run, { randomFaults: after }: Run)
 }
 
 /** The advice for a seed whose runs differ from each other. */
-export const differenceCauses: string =
+export const nondeterminismAdvice: string =
   'The scenario depends on something outside the simulation, so its failures may not replay. Look for a variable ' +
   'that an earlier run has changed, or a library that was imported before synod/server/testing.'
 
@@ -129,7 +129,7 @@ export function differenceBetween(first: Run, second: Run): string | undefined {
   const evidence = areTimelinesEqual
     ? ['The timelines are equal, but some timers or messages had other times.']
     : [`  first run:  ${firstLines[differsAt] ?? 'ended'}`, `  second run: ${secondLines[differsAt] ?? 'ended'}`]
-  return [`A second run of seed ${first.seed} was different.`, ...evidence, differenceCauses].join('\n')
+  return [`A second run of seed ${first.seed} was different.`, ...evidence, nondeterminismAdvice].join('\n')
 }
 
 /** The report on a failure: the error, the timeline, and `replay`, which is the option or command that repeats it. */

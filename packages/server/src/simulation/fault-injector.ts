@@ -35,6 +35,7 @@ export class FaultInjector {
   readonly randomFaultNumbers: number[] = []
   /** The simulated world: its machines, event loop, timeline and random generators. */
   private readonly site: Site
+  /** Acts as the cluster's human operator, for faults such as the replacement of a member. */
   private readonly operator: Operator
   /** For each fault that has not been ended yet, the function that ends it. */
   private readonly pendingEnds = new Set<() => void>()
@@ -45,7 +46,10 @@ export class FaultInjector {
     this.operator = operator
   }
 
-  /** Starts the seed's random faults. If `only` is given, faults with other numbers are left out. */
+  /**
+   * Starts the seed's random faults. If `only` is given, faults with other numbers are left out. `leader` returns the
+   * current leader's machine.
+   */
   start(types: readonly FaultType[], only: readonly number[] | undefined, leader: () => Machine | undefined): void {
     const { draws, loop } = this.site
     const startedAt = loop.now
@@ -66,7 +70,8 @@ export class FaultInjector {
       },
     }
 
-    // The types that are off by default (`extra`) have a plan of their own, so adding them leaves the other plan as is.
+    // There are two plans. The `extra` one has the fault types that are off by default, and the `timed` one has the
+    // usual ones. Switching on an extra type therefore does not change when a seed's usual faults occur.
     for (const sequence of ['timed', 'extra'] as const) {
       const typesInSequence = types.filter((type) => (faultKinds[type].sequence ?? 'timed') === sequence)
       if (typesInSequence.length > 0) this.scheduleNext(planFaults(draws, sequence, typesInSequence), sink)
@@ -107,33 +112,35 @@ export class FaultInjector {
     const record: FaultRecord = { ...fault, start: loop.now, end: Infinity }
     this.records.push(record)
 
-    // The timeline builds its text only if it is printed. By then the call will have ended, so check its state now.
+    // An aimed fault has a client's `call`, and the timeline says whether that call was still running. The text is
+    // built only when the timeline is printed, long after the call has ended, so look at the call now.
     const { call, target } = record
     const timing = call?.outcome === undefined ? 'during' : 'right after'
     const concernedHost = call?.source ?? target.name
     timeline.note(label, () => faultText(record) + aimText(record, timing), 'fault', concernedHost)
 
-    // Most effects stop as soon as their fault is ended. But some faults "linger": after the replacement of a member is
-    // ended, for example, the new member still has to join. Such a fault calls `markEffectsOver` itself, later.
+    // Ending a fault removes its cause, and usually its effects stop at the same moment. But some faults "linger". When
+    // the replacement of a member is ended, for example, the new member still has to join. Such a fault calls
+    // `markEffectsOver` itself, later.
     const markEffectsOver = (): void => {
       record.end = loop.now
       if (kind.hidesEnd !== true) timeline.note(label, () => `end of ${faultText(record)}`, 'fault', target.name)
     }
-    const end = (): void => {
-      const wasPending = this.pendingEnds.delete(end)
+    const endFault = (): void => {
+      const wasPending = this.pendingEnds.delete(endFault)
       if (!wasPending) return
 
       if (kind.lingers !== true) markEffectsOver()
       removeCause()
     }
 
-    const removeCause = kind.begin(record, { random, operator: this.operator, end, markEffectsOver })
-    this.pendingEnds.add(end)
+    const removeCause = kind.begin(record, { random, operator: this.operator, end: endFault, markEffectsOver })
+    this.pendingEnds.add(endFault)
 
     // `half-open` has no duration. It cuts the existing connections once, and they stay dead.
-    if (record.type === 'half-open') end()
-    else if (duration < Infinity) loop.schedule.after(duration, end)
-    return end
+    if (record.type === 'half-open') endFault()
+    else if (duration < Infinity) loop.schedule.after(duration, endFault)
+    return endFault
   }
 
   /** The faults whose effects have not stopped yet. */
@@ -146,7 +153,7 @@ export class FaultInjector {
     if (this.pendingEnds.size > 0) this.site.timeline.note(scenarioHost, 'world.heal() ends all faults', 'fault')
 
     this.isHealed = true
-    for (const end of this.pendingEnds) end()
+    for (const endFault of this.pendingEnds) endFault()
   }
 }
 

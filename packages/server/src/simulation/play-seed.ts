@@ -1,4 +1,4 @@
-import { differenceBetween, differenceCauses, failureText, shrinkFailure, shrinkingNotice } from './failure.ts'
+import { differenceBetween, failureText, nondeterminismAdvice, shrinkFailure, shrinkingNotice } from './failure.ts'
 import type { Failure } from './failure.ts'
 import { runSeed } from './run.ts'
 import type { Run, Setup } from './run.ts'
@@ -55,7 +55,10 @@ export async function playSeed(setup: Setup, { seed, onlyFaults, isRepeated }: S
 
   const secondRun = await runOnce()
   if (secondRun.failure !== undefined)
-    throw reportOf({ run: secondRun, remark: `This seed passed, and failed when it was repeated. ${differenceCauses}` })
+    throw reportOf({
+      run: secondRun,
+      remark: `This seed passed, and failed when it was repeated. ${nondeterminismAdvice}`,
+    })
   return { duration, faults, sideEffects, difference: differenceBetween(run, secondRun) }
 }
 

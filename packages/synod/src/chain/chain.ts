@@ -13,7 +13,7 @@ import { emptyPool, Pool, type PoolState } from './pool.ts'
 
 // A node knows a tree of blocks, and follows one branch of it: the main chain, whose last block is the head. The ledger
 // holds the account balances that result from applying the main chain's blocks in order. The pool holds the payments
-// that wait for a block. This file keeps the three consistent when the head moves.
+// that wait for a block. This file keeps the three consistent when the head, or "tip" of the chain, moves.
 //
 // `Derived` is the data that a protocol computes for each block from its branch, such as the cumulative work.
 

@@ -99,9 +99,9 @@ export async function searchKeys(
   let searched = 0
 
   while (next !== undefined && !isFull() && searched < pages * searchPage.keys) {
-    const page = await api.range({ key: next, range_end: end, limit: searchRequestKeys, keys_only: true })
-    if (searched === 0) count = Number(page.count ?? 0)
-    const { kvs = [], more = false } = page
+    const response = await api.range({ key: next, range_end: end, limit: searchRequestKeys, keys_only: true })
+    if (searched === 0) count = Number(response.count ?? 0)
+    const { kvs = [], more = false } = response
 
     let lastScanned: Row | undefined
     let scannedInResponse = 0

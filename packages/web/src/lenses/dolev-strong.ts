@@ -33,7 +33,7 @@ export { explorableDolevStrong as model }
 /** A member of the model. Its `state` is null if it is a traitor. `stepInterpreter` adds the two fields below. */
 interface ModelNode extends SceneNode {
   /** The last round whose messages the member has received. */
-  readonly round?: number
+  readonly round?: number | undefined
   /** Whether that was the final round. */
   readonly isDone?: boolean
 }
@@ -56,10 +56,9 @@ function stepInterpreter({ bounds }: Exploration): (text: string, nodes: readonl
   const finalRound = Number(bounds['rounds']) || Number(bounds['faults']) + 1
   const lastRounds = new Map<NodeId, number>()
 
-  const withRound = (node: SceneNode): SceneNode => {
+  const withRound = (node: SceneNode): ModelNode => {
     const round = lastRounds.get(node.id)
-    const progress = { round, isDone: round === finalRound }
-    return { ...node, ...progress }
+    return { ...node, round, isDone: round === finalRound }
   }
 
   return (text, nodes) => {

@@ -35,7 +35,7 @@ interface StakeLook extends ChainLook {
 }
 
 /** A block in the tree, with the state of the chain that ends in it, such as its stakes and checkpoints. */
-type Branch = ProofOfStakeState['tree']['entries'][string]
+type Entry = ProofOfStakeState['tree']['entries'][string]
 
 /** This many of the newest blocks are searched for evidence, and not just one, because several may arrive at once. */
 const searchedBlocks = 20
@@ -67,7 +67,7 @@ function lookOf({ state }: ParticipantNode<ProofOfStakeState>, members: readonly
 
   // The tip is the last block of the chain. At first it is the genesis block, whose ID is `ledger.chain`.
   const tipId = newestBlocks.at(-1)?.id ?? state.ledger.chain
-  const branch = present(state.tree.entries[tipId], 'the tip is in the tree')
+  const tip = present(state.tree.entries[tipId], 'the tip is in the tree')
   const look = lookAtChain(state, 'validator')
 
   return {
@@ -75,15 +75,15 @@ function lookOf({ state }: ParticipantNode<ProofOfStakeState>, members: readonly
     slashed: newestBlocks.flatMap(accusedIn),
     // The blocks of other branches. `state.open` lists all known blocks after the last final one.
     rivals: rivalsOf(state, state.open),
-    marks: checkpointMarks(branch, state.finalized.epoch),
+    marks: checkpointMarks(tip, state.finalized.epoch),
     perMember: {
       title: 'Coins staked by',
-      values: members.map((member) => compactFormat.format(branch.stakes[member] ?? 0)),
+      values: members.map((member) => compactFormat.format(tip.stakes[member] ?? 0)),
     },
     fields: {
       height: look.height,
       // A final checkpoint is also justified.
-      'justified epoch': Math.max(branch.justified.at(-1)?.epoch ?? 0, state.finalized.epoch),
+      'justified epoch': Math.max(tip.justified.at(-1)?.epoch ?? 0, state.finalized.epoch),
       'finalized epoch': state.finalized.epoch,
       'final height': look.decided,
     },
@@ -91,7 +91,7 @@ function lookOf({ state }: ParticipantNode<ProofOfStakeState>, members: readonly
 }
 
 /** The validators against which a block contains evidence. */
-function accusedIn({ proofs, equivocations }: Branch['block']): NodeId[] {
+function accusedIn({ proofs, equivocations }: Entry['block']): NodeId[] {
   // A proof is a pair of conflicting votes by one validator. An equivocation is two blocks for one slot.
   const doubleVoters = proofs.map(([firstVote]) => firstVote.validator)
   const doubleProposers = equivocations.map(({ producer }) => producer)
@@ -99,23 +99,23 @@ function accusedIn({ proofs, equivocations }: Branch['block']): NodeId[] {
 }
 
 /** The validators' share of all stake, as a percentage. */
-function shareOf(validators: readonly NodeId[], { stakes }: Branch): string {
+function shareOf(validators: readonly NodeId[], { stakes }: Entry): string {
   const sum = (ids: readonly NodeId[]): number => ids.reduce((total, id) => total + (stakes[id] ?? 0), 0)
   return `${Math.round((100 * sum(validators)) / Math.max(1, sum(Object.keys(stakes))))}%`
 }
 
 /**
  * Labels the block (`root`) of each checkpoint that is not final yet: with `justified` if it is, and otherwise with the
- * share of the stake that has voted for it in this branch.
+ * share of the stake whose votes for it are in the chain that ends at `tip`.
  */
-function checkpointMarks(branch: Branch, finalEpoch: number): { [key: string]: string } {
+function checkpointMarks(tip: Entry, finalEpoch: number): { [key: string]: string } {
   const marks: { [key: string]: string } = {}
-  for (const { epoch, root } of branch.checkpoints) {
-    const voters = branch.votes.filter(({ target }) => target.epoch === epoch).map(({ validator }) => validator)
-    if (epoch > finalEpoch) marks[keyOf(root)] = `votes ${shareOf(voters, branch)}`
+  for (const { epoch, root } of tip.checkpoints) {
+    const voters = tip.votes.filter(({ target }) => target.epoch === epoch).map(({ validator }) => validator)
+    if (epoch > finalEpoch) marks[keyOf(root)] = `votes ${shareOf(voters, tip)}`
   }
 
-  for (const { epoch, root } of branch.justified) if (epoch > finalEpoch) marks[keyOf(root)] = 'justified'
+  for (const { epoch, root } of tip.justified) if (epoch > finalEpoch) marks[keyOf(root)] = 'justified'
   return marks
 }
 
@@ -160,16 +160,17 @@ function stakeEvents(id: NodeId, now: StakeLook, before: StakeLook, past: Past):
  * conflicts with an already final one, reports that instead, once in a run.
  */
 function finalityEvents(id: NodeId, now: StakeLook, finalHeightBefore: number, past: Past): readonly Event[] {
-  const { decided, blocks } = now
+  const { decided: finalHeight, blocks } = now
+
+  // Usually, the first validator to finalize a height is also the first to finalize the block there. If a validator is
+  // the first for its block but not for the height, then another validator has finalized a different block there.
   const newlyFinal = blocks
-    .filter(({ height }) => height > finalHeightBefore && height <= decided)
+    .filter(({ height }) => height > finalHeightBefore && height <= finalHeight)
     .map(({ key, height }) => ({
       height,
       isFirstForHeight: past.isNew(`final ${height}`),
       isFirstForBlock: past.isNew(`final ${key}`),
     }))
-
-  // If a height was final already, but not with this block, then another block is final there.
   const conflict = newlyFinal.find(({ isFirstForHeight, isFirstForBlock }) => isFirstForBlock && !isFirstForHeight)
   if (conflict !== undefined && past.isNew('conflict'))
     return [
@@ -185,7 +186,7 @@ function finalityEvents(id: NodeId, now: StakeLook, finalHeightBefore: number, p
 
   return [
     {
-      phrase: phrase`${[id]} finalizes block ${decided}`,
+      phrase: phrase`${[id]} finalizes block ${finalHeight}`,
       why: phrase`Two thirds of the stake have voted for this checkpoint, and then for a later one that builds on it.`,
       tone: 'calm',
       isKeyEvent: true,

@@ -35,7 +35,7 @@ import {
  */
 interface RaftLook extends LogLook {
   /** The member's role in the protocol. The inherited `role` only chooses a style. */
-  readonly state: RaftNode['state']['role']
+  readonly raftRole: RaftNode['state']['role']
   readonly term: number
   readonly knowsLeader: boolean
   /** The voters of the newest committed membership. */
@@ -93,7 +93,10 @@ export const record: Record = storeRecorder(raftJudgedBy, raftLens)
 /** Shows a path that the model checker has found. */
 export const explored: ExploredLens = exploredBy(raftLens, meaningOf)
 
-/** `host` is the simulated object in which Raft runs. It has the key-value store, and is missing in a model. */
+/**
+ * In a simulated run, `host` is the member that runs this Raft node and holds the key-value store. The model checker
+ * runs Raft alone, and passes no host.
+ */
 function lookOf(node: RaftNode, _members: readonly NodeId[], host?: unknown): RaftLook {
   const { id, durable } = node
   // The node's type has only the fields that the invariants read, but the object is the whole state.
@@ -103,7 +106,8 @@ function lookOf(node: RaftNode, _members: readonly NodeId[], host?: unknown): Ra
   const firstCell = compacted.index + Math.max(0, log.length - cellsMax)
   const cells = log.slice(-cellsMax).map((entry, i) => cellOf(state, entry, firstCell + i + 1))
 
-  // The voters are changing while the newest membership in the log differs from the last committed, non-joint one.
+  // A membership takes effect as soon as it is in the log. The page shows the voters as changing until the new
+  // membership is committed, and is past the joint phase in which both the old and the new voters have a say.
   const newest = membershipAt(state, Infinity)
   const committed = memberships.findLast(({ index, membership }) => index <= commitIndex && !isJoint(membership))
   const voters = committed?.membership.voters ?? []
@@ -124,13 +128,13 @@ function lookOf(node: RaftNode, _members: readonly NodeId[], host?: unknown): Ra
     electorate: electorateText(newest),
     isReconfiguring: newest !== undefined && newest.voters.join() !== voters.join(),
     machine,
-    // A model has neither a store nor a disk to show.
+    // A node without a store comes from the model checker, and has no disk to show either.
     disk: machine && diskFields(durable),
     tally: tallyOf(id, state, newest),
     // A lesson outlines a quorum by a fact that its members share, such as `stores INDEX TERM`.
     facts: [`voted ${votedFor} ${term}`, ...cells.map(({ note }, i) => `stores ${firstCell + i + 1} ${note}`)],
     fields: inspectorFields(state, followers, machine),
-    state: role,
+    raftRole: role,
     term,
     knowsLeader: state.leader !== undefined,
     voters,
@@ -240,7 +244,7 @@ function meaningOf(message: Message): Meaning {
     }
     case 'vote': {
       const { term, granted, preVote } = message
-      // `votersOf` finds the granted votes by this tag.
+      // `electorsOf` finds the granted votes by this tag.
       const about = granted && !preVote ? `vote ${term}` : ''
       const text = `${preVote ? 'pre-vote' : 'vote'} ${granted ? 'granted' : 'refused'}`
       return {
@@ -264,7 +268,7 @@ function meaningOf(message: Message): Meaning {
       const success = rejection === undefined
       const text = success ? `stored up to ${matchIndex}` : 'rejected'
       const fields = { term, success, matchIndex }
-      // A follower repeats its response after every heartbeat. `isOnce` draws the repetitions as heartbeats.
+      // A follower repeats this response after every heartbeat. With `isOnce`, only the first is drawn in full.
       return { kind: 'gives', text, isResponse: true, isRefusal: !success, isOnce: success, fields }
     }
     case 'installSnapshot': {
@@ -281,11 +285,12 @@ function meaningOf(message: Message): Meaning {
 
 /** Reports that a member has taken a new role, or that a candidate stands again in a later term. */
 function roleEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): readonly Event[] {
-  const isNewElection = now.state === 'candidate' && now.term !== before.term
-  if (now.state === before.state && !isNewElection) return []
+  const isNewElection = now.raftRole === 'candidate' && now.term !== before.term
+  if (now.raftRole === before.raftRole && !isNewElection) return []
 
+  // A look's `number` is a text such as "term 2".
   const { number: termName, term } = now
-  switch (now.state) {
+  switch (now.raftRole) {
     case 'preCandidate':
       return [
         {
@@ -306,7 +311,7 @@ function roleEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): re
     case 'leader':
       return [
         {
-          phrase: phrase`${[id]} leads ${termName}, with the votes of ${votersOf(id, term, past)}`,
+          phrase: phrase`${[id]} leads ${termName}, with the votes of ${electorsOf(id, term, past)}`,
           why: phrase`They are a majority. Each member may vote only once per term, so no other member can win ${termName} (§5.2).`,
           tone: 'leads',
           isKeyEvent: true,
@@ -322,10 +327,10 @@ function followerEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past)
   // A member that has crashed and restarted did not give up its role.
   if (past.wasDown) return []
 
-  if (before.state === 'leader') return [steppedDown(id, now, before), ...disruption(id, now, before, past)]
+  if (before.raftRole === 'leader') return [steppedDown(id, now, before), ...disruption(id, now, before, past)]
 
   // A candidate normally yields to a leader or to a higher term. If it has seen neither, it has given up by itself.
-  const hasGivenUp = before.state === 'candidate' && now.term === before.term && !now.knowsLeader
+  const hasGivenUp = before.raftRole === 'candidate' && now.term === before.term && !now.knowsLeader
   return hasGivenUp ? [gaveUp(id, now.term, past)] : []
 }
 
@@ -334,7 +339,7 @@ function gaveUp(id: NodeId, term: number, past: Past): Event {
     phrase: phrase`${[id]} gives up the election (an extension)`,
     why: phrase`It can no longer win term ${term}, so Synod, like etcd, makes it a follower. In the paper, it remains a candidate (§5.2).`,
     tone: 'calm',
-    // If a rival has already won, the headline should stay with that.
+    // A key event becomes the page's headline. If a rival has already won, its victory should remain the headline.
     isKeyEvent: !hadLeaderSince(term, past),
   }
 }
@@ -375,9 +380,9 @@ function disruption(id: NodeId, now: RaftLook, { term: ledTerm }: RaftLook, past
 }
 
 /** The members that elected a leader. They are read from the messages, because its state no longer has the votes. */
-function votersOf(id: NodeId, term: number, { messages, now }: Past): readonly NodeId[] {
+function electorsOf(id: NodeId, term: number, { messages, now: currentTime }: Past): readonly NodeId[] {
   const votes = messages.filter(
-    ({ to, about, arrives = Infinity }) => to === id && about === `vote ${term}` && arrives <= now,
+    ({ to, about, arrives = Infinity }) => to === id && about === `vote ${term}` && arrives <= currentTime,
   )
   return [...new Set([id, ...votes.map(({ from }) => from)])].toSorted()
 }

@@ -10,11 +10,10 @@ import { Chain } from './blocks/chain.tsx'
 import { chainAt, percentOf, StakeBar, stakeOf } from './blocks/panel.tsx'
 import type { PictureProps } from './picture.ts'
 
-/**
- * A block, with its height and the state of the chain that ends in it: the `stakes`, the `justified` and `finalized`
- * checkpoints, and in `checkpoints` those of the previous epoch and of its own. A checkpoint's `root` is its block's
- * ID.
- */
+// Time is divided into slots, each with at most one block, and several slots make an epoch. Each epoch has one block as
+// its checkpoint, whose ID is the checkpoint's `root`. Votes first make a checkpoint justified, and then final.
+
+/** A block, with the state of the chain that ends in it: the stakes, and the justified and finalized checkpoints. */
 type Entry = TreeEntry<Block, Branch>
 
 /** A vote names two checkpoints, a source and a later target. A link is such a pair, with those that voted for it. */
@@ -42,16 +41,16 @@ const twoThirdsPercent = 200 / 3
  *
  * Each panel draws the longest chain that a member has, which `chainAt` returns. Its last block is called the tip.
  *
- * `part(...names)` names an element, and returns a CSS class if the lesson highlights it. The names are `tickets`,
- * `draw-SLOT ticket-N ID`, `checkpoint-HEIGHT STATUS`, `link-SOURCE-TARGET PERCENT%`, `overlap PERCENT%` and
- * `side IDS PERCENT%`.
+ * A lesson highlights elements by name. The calls of `part(...names)` below give an element its names, and return a CSS
+ * class if it is highlighted. For example, `link-4-8 75%` is the tally of the votes from block 4 to block 8.
  */
 export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ lottery: Lottery, votes: Votes, rival: Rival, surround: Rival, stakes: Sides }} />
 }
 
 /**
- * Each coin of stake is one ticket. This repeats the draws of the latest slots, with the stakes of the genesis block.
+ * Shows the draws of the latest slots, in which each coin of stake is one ticket. The protocol always draws from the
+ * genesis block's ID and stakes, so the picture can compute the same draws again.
  */
 function Lottery(props: PictureProps): JSX.Element {
   const { record, part } = props
@@ -141,14 +140,15 @@ function statusOf({ epoch }: Checkpoint, tip: Branch | undefined): string {
   return tip?.justified.some((candidate) => candidate.epoch === epoch) === true ? 'justified' : 'checkpoint'
 }
 
-/** The checkpoint of the epoch that a block belongs to. */
+/** The checkpoint of the epoch that a block belongs to. An entry has two: the previous epoch's, and then its own. */
 function ownCheckpoint({ checkpoints: [, own] }: Entry): Checkpoint {
   return own
 }
 
 /**
  * A grid with a column of blocks for each epoch, and an arrow for each link that has votes. If `surrounded` is given,
- * one more arrow shows a forbidden vote that begins before that link and ends after it.
+ * one more arrow shows a forbidden "surround vote", which begins one epoch before that link and ends one epoch after
+ * it.
  */
 function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?: Link | undefined }): JSX.Element {
   const checkpointByEpoch = new Map(chain.map(ownCheckpoint).map((checkpoint) => [checkpoint.epoch, checkpoint]))

@@ -87,9 +87,11 @@ function fieldsFromCells(record: Recorded, { cells, firstCell }: Look): Fields {
   const columnNames = columns === 'members' ? record.members : columns
 
   const entries = cells.flatMap((cell, i) => {
-    // Columns without names are numbered from 1. The row begins at the column `firstCell`, which counts from 0.
-    const columnNumber = firstCell + i + 1
-    return cell === undefined ? [] : [[columnNames?.[i] ?? columnNumber, cell.text] as const]
+    if (cell === undefined) return []
+
+    // Columns without names are numbered from 1. `firstCell` is the number of columns before the first cell.
+    const name = columnNames?.[i] ?? firstCell + i + 1
+    return [[name, cell.text] as const]
   })
   return Object.fromEntries(entries)
 }

@@ -12,9 +12,9 @@ export const axisHeight = 24
  * The timeline scrolls to keep the current moment at this share of its width. Early in a run, it need not scroll yet.
  */
 const presentAt = 0.8
-/** A lost message has no arrival time, so its line aims at the receiver's lane this many pixels further right. */
+// A lost message has no arrival time. Its line is aimed at a point on the receiver's lane, `lostAimWidth` pixels to the
+// right of its start, and breaks off after `lostShare` of the way there.
 const lostAimWidth = 30
-/** The line of a lost message ends after this share of its way. */
 const lostShare = 0.36
 /** A message that was sent before the visible range may still be in flight. This many of those are considered. */
 const earlierMessagesMax = 200
@@ -88,12 +88,12 @@ export class LanesGeometry {
   }
 
   /** A message's line, from the sender's lane to the receiver's. The line of a lost message stops short. */
-  lineOf({ from, to, sent, arrives }: Message): readonly [start: Point, end: Point] {
-    const start: Point = [this.x(sent), this.y(from)]
-    if (arrives !== undefined) return [start, [this.x(arrives), this.y(to)]]
+  lineOf({ from: sender, to: receiver, sent, arrives }: Message): readonly [start: Point, end: Point] {
+    const start: Point = [this.x(sent), this.y(sender)]
+    if (arrives !== undefined) return [start, [this.x(arrives), this.y(receiver)]]
 
     const [x, y] = start
-    return [start, [x + lostAimWidth * lostShare, y + (this.y(to) - y) * lostShare]]
+    return [start, [x + lostAimWidth * lostShare, y + (this.y(receiver) - y) * lostShare]]
   }
 
   /** The message whose line is nearest to the pointer, if any is within reach. */

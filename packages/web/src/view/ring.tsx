@@ -19,6 +19,10 @@ const phoneWidth = 496
 const phoneScale = 0.72
 /** The height in pixels of a line of the legend on a phone. */
 const legendLineHeight = 17
+/** The height in SVG units that the top and bottom discs, with their status texts, add to the ring on a phone. */
+const discsHeight = 120
+/** The size of the scheduler's box, in SVG units. */
+const schedulerSize = { width: 112, height: 48 }
 
 interface RingProps extends CardsProps, Pick<MemberProps, 'timerSpan'> {
   /** On a phone, the height in pixels that the rest of the picture needs. */
@@ -33,8 +37,8 @@ interface RingProps extends CardsProps, Pick<MemberProps, 'timerSpan'> {
  * - an outline around each group of members that the lesson's step shows as a quorum;
  * - a card, tied to its member by a line, for each client request and each count of votes (tally).
  *
- * A lesson can highlight `member ID`, `timer ID`, `tally ID`, `client call-INDEX`, `message from-ID to-ID` and `wall`.
- * `part` returns the CSS class for such a name.
+ * A lesson highlights elements by name, and `part(name)` returns a CSS class if that element is highlighted. The ring's
+ * names are `member ID`, `timer ID`, `tally ID`, `client call-INDEX`, `message from-ID to-ID` and `wall`.
  */
 export function Ring(props: RingProps): JSX.Element {
   const { record, at, part, selectMessage, isPhone = false } = props
@@ -56,12 +60,14 @@ export function Ring(props: RingProps): JSX.Element {
   // In the lesson on the FLP impossibility result, a hostile scheduler delays messages. Its box stands in the middle,
   // or in a corner on a phone, where the ring is flat.
   const schedulerPlace = isPhone ? { x: 70, y: 16 } : seating.center
-  const scheduler = record.scheduler && space.take({ ...schedulerPlace, width: 112, height: 48 })
+  const scheduler = record.scheduler && space.take({ ...schedulerPlace, ...schedulerSize })
 
   // Cards are placed before the labels of messages, so that moving messages do not push the cards around.
   const cards = isCrowded ? [] : placeCards(props, seating, space)
   const dots = dotsOf(props, seating)
   const { labels, legend } = placeLabels(dots, space)
+
+  // Later SVG elements cover earlier ones, so the small dots go first.
   const smallDotsFirst = dots.toSorted((a, b) => Number(b.shape === 'small') - Number(a.shape === 'small'))
 
   return (
@@ -127,14 +133,16 @@ function phoneEllipse({ record: { members }, height, scene, below = 290 }: RingP
   // If the lesson's step (`scene`) outlines quorums, the legend needs another line.
   const freePixels = height - below - (scene?.quorums === undefined ? 0 : legendLineHeight)
 
-  // The top member is one vertical semi-axis above the center. With an even count, another is as far below it. With an
-  // odd count, the lowest two are a little higher. The discs and their status texts add 120 units.
+  // Find the vertical radius with which the ring just fits. The top member is one radius above the center. With an even
+  // count, another member is as far below it. With an odd count, the lowest two are a little higher.
   const count = members.length
-  const heightInAxes = count % 2 === 0 ? 2 : 1 + Math.cos(Math.PI / count)
-  const fittingAxis = (freePixels / phoneScale - 120) / Math.max(1, heightInAxes)
+  const heightInRadii = count % 2 === 0 ? 2 : 1 + Math.cos(Math.PI / count)
+  const fittingRadius = (freePixels / phoneScale - discsHeight) / Math.max(1, heightInRadii)
 
-  const axisMin = count > 3 ? 64 : 48
-  return { width: phoneWidth, axes: { x: 164, y: Math.min(round.axes.y, Math.max(axisMin, fittingAxis)) } }
+  // The ring is never taller than the usual, `round` one, and never flatter than `radiusMin`.
+  const radiusMin = count > 3 ? 64 : 48
+  const verticalRadius = Math.min(round.axes.y, Math.max(radiusMin, fittingRadius))
+  return { width: phoneWidth, axes: { x: 164, y: verticalRadius } }
 }
 
 /** The area of the drawing: the members with their status texts, and margins for cards. */
@@ -147,7 +155,8 @@ function boundsOf(seating: Seating, { isPhone = false, height }: RingProps): Box
   const top = hasTopMargin ? -40 : -22
 
   const lowestMemberY = Math.max(...seating.seats.map((id) => seating.place(id).y))
-  const bottom = lowestMemberY + (isPhone ? 62 : 60)
+  const discAndStatusHeight = isPhone ? 62 : 60
+  const bottom = lowestMemberY + discAndStatusHeight
 
   // A box is given by its center.
   const width = seating.ellipse.width + 2 * sideMargin

@@ -33,11 +33,14 @@ import type { Target, TargetOptions } from './targets.ts'
 // Some fields of a member's status response need explaining:
 //
 // - `leader` is the leader's ID, or 0 if the member knows no leader.
-// - `engine` is the consensus protocol, such as Raft or PBFT. This and Synod's other own fields are empty with etcd.
+// - `engine` is the consensus protocol, such as Raft or PBFT. etcd leaves it empty, like all of Synod's own fields.
 // - `windowLow` and `windowHigh` bound the sequence numbers that PBFT may currently assign. Other engines report 0.
 // - `phis` has the member's suspicion (φ) of each peer, a number that grows while that peer is silent.
 
-/** An endpoint's status or failure, with the name of its member if that is known. */
+/**
+ * The result of asking one endpoint for its status: a `response`, or an `error`. With an error, `refuses` tells whether
+ * the member is running, but has rejected the request or the TLS handshake. `name` is the member's name, if known.
+ */
 interface Report extends MemberStatus {
   readonly name: string | undefined
 }
@@ -57,7 +60,7 @@ export async function status(options: TargetOptions): Promise<number> {
   if (options.json === true)
     printJson({ endpoints: namedReports.map(reportJson), missing: absentMembers(namedReports, members) })
   else {
-    const rows = namedReports.map((report) => reportRow(report, classifyFailure(report, namedReports, members)))
+    const rows = namedReports.map((report) => reportRow(report, whyNoStatus(report, namedReports, members)))
     printLine([table([columnsOf(namedReports), ...rows]), ...notes(namedReports, members)].join('\n'))
   }
 
@@ -103,7 +106,7 @@ function findMember({ url, response }: Report, members: readonly Member[]): Memb
   return url === undefined ? undefined : members.find(({ clientUrls }) => clientUrls.includes(url))
 }
 
-/** One entry of the `--json` output. A field that the member does not report, as etcd does not its engine, is null. */
+/** One entry of the `--json` output. A field that the member does not report, such as `engine` with etcd, is null. */
 function reportJson({ url: endpoint, name, response, error, refuses = false }: Report): object {
   if (response === undefined) return { endpoint: endpoint ?? null, error, refuses }
 
@@ -136,7 +139,8 @@ function reportJson({ url: endpoint, name, response, error, refuses = false }: R
 
 function columnsOf(reports: readonly Report[]): string[] {
   // Engines have different words for a leader's period of office, such as Raft's "term" and PBFT's "view".
-  const termHeading = faultModelIn(reports).terms.term.toUpperCase()
+  const { terms: vocabulary } = faultModelIn(reports)
+  const termHeading = vocabulary.term.toUpperCase()
   return ['MEMBER', 'ENDPOINT', 'ROLE', termHeading, 'APPLIED', 'REVISION', 'SIZE']
 }
 
@@ -147,7 +151,7 @@ function faultModelIn(reports: readonly Report[]): FaultModel {
 }
 
 /** The reasons why a member may report no status. The table shows the key, and the notes show the text. */
-const failureTexts = {
+const noStatusTexts = {
   refuses: 'refuses',
   waiting: 'is running, but cannot check permissions yet',
   untrusted: 'is running, but this command does not trust it',
@@ -155,20 +159,21 @@ const failureTexts = {
   silent: 'does not respond',
 } as const
 
-function classifyFailure(
+function whyNoStatus(
   { url = '', error = '', refuses }: Report,
   reports: readonly Report[],
   members: readonly Member[],
-): keyof typeof failureTexts {
+): keyof typeof noStatusTexts {
   if (isWaitingForQuorum(error)) return 'waiting'
   if (refuses === true) return isUntrusted(error) ? 'untrusted' : 'refuses'
   const isHeard = members.some(({ id, clientUrls }) => clientUrls.includes(url) && isHeardByPeers(id, reports))
   return isHeard ? 'unreachable' : 'silent'
 }
 
-function reportRow(report: Report, failure: string): string[] {
+/** One row of the table. For a member without a status, `noStatusReason` takes the place of the role. */
+function reportRow(report: Report, noStatusReason: string): string[] {
   const { url: endpoint = '-', response } = report
-  if (response === undefined) return [reportLabel(report), endpoint, failure, '-', '-', '-', '-']
+  if (response === undefined) return [reportLabel(report), endpoint, noStatusReason, '-', '-', '-', '-']
 
   const { header, raftTerm, raftIndex, raftAppliedIndex, dbSize } = response
   // Shows how many of the committed entries are applied, such as "95 of 100" if the member lags.
@@ -197,24 +202,24 @@ function roleOf({ header, leader, isLearner, engine }: StatusResponse): string {
 
 /** The lines below the table: versions and problems. */
 function notes(reports: readonly Report[], members: readonly Member[]): string[] {
-  const failures = reports.flatMap((report) => {
+  const withoutStatus = reports.flatMap((report) => {
     if (report.error === undefined) return []
-    const failure = failureTexts[classifyFailure(report, reports, members)]
-    return `${report.name ?? report.url ?? '-'} ${failure}: ${report.error}`
+    const reason = noStatusTexts[whyNoStatus(report, reports, members)]
+    return `${report.name ?? report.url ?? '-'} ${reason}: ${report.error}`
   })
   const unhealthy = reports.flatMap((report) => {
     const errors = report.response?.errors ?? []
     return errors.map((error) => `${reportLabel(report)} reports: ${withMemberNames(error, members).trimEnd()}`)
   })
-  const silentPeers = reports.flatMap((report) => {
+  const deadPeers = reports.flatMap((report) => {
     const peers = report.response?.phis ?? []
-    return peers.flatMap((peer) => silentPeerNote(reportLabel(report), peer, members))
+    return peers.flatMap((peer) => deadPeerNote(reportLabel(report), peer, members))
   })
   const waiting = reports
     .filter(({ error = '' }) => isWaitingForQuorum(error))
     .map(({ name, url }) => `${name ?? url ?? '-'} is waiting for a quorum: ${waitingAdvice}`)
 
-  const problems = [...failures, ...waiting, ...unhealthy, ...silentPeers, ...quorumNote(reports, members)]
+  const problems = [...withoutStatus, ...waiting, ...unhealthy, ...deadPeers, ...quorumNote(reports, members)]
 
   const pbftNotes = faultModelIn(reports).isByzantine
     ? [...viewNotes(reports, members), `missing: ${absentMembers(reports, members).join(', ') || 'none'}`]
@@ -232,14 +237,14 @@ function quorumNote(reports: readonly Report[], members: readonly Member[]): str
     return ['these members belong to different clusters: run `synod doctor` with the same --endpoints']
 
   const { isLost, running, repairing, voters, needed } = quorumOf(reports, members)
-  // A voter that has lost data cannot vote until a quorum of the others has repaired it. If those others are too few
-  // even when all are running, the repair is stuck.
+  // A voter that has lost data is `repairing`: it cannot vote until a quorum of the other voters has repaired it. If
+  // fewer than a quorum of the voters are intact, the repair can never finish.
   if (repairing > 0 && voters - repairing < needed) {
     const advice = stalledRepairAdvice(faultModelIn(reports))
     return [`no quorum, because ${repairing} of ${voters} voters cannot vote until repaired: ${advice}`]
   }
 
-  // If nobody has responded, the fault may be on this side, so the quorum is not declared lost.
+  // If no member has responded, this machine's own connection may be at fault, so the quorum is not declared lost.
   const anyResponded = reports.some(({ response }) => response !== undefined)
   if (!isLost || !anyResponded) return toleranceNote(reports, members)
 
@@ -304,7 +309,7 @@ function viewNotes(reports: readonly Report[], members: readonly Member[]): stri
 /** Names the members that do not respond to this command, and those that most of the other members cannot hear. */
 function absentMembers(reports: readonly Report[], members: readonly Member[]): string[] {
   const silent = reports.filter(
-    (report) => report.response === undefined && classifyFailure(report, reports, members) === 'silent',
+    (report) => report.response === undefined && whyNoStatus(report, reports, members) === 'silent',
   )
   const unheard = members.filter(({ id }) => isUnheardByMost(id, reports))
 
@@ -343,7 +348,7 @@ function linesByText(namesByText: ReadonlyMap<string, readonly string[]>): strin
 }
 
 /** Returns a note if the member `reporter` considers this peer dead, and nothing otherwise. */
-function silentPeerNote(reporter: string, { id, phi }: Decoded<'synod.PeerPhi'>, members: readonly Member[]): string[] {
+function deadPeerNote(reporter: string, { id, phi }: Decoded<'synod.PeerPhi'>, members: readonly Member[]): string[] {
   if (phi < deadPeerPhi) return []
 
   const member = members.find((candidate) => candidate.id === id)

@@ -20,11 +20,15 @@ import type { Pod } from './pod.ts'
 // Disaster recovery adds these:
 //
 // - `replaced`: the IDs of clusters that a restore or `--force-new-cluster` has replaced. Their members must not run.
-// - `restore`, `restore-revision` and `restore-bump`: the fields of the last `Restore`.
+// - `restore`: the ID of the cluster that the last restore has created. `restore-revision` and `restore-bump` are the
+//   other two fields of that `Restore`.
 //
-// Older Synod releases used another format, which must still work. They wrote `token` with `size` instead of `members`,
-// meaning that the first `size` pods are the initial members, and they registered each volume under its pod's name. The
-// current format sets `size` to 0, so that a pod of an older release never considers itself an initial member.
+// Older Synod releases wrote the record in another format, which must still work. There, steps 1 and 2 are reversed:
+//
+// 1. A pod writes `token`, and `size` instead of `members`. The first `size` pods are the initial members.
+// 2. Each of those registers its volume, under the pod's name instead of `volume-N`.
+//
+// The current format sets `size` to 0, so that a pod of an older release never considers itself an initial member.
 
 /** A restore that `synod kubernetes restore` has committed. */
 export interface Restore {
@@ -45,10 +49,12 @@ export function recordName({ statefulSet }: Pod): string {
 }
 
 export async function readRecord(pod: Pod): Promise<BootstrapRecord> {
-  const { replaced, restore: cluster, ...rest } = await pod.api.configMap(recordName(pod))
-  const revision = Number(rest['restore-revision'])
-  const bump = Number(rest['restore-bump'])
-  return { replaced: splitList(replaced), restore: cluster === undefined ? undefined : { cluster, revision, bump } }
+  const entries = await pod.api.configMap(recordName(pod))
+  const cluster = entries['restore']
+  const revision = Number(entries['restore-revision'])
+  const bump = Number(entries['restore-bump'])
+  const restore = cluster === undefined ? undefined : { cluster, revision, bump }
+  return { replaced: splitList(entries['replaced']), restore }
 }
 
 /**
@@ -84,8 +90,10 @@ export async function claimInitialMember(
     )
   }
 
-  // With any other volume than the registered one, the pod may have voted already and lost its data.
-  const registeredVolume = record[volumeKey(pod.ordinal)] ?? record[pod.options.name]
+  // If this is not the volume that the pod has registered, its member may have voted already and then lost its data.
+  // The pod must then join instead.
+  const olderFormatKey = pod.options.name
+  const registeredVolume = record[volumeKey(pod.ordinal)] ?? record[olderFormatKey]
   return registeredVolume === volumeId ? { ordinals, token } : undefined
 }
 
@@ -94,18 +102,24 @@ function registrationEntries(entries: ConfigMapData, pod: Pod, replicas: number,
   if ('cluster' in entries) return {}
 
   const areMembersChosen = 'token' in entries
-  if (areMembersChosen) {
-    // Only in the older format do initial members register after they are chosen. In the current one, `size` is 0.
-    const { name } = pod.options
-    const mustRegister = pod.ordinal < Number(entries['size']) && !(name in entries)
-    return mustRegister ? { [name]: volumeId } : {}
-  }
+  if (areMembersChosen) return olderFormatRegistration(entries, pod, volumeId)
 
+  // Until the members are chosen, this replaces any volume that the pod has registered before.
   const registration = { size: '0', [volumeKey(pod.ordinal)]: volumeId }
   const isRegistered = (ordinal: number): boolean => ordinal === pod.ordinal || volumeKey(ordinal) in entries
   const registered = firstOrdinals(replicas).filter(isRegistered)
   if (registered.length < majorityOf(replicas)) return registration
   return { ...registration, members: registered.join(','), token: randomUUID() }
+}
+
+/**
+ * In the older format, an initial member registers its volume after the members are chosen. In the current format,
+ * `size` is 0, so this returns no entry.
+ */
+function olderFormatRegistration(entries: ConfigMapData, pod: Pod, volumeId: string): ConfigMapData {
+  const { name } = pod.options
+  const mustRegister = pod.ordinal < Number(entries['size']) && !(name in entries)
+  return mustRegister ? { [name]: volumeId } : {}
 }
 
 function volumeKey(ordinal: number): string {

@@ -11,14 +11,14 @@ import type { Trial } from './trial.ts'
 // normally refuse to go on. With `--accept-reverted-majority` they recover, and clients must be told that the history
 // has changed.
 //
-// `trial.markInForce` asserts nothing. It only records that the seed has put a guarantee to the test.
+// `trial` is the run of one seed. `trial.markInForce` asserts nothing: it only records that a guarantee was tested.
 
 /**
  * A member notices that a peer's volume has gone back in time by its "watermarks": its record of how far each peer's
  * data had come. It saves them only now and then, but always within this time.
  */
 const watermarksSavedMs = 6500
-/** How long the cluster may take to accept a write. It is enough for two starts of the slowest state machine. */
+/** How long the cluster may take to accept a write. Even the slowest simulated member can start twice in this time. */
 const recoveryMs = 90_000
 /** How long a client may take to reconnect, and to renew its lease. */
 const noticeMs = 30_000

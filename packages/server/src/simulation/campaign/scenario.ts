@@ -26,6 +26,9 @@ const outageMs = 35_000
 const closeMs = 3000
 /** `synod start` gives up on a graceful stop after this time. */
 const stopMs = 10_000
+/** In the check of a graceful stop, the first member gets its signal this long into a pause of the others. */
+const signalAfterMs = 100
+const pauseMs = 300
 
 /**
  * Sets up one seed. The run fills in two statistics for the caller. `counts` says how often each check was made.
@@ -69,7 +72,8 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   await world.heal()
   trial.isHealed = true
 
-  // Phase 2: one member has an outage. It lasts so long that the others must serve the clients without that member.
+  // Phase 2: after a short calm, one member has an outage. It lasts so long that the others must serve the clients
+  // without that member.
   await sleep(settleMs / 2)
   await beginOutage(world, outage)
   // Behind a firewall, a follower gets new entries but cannot acknowledge them. A burst of writes then drives the
@@ -83,7 +87,7 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   await Promise.all(running)
   await sleep(closeMs)
   checkNothingIsOpen(trial, Object.keys(workloads))
-  // A lost write would fail both of these checks. The watcher goes first, because its error names the cause.
+  // A lost write would fail both of these checks. `changeWatcher` goes first, because its error names the cause.
   await changeWatcher.check()
   registers.check()
 
@@ -119,9 +123,9 @@ function workloadsOf(
     'client-1': async (name) => registers.run(name),
     'client-2': async (name) => registers.run(name),
     writer: async (name) => Promise.all(trial.world.members.map(async (_, i) => writeBulk(trial, name, i))),
-    // This client follows the changes of the whole cluster. It is no follower in the sense of consensus.
+    // Both of these clients use watches. `follower` follows all changes through any member, and is no follower in the
+    // sense of consensus. `watcher` keeps a separate watch open at each member.
     follower: async (name) => changeWatcher.run(name),
-    // This client keeps one watch open at each single member.
     watcher: async (name) => Promise.all(trial.world.members.map(async (member) => watchAt(trial, name, member))),
     'locker-1': async (name) => Promise.all([locks.run(name), holdLease(trial, name)]),
     'locker-2': async (name) => locks.run(name),
@@ -154,11 +158,11 @@ async function stopMembers(trial: Trial): Promise<void> {
 
   // A new client logs in before its first call, and a login needs a quorum. With the other members paused, the login
   // for this read is therefore still waiting when the signal arrives.
-  for (const name of others) world.inject('pause', name, { duration: 300 })
+  for (const name of others) world.inject('pause', name, { duration: pauseMs })
   const read = client.get('kv/a').catch((error: unknown) => {
     if (!isFailure(error)) throw error
   })
-  await sleep(100)
+  await sleep(signalAfterMs)
 
   world.inject('shutdown', first)
   await read

@@ -72,9 +72,10 @@ const operations: Readonly<Record<string, string>> = {
  * sets one depends on earlier runs.
  */
 function isHousekeeping(): boolean {
-  // The error is created only because `RealIo` captures a long stack trace.
-  const functions = /(setupConnectionsTracking|freeParser|bufferResourceTiming|queuePending) \(node:/
-  return functions.test(new RealIo('a timer').stack ?? '')
+  const upkeepFunctions = /(setupConnectionsTracking|freeParser|bufferResourceTiming|queuePending) \(node:/
+  // This error is never thrown. `RealIo` is used because it captures a long stack trace.
+  const { stack = '' } = new RealIo('a timer')
+  return upkeepFunctions.test(stack)
 }
 
 /**

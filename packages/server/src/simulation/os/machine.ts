@@ -141,7 +141,7 @@ export class Machine implements Host {
     this.site.loop.schedule.after(restartMs, allowRestart)
   }
 
-  /** Kills the process at once. */
+  /** Kills the process at once. If its program had already finished, it is not started again. */
   crash(): () => void {
     this.isRetired = this.isFinished
     // Kill even a finished process. It may still wait for a promise that another process could resolve.

@@ -17,6 +17,13 @@ export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape
   // Once this is negative, the run still goes on to its end, but nothing more is recorded.
   let bytesLeft = bytesMax
 
+  // While a restarted node reads its disk, the simulator still reports its state from before the crash. The tape must
+  // show the node as down until its new incarnation reports.
+  const isFromBeforeCrash = (id: NodeId, incarnation: number | undefined): boolean => {
+    const isDown = lastStateJson.get(id) === undefined
+    return isDown && incarnation !== undefined && incarnation === lastIncarnation.get(id)
+  }
+
   // The callbacks below read the simulated time from the run. But they are first called before `beginRun` has returned
   // the run, so until then a stand-in supplies the time 0.
   let clock: { readonly now: number } = { now: 0 }
@@ -36,23 +43,18 @@ export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape
       if (bytesLeft < 0) return
 
       if (node !== undefined) {
-        // While a restarted node reads its disk, the simulator still reports its state from before the crash. Show the
-        // node as down until its new incarnation reports.
         const { incarnation } = node as { readonly incarnation?: number }
-        const isDown = lastStateJson.get(id) === undefined
-        const isOldIncarnation = incarnation !== undefined && incarnation === lastIncarnation.get(id)
-        if (isDown && isOldIncarnation) return
-
+        if (isFromBeforeCrash(id, incarnation)) return
         lastIncarnation.set(id, incarnation)
       }
 
-      const text = node === undefined ? undefined : nodeText(node as VisibleNode)
-      if (lastStateJson.get(id) === text) return
+      const stateJson = node === undefined ? undefined : nodeText(node as VisibleNode)
+      if (lastStateJson.get(id) === stateJson) return
 
-      lastStateJson.set(id, text)
-      bytesLeft -= text?.length ?? 0
+      lastStateJson.set(id, stateJson)
+      bytesLeft -= stateJson?.length ?? 0
       const at = clock.now
-      changes.push(text === undefined ? { at, id } : { at, id, node: JSON.parse(text) as TapedNode })
+      changes.push(stateJson === undefined ? { at, id } : { at, id, node: JSON.parse(stateJson) as TapedNode })
     },
   })
   clock = run

@@ -112,8 +112,8 @@ const boundedSettings: Fields = {
 
 /**
  * Builds a validator for a protocol's settings from a sample of them. A valid value has the same structure and types as
- * the sample, but any field may be missing. For example, the sample `{ timeout: 150 }` accepts `{}` and `{ timeout: 9
- * }`. The function calls itself for each field, and passes the field's name as `setting`.
+ * the sample, but any field may be missing. For example, the sample `{ timeout: 150 }` accepts `{ timeout: 9 }`, and
+ * also `{}`. The function calls itself for each field, and passes the field's name as `setting`.
  */
 export function shapeFromSample(sample: unknown, setting = ''): Shape {
   if (isObject(sample)) {

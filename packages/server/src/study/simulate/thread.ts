@@ -17,8 +17,9 @@ export class Thread extends TaskThread<Task, Reply> {
   }
 
   /**
-   * Removes events from a failing plan, and calls `onSmaller` for each smaller plan that still fails. Resolves to
-   * undefined if the plan did not fail again. Rejects with `ThreadDied`.
+   * Removes events from a failing plan. For each smaller plan that still fails, calls `onSmaller` with its number of
+   * events, and the number of runs so far. Resolves to undefined if the plan did not fail again. Rejects with
+   * `ThreadDied`.
    */
   async shrink(
     task: Omit<Extract<Task, { type: 'shrink' }>, 'type'>,

@@ -74,6 +74,7 @@ function openHeaderFile(bytes: Uint8Array): BlockFile {
 export function deobfuscate(bytes: Uint8Array, key: Uint8Array): void {
   if (key.length !== keyBytes) throw new Malformed(`the obfuscation key has ${key.length} bytes: expected ${keyBytes}`)
 
+  // `keyBytes` is a power of two, so the mask computes `i % keyBytes`.
   for (let i = 0; i < bytes.length; i++) bytes[i] = (bytes[i] ?? 0) ^ (key[i & (keyBytes - 1)] ?? 0)
 
   const hasFrames = networkAt(bytes, 0) !== undefined
@@ -119,7 +120,7 @@ function* readBlocks(bytes: Uint8Array): Generator<FileEntry> {
 
 function* readFramedBlocks(bytes: Uint8Array, network: Network): Generator<FileEntry> {
   for (let at = 0; at < bytes.length;) {
-    // Skip space that Bitcoin Core has preallocated.
+    // Skip reserved space.
     if (bytes[at] === 0) {
       while (bytes[at] === 0) at++
       continue

@@ -47,7 +47,7 @@ export function srikanthToueg(bounds: BroadcastBounds): Model<Participant, reado
 
   return {
     initial,
-    // `take` declares each action that is enabled. `process` gives participant i a new state, and `sends` its echo.
+    // The model checker calls this for each state, and we call `take` for each action that is possible in that state.
     actions({ processes, shared: liars, messages }, take) {
       // The specification has a step that changes nothing, and the published number of transitions includes it.
       take('nothing happens', {})
@@ -60,6 +60,7 @@ export function srikanthToueg(bounds: BroadcastBounds): Model<Participant, reado
           const heard = everyone.filter((sender) => before.includes(sender) || arriving.includes(sender))
           for (const next of nextPhases(phase, heard.length, bounds)) {
             const action = `${i} has the echoes of {${heard.join(', ')}}, and ${next === 'echoed' ? 'echoes' : 'accepts'}`
+            // The action gives participant i a new state, and sends its echo.
             take(action, { process: [i, { phase: next, heard }], sends: [i] })
           }
         }

@@ -99,32 +99,33 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
   const decided = new Decided(space)
   const { known, pending } = frontier
 
-  // Expand states until none is left, or until the `stop` option ends the search at one of them (`foundStopState`). The
-  // search also ends, with `mayContinue` false, if it runs out of memory, exceeds `maxStates` or is stopped by the
-  // caller.
+  // Phase 1: take each pending state, check its properties, and expand it. This can end early in two ways:
+  // - `foundStopState`: the `stop` option ends the search at a state, usually because of a violation.
+  // - `mayExpand` becomes false: memory has run out, there are more than `maxStates` states, or the caller says stop.
   let foundStopState = false
-  let mayContinue = frontier.begin()
-  for (let expanded = 1; pending.size > 0 && mayContinue; expanded++) {
+  let mayExpand = frontier.begin()
+  for (let expanded = 1; pending.size > 0 && mayExpand; expanded++) {
     const index = frontier.take()
     foundStopState = decided.examine(frontier.state, index, stop)
     if (foundStopState) break
 
-    mayContinue = frontier.expand(index, maxStates) && known.size <= maxStates
+    mayExpand = frontier.expand(index, maxStates) && known.size <= maxStates
 
-    if (mayContinue && expanded % statesPerProgress === 0) {
-      // The batch is flushed first, so that the report counts its states too.
-      mayContinue = frontier.flushBatch()
-      if (mayContinue) mayContinue = (yield { states: known.size, depth: frontier.depth }) !== false
+    if (mayExpand && expanded % statesPerProgress === 0) {
+      // Some found states may still wait in a batch. Add them to `known` first, so that the report counts them.
+      mayExpand = frontier.flushBatch()
+      if (mayExpand) mayExpand = (yield { states: known.size, depth: frontier.depth }) !== false
     }
   }
 
-  mayContinue = frontier.flushBatch() && mayContinue
+  mayExpand = frontier.flushBatch() && mayExpand
   // If memory ran out, the state that was being expanded has left the queue without being finished, so it counts too.
   const unexpanded = pending.size + (frontier.outOfMemory ? 1 : 0)
   const { depth } = frontier
 
-  // A search that was cut short still checks its pending states, so that no counted state has an unreported violation.
-  for (let checked = 1; pending.size > 0 && !foundStopState && !mayContinue; checked++) {
+  // Phase 2: if the expansion was cut short, the pending states are still checked. The report counts them, so it must
+  // not miss a violation in one of them.
+  for (let checked = 1; pending.size > 0 && !foundStopState && !mayExpand; checked++) {
     const index = frontier.take()
     foundStopState = decided.examine(frontier.state, index, stop)
     if (checked % statesPerProgress === 0) yield { states: known.size, depth }
@@ -133,9 +134,9 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
   const findings = decided.decisions.map(({ property, stateIndex }) =>
     finding(space, property, pathTo(space, stateIndex, frontier.parents, known)),
   )
-  const complete = mayContinue && !foundStopState
+  const complete = mayExpand && !foundStopState
 
-  // The `eventually` properties need the graph of all states. Until they are checked, they count as unproven.
+  // Phase 3: the `eventually` properties need the graph of all states. Unless they are checked, they count as unproven.
   let liveness = unchecked(space)
   const violatesInvariant = findings.some(({ kind }) => kind === 'always')
   if (complete && !violatesInvariant) {
@@ -148,7 +149,7 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
     states: known.size,
     generated: frontier.generated,
     depth: order === 'breadth' ? depth : 0,
-    ends: frontier.ends,
+    ends: frontier.deadEnds,
     outOfMemory: frontier.outOfMemory,
     complete,
     pending: unexpanded,
@@ -177,12 +178,12 @@ class Frontier {
   /** The number of breadth-first levels that have been begun. */
   depth = 0
   /** The number of states without a successor. */
-  ends = 0
+  deadEnds = 0
   outOfMemory = false
   private readonly batch = new Batch()
   private readonly space: Space
   private readonly order: 'breadth' | 'depth'
-  /** Adds a generated state to the batch. This and the next function are fields to avoid a closure for each state. */
+  /** Adds a generated state to the batch. This and the next function are fields, to be allocated only once. */
   private readonly visit: (found: Int32Array) => void
   private readonly generateSuccessors = (): void => this.space.successors(this.state, this.visit)
   /** The index of the state that is being expanded. */
@@ -213,6 +214,7 @@ class Frontier {
   /** Moves the next pending state into `state`, and returns its index. */
   take(): number {
     const { space, pending } = this
+    // `width` is the number of integers in a state. It can grow during the search.
     if (this.state.length < space.width) this.state = new Int32Array(space.width)
     const index = this.order === 'breadth' ? pending.shift(this.state) : pending.pop(this.state)
 
@@ -230,13 +232,14 @@ class Frontier {
     const { generated: generatedBefore, batch, pending, known } = this
     this.parent = index
     this.outOfMemory = !withinMemory(this.generateSuccessors)
-    if (this.generated === generatedBefore) this.ends++
+    if (this.generated === generatedBefore) this.deadEnds++
 
-    // The batch cannot wait if the search needs its states now: depth first, the next state comes from the batch, and
-    // the same holds if the queue is empty. At the end of a level, `take` needs the number of known states.
-    const isNeededNow = this.order === 'depth' || pending.size === 0 || index + 1 >= this.levelEnd
+    // The batch normally waits until it is full. It cannot if the next state to expand must come from it, or if a level
+    // ends here, because `take` then needs the exact number of known states.
+    const holdsNextState = this.order === 'depth' || pending.size === 0
+    const endsLevel = index + 1 >= this.levelEnd
     const isFull = batch.count >= batchSize || known.size + batch.count > maxStates
-    return isNeededNow || isFull || this.outOfMemory ? this.flushBatch() : true
+    return holdsNextState || endsLevel || isFull || this.outOfMemory ? this.flushBatch() : true
   }
 
   /** Looks up the found states, and keeps the new ones for expansion. Returns false if memory ran out. */
@@ -300,7 +303,8 @@ export class Decided {
 
   /** Records the open properties that a state decides, and returns whether the search must stop at that state. */
   examine(state: Int32Array, index: number, stop: SearchOptions['stop']): boolean {
-    // `together` must also know about the properties that earlier states have decided. -1 has all bits set.
+    // A property that is decided needs no further checks. The exception is `together`, for which one state must decide
+    // all properties, whatever earlier states did. -1 has all bits set.
     const propertiesToCheck = stop === 'together' ? -1 : this.open
     const decided = this.space.judge(state, propertiesToCheck)
     const newlyDecided = decided & this.open

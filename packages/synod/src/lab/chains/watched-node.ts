@@ -61,7 +61,8 @@ export function watchedNode<P extends Payable<Message, Durable>, Message extends
   }
   const node = make(overlay(env, outputs))
 
-  // Intercept the inputs. A node's _head_ is the last block of its chain, `applied`. Peers announce theirs in messages.
+  // Intercept the inputs. A node's head is the last block of its chain, `state.applied`. A peer announces its own head
+  // in a `head` message.
   const receive = node.receive.bind(node)
   node.receive = (message: Message, from: NodeId) => {
     if (message.type === 'head') requests.announced(from)

@@ -1,6 +1,12 @@
 import { overlay, type NodeId, type TakesSnapshots } from '../../core/index.ts'
 import type { EngineEnvironment } from '../../member/index.ts'
 
+// A member runs a log engine, such as Raft, which saves its state as records in the member's journal. A record is
+// "persisted" when the engine hands it to the journal, and "durable" only later, when the journal has synced it.
+//
+// The simulator's invariants need to know an engine's durable state. `countingDurable` counts the durable records, and
+// `EngineObserver` builds that state from them.
+
 /** The environment that a member gives its engine. */
 export type MemberEnvironment<Message, Durable> = EngineEnvironment<Message, Durable> & TakesSnapshots
 
@@ -38,9 +44,9 @@ export function countingDurable<Message, Durable>(
 }
 
 /**
- * Follows one member's log engine across restarts, for the simulator's invariants and coverage goals. These need two
- * states: the one in memory, and the one that a power failure would leave. The observer builds the second itself. It
- * queues each record that the engine persists, and applies the record to `disk` once the journal has synced it.
+ * Follows one member's log engine across restarts, and offers two states: the one in memory, and the one that a power
+ * failure would leave. To build the second, it queues each record that the engine persists, and applies the record to
+ * `durableState` once it is durable.
  *
  * Each engine has a subclass. Whenever the member starts, the subclass gives the new engine an environment from
  * `recording`, and calls `started`. An "incarnation" is one process of the member, from a start to the next crash.
@@ -56,10 +62,10 @@ export abstract class EngineObserver<State, Durable> {
   /** Increases whenever the durable state changes, so that a subclass can tell cheaply whether it has. */
   protected diskChanges = 0
   /** The durable state as of the last call of `applyDurable`. */
-  private disk: State
-  /** The records of this incarnation that have not been applied to `disk`. */
+  private durableState: State
+  /** The records of this incarnation that have not been applied to `durableState`. */
   private pending: Durable[] = []
-  /** The number of records of this incarnation that have been applied to `disk`. */
+  /** The number of records of this incarnation that have been applied to `durableState`. */
   private applied = 0
   /** Returns how many records of this incarnation are durable. */
   private durableCount: () => number = () => 0
@@ -67,7 +73,7 @@ export abstract class EngineObserver<State, Durable> {
   constructor(id: NodeId, initialState: () => State) {
     this.id = id
     this.state = initialState()
-    this.disk = initialState()
+    this.durableState = initialState()
   }
 
   /** The view of this member that invariants receive. The observer serves as that view itself. */
@@ -78,7 +84,7 @@ export abstract class EngineObserver<State, Durable> {
   /** The state that a power failure would leave now. */
   get durable(): State {
     this.applyDurable()
-    return this.disk
+    return this.durableState
   }
 
   /** Applies a record to the durable state, as a recovery would. */
@@ -89,12 +95,12 @@ export abstract class EngineObserver<State, Durable> {
     return this.durableCount() >= this.applied + this.pending.length
   }
 
-  /** Brings `disk` up to date with the records that have become durable. */
+  /** Brings `durableState` up to date with the records that have become durable. */
   protected applyDurable(): void {
     const newlyDurable = Math.min(this.durableCount() - this.applied, this.pending.length)
     if (newlyDurable <= 0) return
 
-    for (const record of this.pending.splice(0, newlyDurable)) this.restore(this.disk, record)
+    for (const record of this.pending.splice(0, newlyDurable)) this.restore(this.durableState, record)
     this.applied += newlyDurable
     this.diskChanges += newlyDurable
   }
@@ -111,11 +117,12 @@ export abstract class EngineObserver<State, Durable> {
 
   /**
    * Begins an incarnation, after its engine has read the journal and just before it starts. `state` is the engine's own
-   * state. `disk` is a separate copy of what it has recovered, all of which is synced by now.
+   * state. `disk` is a separate copy of what it has read, all of which is durable by now. `durableCount` comes from
+   * `countingDurable`.
    */
   protected started(state: State, disk: State, durableCount: () => number): void {
     this.state = state
-    this.disk = disk
+    this.durableState = disk
     this.diskChanges++
     this.incarnation++
     this.pending = []

@@ -54,12 +54,11 @@ export function brokenByContent(
   const median = times[Math.floor(times.length / 2)] ?? 0
   if (time <= median) return 'is not later than the median time'
 
-  // `bits` keeps only the three highest bytes of the target. It must be the exact target, rounded down to that
-  // precision.
+  // The block's target must be the exact one, rounded down to the three highest bytes, because `bits` holds no more.
   const exact = exactTarget(parent, tree, options)
-  const dropped = exact - decodeTarget(bits)
-  const precision = 256n ** BigInt((bits >>> 24) - 3)
-  return dropped >= 0n && dropped < precision ? undefined : 'has the wrong target'
+  const roundingError = exact - decodeTarget(bits)
+  const lowestKeptByte = 256n ** BigInt((bits >>> 24) - 3)
+  return roundingError >= 0n && roundingError < lowestKeptByte ? undefined : 'has the wrong target'
 }
 
 /** The target for a child of `parent`, before it is rounded. */

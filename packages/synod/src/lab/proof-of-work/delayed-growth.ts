@@ -15,7 +15,7 @@ interface InFlight {
   readonly arrives: number
 }
 
-/** The depth below the head at which blocks are pruned. */
+/** The depth below the head at which blocks are pruned. Pruning also happens once per this many blocks. */
 const pruneDepth = 200
 
 /**

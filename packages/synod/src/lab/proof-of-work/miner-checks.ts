@@ -1,6 +1,10 @@
 // Invariants for simulated proof-of-work miners. Each `watch` returns a function that the simulator calls after every
-// event at a node, and that describes a violation or returns undefined. In a node's state, `applied` is its chain,
-// `candidate` is the block that it is mining, and `decided` lists the blocks that have had enough confirmations.
+// event at a node, and that describes a violation or returns undefined. These fields of a node's state are used:
+//
+// - `tree` holds all blocks that the node knows. A block is "connected" when it is added there.
+// - `applied` is the node's chain, whose last block is the head. The block at height h is `applied[h - 1]`.
+// - `candidate` is the block that the node is mining.
+// - `decided` lists the IDs of the blocks that have had enough confirmations, again beginning at height 1.
 
 import type { BlockId } from '../../chain/index.ts'
 import type { Invariant, NodeId } from '../../core/index.ts'
@@ -25,14 +29,14 @@ function onlyValidBlocks(options: ProofOfWorkOptions): Invariant<Node> {
   return {
     name: 'only valid blocks are connected',
     watch: () => {
-      // How many blocks of each tree have been checked. `tree.order` lists the blocks by arrival, and `tree.arrivals`
-      // counts them. Checking starts at 1, after the genesis block.
-      const checked = new WeakMap<ProofOfWorkState, number>()
+      // A tree numbers its blocks in the order of their arrival. `tree.order` gives the ID for each number, and
+      // `tree.arrivals` is the next number. Checking starts at 1, because 0 is the genesis block.
+      const nextToCheck = new WeakMap<ProofOfWorkState, number>()
 
       return ({ id, state }) => {
         const { tree } = state
-        const first = checked.get(state) ?? 1
-        checked.set(state, tree.arrivals)
+        const first = nextToCheck.get(state) ?? 1
+        nextToCheck.set(state, tree.arrivals)
 
         for (let arrival = first; arrival < tree.arrivals; arrival++) {
           const entry = tree.entries[tree.order?.[arrival] ?? '']
@@ -67,8 +71,7 @@ function minesOnItsHead(options: ProofOfWorkOptions): Invariant<Node> {
   return {
     name: 'a miner works on a valid child of its head',
     watch: () => {
-      // The candidates whose content has been checked.
-      const checked = new WeakSet<object>()
+      const checkedCandidates = new WeakSet<object>()
 
       return ({ id, state: { candidate, applied, ledger, tree } }) => {
         // While the chain is empty, the head is the genesis block, whose ID is `ledger.chain`.
@@ -77,8 +80,8 @@ function minesOnItsHead(options: ProofOfWorkOptions): Invariant<Node> {
         if (candidate.parent !== head.block.id) return `${id} mines on a block that is not its head`
         if (candidate.producer !== id) return `${id} mines for ${candidate.producer}`
 
-        if (checked.has(candidate)) return undefined
-        checked.add(candidate)
+        if (checkedCandidates.has(candidate)) return undefined
+        checkedCandidates.add(candidate)
         const broken = brokenByContent(candidate, head, tree, options)
         return broken === undefined ? undefined : `${id} mines a block that ${broken}`
       }
@@ -90,18 +93,17 @@ function decidesAtDepth({ confirmations }: ProofOfWorkOptions): Invariant<Node> 
   return {
     name: 'a block is decided when it has enough confirmations',
     watch: () => {
-      // How many of each state's decided blocks have been checked.
-      const checked = new WeakMap<ProofOfWorkState, number>()
+      const checkedHeights = new WeakMap<ProofOfWorkState, number>()
 
       return ({ id, state }) => {
         const { decided, applied } = state
-        // The head itself counts as one confirmation.
+        // A block's confirmations are the blocks from itself up to the head. With a head at 10, block 5 has six.
         const dueHeight = applied.length - confirmations + 1
         if (decided.length < dueHeight)
           return `${id} has not decided block ${dueHeight}, although its head is ${applied.length}`
 
-        const first = checked.get(state) ?? 0
-        checked.set(state, decided.length)
+        const first = checkedHeights.get(state) ?? 0
+        checkedHeights.set(state, decided.length)
         for (let height = first + 1; height <= decided.length; height++) {
           if (!isConfirmed(state, height, confirmations)) return `${id} has decided block ${height} too early`
         }
@@ -112,8 +114,8 @@ function decidesAtDepth({ confirmations }: ProofOfWorkOptions): Invariant<Node> 
 }
 
 /**
- * Whether the block that was decided at this height has enough confirmations, that is, blocks from itself up to a tip.
- * The node may have switched to another branch since it decided, so any branch of the tree will do.
+ * Whether the block that was decided at this height has enough confirmations. The node may have switched to another
+ * branch since it decided, so any branch of the tree will do.
  */
 function isConfirmed({ decided, applied, tree }: ProofOfWorkState, height: number, confirmations: number): boolean {
   const block = decided[height - 1]
@@ -134,16 +136,16 @@ function isConfirmed({ decided, applied, tree }: ProofOfWorkState, height: numbe
 const decisionsAreDurable: Invariant<Node> = {
   name: 'a reported decision is durable',
   watch: () => {
-    // The node's `decided`, unlike the list in its state, is the simulator's record of the decisions that the node has
-    // reported. This map holds how many of each node's reports have been checked.
-    const checked = new Map<NodeId, number>()
+    const checkedCounts = new Map<NodeId, number>()
 
-    return ({ id, decided, durable }) => {
-      const reports = decided.slice(checked.get(id) ?? 0)
-      checked.set(id, decided.length)
+    // The simulator keeps two things beside a node's state: the decisions that the node has reported to it, and the
+    // state that a power failure would leave (`durable`).
+    return ({ id, decided: allReports, durable }) => {
+      const newReports = allReports.slice(checkedCounts.get(id) ?? 0)
+      checkedCounts.set(id, allReports.length)
 
-      for (const { index, command } of reports) {
-        // `durable` is the state that a power failure would leave. A report names the block's producer as its `origin`.
+      // A report has the block's height as its `index`, and the block's producer as its command's `origin`.
+      for (const { index, command } of newReports) {
         const stored = durable.tree.entries[durable.decided[index - 1] ?? '']
         if (stored === undefined) return `${id} has reported decision ${index} before it was stored`
         if (stored.block.producer !== command?.origin) return `${id} has reported another block ${index} than it stored`

@@ -39,7 +39,7 @@ type Miner = Participant<SimulatedMiner, Message, Durable>
 export interface ProofOfWorkSettings extends LiarSettings {
   /** Overrides the protocol's default options. */
   readonly proofOfWork: Partial<ProofOfWorkOptions>
-  /** The hash rate of all miners together. At 1, they find one block per `blockInterval` at the initial target. */
+  /** The miners' total hash rate, as a multiple of the rate that finds one block per `blockInterval` at first. */
   readonly power: number
 }
 
@@ -104,8 +104,8 @@ const baseSubject: Subject<Miner, Node> = chainSubject({
   make: (env, nodes, options: ProofOfWorkOptions, settings, signatures) => {
     const hashRate = hashRateOf(settings, nodes)
     const mining: Mines = virtualMining(env, { power: hashRate, date: () => env.date() })
-    // A miner calls `adopt` to report each change of its chain, and the checks listen to `env.adopt`. `mining` has its
-    // own `adopt`, which does nothing, so that one must not replace the original.
+    // `mining` comes with a stub for `adopt`, through which a miner reports each change of its chain. The checks need
+    // those reports, so the environment's own `adopt` must stay in place.
     const miningMethods = { ...mining, adopt: env.adopt.bind(env) }
 
     const isForger = liarsOf(settings).includes(env.self)
@@ -122,12 +122,13 @@ const baseSubject: Subject<Miner, Node> = chainSubject({
   invariants: (options, forgers) => [...minerChecks(options, forgers), ...proofOfWorkInvariants(options)],
   liars: liarsOf,
   situations: coverageGoals,
-  // To show progress after the faults end, the miners must add a new block that counts as settled. By default, that
-  // takes all its confirmations. Here every block but the newest counts, so the chain has to grow by only two blocks.
+  // To show progress, this height must pass that of the longest chain at the end of the faults. By default, only
+  // decided blocks count. Here every block but the newest does, so the chain has to grow by only two blocks.
   settledHeight: ({ applied: chain }) => chain.length - 1,
-  // Faults last for about this many block intervals.
+  // The typical duration of a fault, in block intervals.
   blocksAtPace: 1,
-  // The miners' clocks differ by this fraction of a block interval. Real miners' clocks also differ by seconds.
+  // Each miner's clock is this fraction of a block interval ahead of the previous miner's. That makes 3 seconds, and
+  // real miners' clocks also differ by seconds.
   clockDifference: 0.3,
 })
 

@@ -16,12 +16,16 @@ interface Order extends Give {
   readonly from?: number
 }
 
+// The last argument of `blocksToPublish` says who has found the newest block.
+const foundByThisMiner = true
+const foundByAnother = false
+
 /**
  * A miner for simulations. It is the production class, with two methods that a plan can call: `give` makes a payment,
  * and `mineSelfishly` makes it withhold its blocks until publishing them wastes the other miners' work.
  */
 export class SimulatedMiner extends ProofOfWork {
-  /** Adds `shown`, the blocks that a selfish miner has published. That field is undefined for an honest miner. */
+  /** Adds `shown`, the IDs of the blocks that a selfish miner has published. It is undefined for an honest miner. */
   declare state: SelfishState
   /** Returns the signing key of an account. Each node has an account of its own name. */
   private readonly signerOf: (payer: NodeId) => Signs
@@ -49,10 +53,9 @@ export class SimulatedMiner extends ProofOfWork {
 
   override timeout(timer: TimerName): void {
     super.timeout(timer)
-    // Any timer but `head`, the periodic announcement, may have produced a block. An honest miner withholds nothing, so
-    // it has nothing to publish here.
-    const isOwnBlock = true
-    if (timer !== 'head') this.publish(blocksToPublish(this.state, this.env.self, isOwnBlock))
+    // The timer `head` only makes the miner announce its chain. Any other timer may have produced a block. An honest
+    // miner withholds nothing, so it never has blocks to publish here.
+    if (timer !== 'head') this.publish(blocksToPublish(this.state, this.env.self, foundByThisMiner))
   }
 
   override receive(message: Message, from: NodeId): void {
@@ -63,8 +66,7 @@ export class SimulatedMiner extends ProofOfWork {
     super.receive(message, from)
 
     const hasPublicChainGrown = heightBefore !== undefined && publicHeight(this.state, self) > heightBefore
-    const isOwnBlock = false
-    if (hasPublicChainGrown) this.publish(blocksToPublish(this.state, self, isOwnBlock))
+    if (hasPublicChainGrown) this.publish(blocksToPublish(this.state, self, foundByAnother))
   }
 
   /**
@@ -74,14 +76,15 @@ export class SimulatedMiner extends ProofOfWork {
    */
   override take(block: Block): boolean {
     const { chain, env, options } = this
-    // An orphan is a block that is kept until its parent arrives.
+    // A node keeps a block either in its tree, or as an orphan until the block's parent arrives.
     const isKept = (): boolean => chain.tree.has(block.id) || chain.tree.isOrphan(block.id)
     const wasKept = isKept()
-    const isEarly = block.time * 1000 - env.date() > options.aheadMax
+    const blockTimeMs = block.time * 1000
+    const isFromFuture = blockTimeMs - env.date() > options.aheadMax
 
     const isConnected = super.take(block)
 
-    if (isEarly) assert(isKept() === wasKept, 'a block from the future is dropped')
+    if (isFromFuture) assert(isKept() === wasKept, 'a block from the future is dropped')
     else if (!wasKept && this.mustConnect(block)) assert(isConnected, 'a valid block is connected')
     return isConnected
   }

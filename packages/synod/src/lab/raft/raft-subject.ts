@@ -72,25 +72,23 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettin
   const keepEntries = drawOneOf([5, 20, 1000])
   const segmentBytes = drawSegmentBytes(stream, nodes)
 
-  const drawn = {
-    raft: {
-      electionTimeoutMin,
-      heartbeatInterval: electionTimeoutMin / 10,
-      // A record must fit into a small segment.
-      maxMessageBytes: Math.min(segmentBytes / 4, drawOneOf([512, 4096, 65_536])),
-      maxInflightMessages: drawOneOf([1, 2, 16, 256]),
-      maxUncommittedBytes: drawOneOf([1024, 64 * 1024, 64 * 1024 * 1024]),
-    },
-    member: memberSettings({
-      electionTimeoutMin,
-      entries: snapshotEntries,
-      keepEntries,
-      segmentBytes,
-      chunkBytes: drawOneOf([256, 1024, 65_536]),
-    }),
+  const raft = {
+    electionTimeoutMin,
+    heartbeatInterval: electionTimeoutMin / 10,
+    // A record must fit into a small segment.
+    maxMessageBytes: Math.min(segmentBytes / 4, drawOneOf([512, 4096, 65_536])),
+    maxInflightMessages: drawOneOf([1, 2, 16, 256]),
+    maxUncommittedBytes: drawOneOf([1024, 64 * 1024, 64 * 1024 * 1024]),
   }
+  const basicMember = memberSettings({
+    electionTimeoutMin,
+    entries: snapshotEntries,
+    keepEntries,
+    segmentBytes,
+    chunkBytes: drawOneOf([256, 1024, 65_536]),
+  })
   const extraClients = random(stream) < 0.1 ? { watchesAndLocks: true } : {}
-  const member = withHostOptions(stream, drawn.member, { isByzantine: false })
+  const member = withHostOptions(stream, basicMember, { isByzantine: false })
 
-  return { ...drawn, ...extraClients, member, ...drawPriorities(stream, nodes) }
+  return { raft, member, ...extraClients, ...drawPriorities(stream, nodes) }
 }

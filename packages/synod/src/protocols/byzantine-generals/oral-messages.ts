@@ -12,8 +12,9 @@ export interface OralState {
 }
 
 /**
- * Algorithm OM(m), "oral messages" (§3), which tolerates m traitors. It requires that more than two thirds of the
- * generals are loyal; the constructor throws `AssertionFailed` otherwise. Run it with `LockStep`.
+ * Algorithm OM(m), "oral messages" (Lamport, Shostak and Pease 1982, §3), which tolerates m traitors. It requires that
+ * more than two thirds of the generals are loyal; the constructor throws `AssertionFailed` otherwise. Run it with
+ * `LockStep`.
  *
  * The commander sends its order to the lieutenants. Each of them tells the others what it has heard, and obeys the
  * majority of the reports. An order that does not arrive counts as "retreat".

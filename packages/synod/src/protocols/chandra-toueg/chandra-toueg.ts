@@ -20,6 +20,9 @@ export type ChandraTouegEnvironment = Environment<Message, Durable> & Decides
 
 type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>
 
+/** The host numbers decisions like the entries of a log. This protocol makes only one. */
+const decisionIndex = 1
+
 /**
  * Consensus among n nodes of which fewer than half crash (Chandra and Toueg 1996, figure 6). It needs a failure
  * detector of class ◊S: one that eventually suspects all crashed nodes, and eventually stops suspecting some correct
@@ -34,8 +37,10 @@ type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>
  * 4. Once a majority has adopted the proposal, the coordinator broadcasts it as the decision.
  *
  * Wrong suspicions cost rounds, but never violate agreement. Rounds count from 1, so round 0 means that the node has
- * not begun. A message with `again` set is a retransmission, which always gets a response. There is only one decision,
- * which is reported with index 1.
+ * not begun.
+ *
+ * The paper assumes reliable links, but ours may lose messages. So a waiting node periodically resends its last message
+ * with the flag `again`, and the receiver responds with whatever the sender seems to have missed.
  */
 export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durable> {
   state: ChandraTouegState = initialChandraTouegState()
@@ -78,7 +83,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
       case 'life':
         state.incarnation = record.incarnation
         return
-      // The node has entered a round, or adopted an estimate.
+      // Where the node stands. This is written whenever it enters a round or adopts a proposal.
       case 'stand':
         Object.assign(state, { round: record.round, estimate: record.estimate, timestamp: record.timestamp })
         return
@@ -94,7 +99,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     this.env.persist({ type: 'life', incarnation: state.incarnation })
     this.detector.start(state.incarnation)
 
-    if (state.decided !== undefined) this.env.decide(1, state.round, state.decided)
+    if (state.decided !== undefined) this.env.decide(decisionIndex, state.round, state.decided)
     else if (state.round > 0) this.enterRound(this.nextRound())
   }
 
@@ -103,9 +108,10 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     const { state } = this
     if (state.decided !== undefined || state.estimate !== undefined) return false
 
+    // Another node's message may already have drawn us into a round, where we could only send an empty estimate. In
+    // that case we stay in the round, and send the real one.
     state.estimate = command
     if (state.round === 0) this.enterRound(this.nextRound())
-    // Another node's message has already drawn us into a round, where we sent an empty estimate. Send the real one.
     else this.sendEstimate(false)
     return true
   }
@@ -196,8 +202,8 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     }
 
     // If we are the one behind, skip to the sender's round, as if we had suspected the coordinators in between.
-    const isNew = round > state.round
-    if (isNew) this.enterRound(round)
+    const isNewRound = round > state.round
+    if (isNewRound) this.enterRound(round)
 
     switch (message.type) {
       case 'estimate':
@@ -206,11 +212,11 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
         return this.onProposal(message, from)
       case 'ack':
       case 'nack':
-        return this.onResponse(message, from)
+        return this.onAnswer(message, from)
       case 'round':
-        // With `again` set, this is the coordinator asking for our estimate. If we have only just entered its round,
-        // `enterRound` has sent the estimate already.
-        if (again && !isNew && !state.acknowledged) this.sendEstimate(false)
+        // This message tells us the sender's round, which we have joined by now. If `again` is set, the sender is the
+        // coordinator, and still lacks our estimate. In a new round, `enterRound` has just sent that.
+        if (again && !isNewRound && !state.acknowledged) this.sendEstimate(false)
     }
   }
 
@@ -258,12 +264,12 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   }
 
   /**
-   * Phase 4: the coordinator waits for responses from a majority, including itself. If all are acks, it broadcasts the
-   * decision, and decides when the broadcast delivers the value to it. Otherwise the round has failed.
+   * Phase 4: the coordinator waits for answers (acks or nacks) from a majority, including itself. If all are acks, it
+   * broadcasts the decision, and decides when the broadcast delivers the value to it. Otherwise the round has failed.
    */
-  private onResponse({ type }: MessageOf<'ack' | 'nack'>, from: NodeId): void {
+  private onAnswer({ type }: MessageOf<'ack' | 'nack'>, from: NodeId): void {
     const { state } = this
-    // A nack can arrive before we have proposed anything. Only responses to our proposal count.
+    // A nack can arrive before we have proposed anything. Only answers to our proposal count.
     if (state.proposal === undefined) return
 
     state.answers = { ...state.answers, [from]: type === 'ack' }
@@ -274,12 +280,12 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     else this.enterRound(this.nextRound())
   }
 
-  /** The number of estimates or responses that the coordinator waits for. */
+  /** The number of estimates or answers that the coordinator waits for. */
   protected get quorum(): number {
     return majority(this.nodes.length)
   }
 
-  /** Stores and reports the decision. From then on, the node only answers retransmissions, with that decision. */
+  /** Stores and reports the decision. From then on, the node only responds to retransmissions, with that decision. */
   private decide(value: Command): void {
     const { state } = this
     if (state.decided !== undefined) return
@@ -287,7 +293,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     state.decided = value
     this.env.persist({ type: 'decided', value })
     this.env.clearTimer('again')
-    this.env.decide(1, state.round, value)
+    this.env.decide(decisionIndex, state.round, value)
   }
 
   /** Links may lose messages, so a waiting node resends the message that got no response. */

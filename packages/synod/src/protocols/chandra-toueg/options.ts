@@ -2,8 +2,9 @@ import type { Milliseconds, NodeId, SubprotocolEnvironment } from '../../core/in
 import type { Detection, DetectorMessage, FailureDetector } from '../failure-detectors/index.ts'
 
 /**
- * Creates a node's failure detector. The algorithm's guarantees hold only if the detector is in the class that it
- * requires: ◊S for `ChandraToueg`, and S for `StrongConsensus`.
+ * Creates a node's failure detector. Both algorithms need every crashed node to be suspected in the end. In addition,
+ * `StrongConsensus` needs some correct node that is never suspected (class S). For `ChandraToueg`, that has to hold
+ * only from some point on (class ◊S).
  */
 export type DetectorMaker = (
   env: SubprotocolEnvironment<DetectorMessage>,

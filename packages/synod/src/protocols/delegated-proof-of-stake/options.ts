@@ -13,9 +13,11 @@ export interface DelegatedProofOfStakeOptions extends LedgerRules, ResponseLimit
    */
   readonly producers: number
   /**
-   * The slot from which the safe election rules apply. Only a chain that was begun by a release before 0.2.0 needs it:
-   * upgrade all of its nodes, and give them the same future slot. Until then, a node that joins such a chain with an
-   * empty disk needs `Infinity`. Default: the value in the node's journal, which is 0 for a new chain.
+   * Releases before 0.2.0 had unsafe rules for elections. This is the slot (the number of a turn) at which a chain that
+   * such a release began switches to the safe ones. Other chains do not need this option.
+   *
+   * Upgrade all nodes, and then give them the same future slot. Until a slot is chosen, a node that joins the chain
+   * with an empty disk needs `Infinity`. Default: the value in the node's journal, which is 0 for a new chain.
    */
   readonly safeElectionsFrom?: number
   /** Maximum number of payments in a block. Default: 1,000. */
@@ -41,6 +43,7 @@ export interface Genesis {
 /** Default options for `DelegatedProofOfStake`. */
 export const defaultDelegatedProofOfStakeOptions: DelegatedProofOfStakeOptions = {
   genesis: { time: 1_700_000_000, balances: {}, stakes: {}, schedule: [] },
+  // A block earns its producer `reward` coins, which can be spent after `maturity` blocks.
   reward: 50,
   maturity: 100,
   blockInterval: 3000,

@@ -5,12 +5,14 @@ import type { Branch } from './branch-state.ts'
 import { isPossible, isSigned, signChoice, type Choice } from './choice.ts'
 import { entryOf, type Node } from './node.ts'
 
-// How a stakeholder's vote for producers (a "choice") reaches the chain. Each holder numbers its votes 1, 2, 3 and so
-// on (`sequence`), and a branch must include them in that order, without gaps. A switch to another branch can take a
-// vote out of the chain again. So every node keeps each vote "pending" until an irreversible block contains it, and
-// sends it to its peers whenever its chain lacks it.
+// How a stakeholder's vote for producers reaches the chain. In the code, such a vote is a `Choice`.
 //
-// `state.pendingChoices` has the pending votes of each holder, and `state.choices` the one with the highest number.
+// Each holder numbers its votes 1, 2, 3 and so on (`sequence`), and a branch must include them in that order, without
+// gaps. A switch to another branch can take a vote out of the chain again. So every node keeps each vote "pending"
+// until an irreversible block contains it, and sends it to its peers whenever its chain lacks it.
+//
+// For each holder, a node's `state.pendingChoices` has the pending votes, and `state.choices` has the highest-numbered
+// vote that the node has seen. A branch has a field `choices` too, with each holder's last vote in that branch.
 
 /** The number of votes by which a holder may be ahead of the chain. It bounds the memory that one holder can use. */
 const choicesAheadMax = 100
@@ -20,24 +22,24 @@ const choicesPerBlockMax = 1000
 /** Casts this node's vote. Returns false if the vote is not acceptable. */
 export function castVote(node: Node, producers: readonly NodeId[]): boolean {
   if (!Array.isArray(producers)) throw new TypeError(`elect takes an array of names, as in elect(['a', 'b'])`)
-  if (!isAcceptable(node, nextVote(node, producers))) return false
+  if (!isAcceptable(node, nextChoice(node, producers))) return false
 
-  signAndSendVote(node, producers)
+  signAndSendChoice(node, producers)
   return true
 }
 
-function nextVote({ state, env }: Node, producers: readonly NodeId[]): Omit<Choice, 'signature'> {
+function nextChoice({ state, env }: Node, producers: readonly NodeId[]): Omit<Choice, 'signature'> {
   const sequence = (state.choices[env.self]?.sequence ?? 0) + 1
   return { holder: env.self, producers: [...producers], sequence }
 }
 
-function signAndSendVote(node: Node, producers: readonly NodeId[]): void {
+function signAndSendChoice(node: Node, producers: readonly NodeId[]): void {
   const { state, env } = node
-  const choice = signChoice(state.ledger.chain, nextVote(node, producers), ownSigner(env))
+  const choice = signChoice(state.ledger.chain, nextChoice(node, producers), ownSigner(env))
 
   rememberChoice(node, choice)
-  // While the chain still uses the election rules of an earlier release, the node may be downgraded to that release,
-  // which could not read this record. So the vote is stored only once the operators have chosen the new rules.
+  // A chain that an earlier release began keeps that release's election rules until its operators switch. Until then,
+  // the node may still be downgraded, and the earlier release could not read this record. So it is not written.
   if (!keepsEarlierRules(node)) env.persist({ type: 'voted', choice })
   sendChoice(node, choice)
 }
@@ -51,18 +53,18 @@ export function onChoice(node: Node, choice: Choice, from: NodeId): void {
   sendChoice(node, choice, from)
 }
 
-/** Keeps the votes that new blocks contain, and repeats this node's vote if one of them has taken its number. */
+/** Keeps the votes that new blocks contain. If one of them has the number of our latest vote, casts ours again. */
 export function onChoicesInBlocks(node: Node, choices: readonly Choice[]): void {
   const { state, env } = node
   const ownChoice = state.choices[env.self]
   for (const choice of choices) rememberChoice(node, choice)
   if (ownChoice === undefined) return
 
-  // A node that has lost its disk starts numbering at 1 again, until it has fetched its earlier votes. The chain may
-  // then turn out to have an old vote of ours with the same number, so the new one needs a new number.
+  // This happens after a node has lost its disk. Suppose that it casts a vote, numbered 1, and then fetches a block
+  // with its forgotten vote number 1. The chain will never accept the new vote, unless it gets a higher number.
   const rival = choices.find(({ holder, sequence }) => holder === env.self && sequence === ownChoice.sequence)
   const isDisplaced = rival !== undefined && JSON.stringify(rival.producers) !== JSON.stringify(ownChoice.producers)
-  if (isDisplaced) signAndSendVote(node, ownChoice.producers)
+  if (isDisplaced) signAndSendChoice(node, ownChoice.producers)
 }
 
 /** Whether the vote is from a stakeholder, is well-formed, is new, and is not too far ahead of the head's branch. */
@@ -106,10 +108,10 @@ export function rememberChoice(node: Node, choice: Choice): void {
 /** Drops the pending votes that an irreversible block contains. */
 export function forgetIrreversibleChoices(node: Node): void {
   const { pendingChoices = {}, irreversible } = node.state
-  const final = entryOf(node, irreversible)
+  const irreversibleBranch = entryOf(node, irreversible)
 
   for (const [holder, pending] of Object.entries(pendingChoices)) {
-    const stillPending = pending.filter(({ sequence }) => sequence > lastSequenceIn(final, holder))
+    const stillPending = pending.filter(({ sequence }) => sequence > lastSequenceIn(irreversibleBranch, holder))
     if (stillPending.length > 0) pendingChoices[holder] = stillPending
     else delete pendingChoices[holder]
   }

@@ -33,12 +33,13 @@ export const proofOfStakeBlocks: SignedBlocks<Fields> = signedBlocks<Fields>({
     writeList(proofs, writeProof, out)
     writeList(equivocations, writeEquivocation, out)
   },
+  // `readList` takes the minimum size of an item, with which it rejects a length that the input cannot hold.
   read: (input) => ({
     votes: readList(input, leastVoteBytes, readVote),
     proofs: readList(input, 2 * leastVoteBytes, readProof),
     equivocations: readList(input, leastEquivocationBytes, readEquivocation),
   }),
-  // Each of the three lists begins with its length, in four bytes.
+  // The minimum size of these fields: three empty lists, each of which is just its length in four bytes.
   leastBytes: 12,
 })
 

@@ -16,17 +16,25 @@ import {
   type Write,
 } from './virtual-file.ts'
 
-// Terms that this file uses:
+// Besides losing unsynced writes, this disk can have two faults that need explaining:
 //
+// - A _bad block_ cannot be read. A process repairs it by writing the whole block again.
 // - A _misdirected_ write reports success, but lands on another sector of its file.
-// - A write is _witnessed_ once a later write proves that it had completed. This matters for recovery. Damage to the
-//   last write of a file looks like a write that a power failure tore, so a member would discard it without suspecting
-//   a loss. No protocol can survive that, so the simulator lets a member find damage only in witnessed writes.
-// - The _journal_ is a member's write-ahead log. It consists of files called segments.
+//
+// A member finds such damage when it reads its _journal_, a write-ahead log that consists of files called segments. But
+// damage to the journal's last write looks just like a write that a power failure has interrupted. The member would
+// discard it without suspecting a loss, and no protocol can survive that. The damage is recognizable only once the
+// write is _witnessed_, which means that a later write proves that it had completed.
+//
+// The disk helps the simulator to stay clear of unrecognizable damage in two ways:
+//
+// - It remembers each file's last few writes, which must not be damaged (`isWitnessed`).
+// - It tells whether a misdirected write still awaits its witness (`unwitnessed`). Until then, the simulator does not
+//   stop the member.
 
 /**
- * How many of a file's last writes count as not witnessed, and are protected from damage. It is four because a
- * journal's first four writes after a start prove nothing about the writes before them.
+ * How many of a file's last writes count as not witnessed. It is four because a journal's first four writes after a
+ * start prove nothing about the writes before them.
  */
 const recentWrites = 4
 
@@ -100,18 +108,18 @@ export class VirtualDisk implements Disk {
   /** The types of faults that have affected this disk so far. */
   readonly suffered: Set<FaultName> = new Set()
   /**
-   * Set while a misdirected write is not witnessed, which means that the disk holds no evidence that it ever happened.
-   * `name` is the write's file, and `saved` tells whether that file has been synced since. The first write after that
-   * sync is the witness, and clears this field.
+   * The misdirected write that is not witnessed yet, if there is one. `name` is its file, and `saved` becomes true when
+   * that file has been synced. The first write after that sync is the witness, and clears this field.
    */
   unwitnessed: { readonly name: string; saved: boolean } | undefined
   /**
-   * Whether a write has failed on a _missed_ block. That is a bad block which the process rewrote in order to repair
-   * it, but which is still bad because the rewrite was misdirected.
+   * Whether a write has failed because of a _missed_ repair: the process had rewritten a bad block, but that write was
+   * misdirected, so the block is still bad. The process is then excused for stopping.
    */
   hasRefusedMissed = false
   /**
-   * @internal The error of the first allocation that lacked space, until a file is allocated or a segment is reused.
+   * @internal Set while a file is needed for which there is no space. It is the error of the first failed `allocate`,
+   * and is cleared when an allocation succeeds, or the journal reuses an old segment instead.
    */
   shortage: DiskError | undefined
   /** The directory as the process sees it. */
@@ -198,16 +206,8 @@ export class VirtualDisk implements Disk {
     const written = { offset: actualOffset, bytes: copy }
 
     if (actualOffset === offset) {
-      // A write can repair the bad blocks that it covers. If it fails on one instead, the result is that block's state:
-      // `noticed` for a block that the process knows to be bad, or `missed` as described at `hasRefusedMissed`.
-      const repairResult = repairBlocks(inode, offset, bytes.length)
-      const hasHitBadBlock = repairResult === 'noticed' || repairResult === 'missed'
-      if (hasHitBadBlock) {
-        if (repairResult === 'missed') this.hasRefusedMissed = true
-        return new DiskError('io', `write ${name}: input/output error`)
-      }
-      // A write that repairs a known bad block is no evidence of earlier writes. Any other write is.
-      if (repairResult === 'ordinary') this.witnessEarlierWrites(name, inode, written)
+      const error = this.onWriteInPlace(name, inode, written)
+      if (error !== undefined) return error
     } else {
       // The write is misdirected. It never fails, but any bad block that it was meant to repair stays bad.
       markMissed(inode, offset, bytes.length)
@@ -217,6 +217,22 @@ export class VirtualDisk implements Disk {
     inode.bytes = patch(inode.bytes, actualOffset, copy)
     inode.writes.push(written)
     this.world.happened('write', copy)
+    return undefined
+  }
+
+  /** Handles a write that lands where it should. Returns an error if it fails on a bad block. */
+  private onWriteInPlace(name: string, inode: Inode, written: Write): DiskError | undefined {
+    const result = repairBlocks(inode, written.offset, written.bytes.length)
+
+    // These two results mean that the write covers only a part of a bad block, which a read has noticed before. With
+    // `missed`, the process has also tried to repair that block.
+    if (result === 'noticed' || result === 'missed') {
+      if (result === 'missed') this.hasRefusedMissed = true
+      return new DiskError('io', `write ${name}: input/output error`)
+    }
+
+    // A write that repairs a known bad block is no evidence of earlier writes. An ordinary write is.
+    if (result === 'ordinary') this.witnessEarlierWrites(name, inode, written)
     return undefined
   }
 
@@ -246,8 +262,8 @@ export class VirtualDisk implements Disk {
 
       if (this.faults.failsSync?.(name) === true) {
         this.suffer('failingSync')
-        // As on Linux: the pages of a failed sync stay in the page cache, count as clean, and no later sync writes
-        // them.
+        // As on Linux, a failed sync gives up on its writes. Reads still return them, but no later sync makes them
+        // durable.
         if (last !== undefined) inode.writes.splice(0, inode.writes.lastIndexOf(last) + 1)
         return done(new DiskError('io', `sync ${name}: input/output error`))
       }

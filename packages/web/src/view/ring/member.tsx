@@ -20,6 +20,16 @@ import { square, xy, type Space } from './space.ts'
 /** A status with more characters would overlap that of the next member, so only the role is shown. */
 const statusLengthMax = 20
 
+// Distances in SVG units.
+/** How much a quorum's outline adds to the radius of a disc. */
+const outlineAllowance = 5
+/** The least distance between a disc and its status text. */
+const statusGap = 9
+/** How far the text of a member at the side is shifted outward, if no outline is in its way. */
+const sideShift = 8
+/** Two members count as level if their heights differ by no more than this. */
+const levelTolerance = 1
+
 export interface MemberProps extends PictureProps {
   readonly id: NodeId
   /** The places of all members. */
@@ -51,25 +61,27 @@ function layOutStatus(props: MemberProps): StatusLayout {
   const { center, ellipse } = seating
   const { x, y } = seating.place(id)
   const isAtSide = Math.abs(x - center.x) > 0.9 * ellipse.axes.x
-  const isAbove = y < center.y - 1
+  const isAbove = y < center.y - levelTolerance
 
   // Only at the sides can an outline run through the text.
   const edges = isAtSide ? edgesNearStatus(props, isAbove) : []
   const status = shortStatus(props)
   const lines = isAtSide ? splitStatus(status, edges.length > 0) : [status]
 
-  // If the step has outlines, leave space for them around the disc.
-  const radius = seating.radius + (scene?.quorums === undefined ? 0 : 5)
+  const radius = seating.radius + (scene?.quorums === undefined ? 0 : outlineAllowance)
 
   // To clear an edge, the text first moves outward, as far as the drawing's border allows.
   const halfWidth = space.sizeOf(lines).width / 2
   const spaceToBorder = center.x - Math.abs(x - center.x) - halfWidth + 4
-  const outward = edges.length === 0 ? 8 : Math.min(radius, spaceToBorder)
+  const outward = edges.length === 0 ? sideShift : Math.min(radius, spaceToBorder)
 
-  // Then it moves up or down, until its inner end is past every edge.
-  const clearances = edges.map(({ to, margin }) => edgeHeight({ x, y }, to, margin, halfWidth - outward))
-  const gap = Math.max(radius + 9, ...clearances)
+  // Then it moves up or down, until the end that points into the ring is past every edge. `edgeHeight` returns how far
+  // above or below the member an edge passes at that end.
+  const inwardReach = halfWidth - outward
+  const edgeHeights = edges.map(({ to, margin }) => edgeHeight({ x, y }, to, margin, inwardReach))
+  const gap = Math.max(radius + statusGap, ...edgeHeights)
 
+  // Above the member, the last line is at the distance `gap`. Below it, the top of the first line is.
   const firstBaseline = isAbove ? -gap - 5 - lineHeight * (lines.length - 1) : gap + space.fontSize + 1
   return { lines, offset: { x: isAtSide ? outward * Math.sign(x - center.x) : 0, y: firstBaseline } }
 }
@@ -100,7 +112,7 @@ function edgesNearStatus({ record, scene, id, seating }: MemberProps, isAbove: b
     if (!members.includes(id)) return []
     return members
       .map((other) => ({ to: seating.place(other), margin: marginOf(seating, i) }))
-      .filter(({ to }) => (isAbove ? to.y < y - 1 : to.y > y + 1))
+      .filter(({ to }) => (isAbove ? to.y < y - levelTolerance : to.y > y + levelTolerance))
   })
 }
 
@@ -122,6 +134,7 @@ export function Member(props: MemberProps & { readonly isInBoth: boolean }): JSX
   const { record, at, part, select, timerSpan, id, seating, isInBoth } = props
   const { radius } = seating
   const look = lookAt(record, id, at)
+  // A frozen member is paused by a fault.
   const isPaused = isFrozen(record.plan, id, at)
   const status = layOutStatus(props)
   // A member that proposes or has decided a value is drawn in that value's color, through the CSS variable `--gives`.

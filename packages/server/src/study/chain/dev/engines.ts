@@ -19,7 +19,8 @@ import type { RunningParticipant, RunParticipantOptions } from 'synod/internal/r
 import type { ChainEngineName } from './engine-names.ts'
 
 // How `synod chain dev` starts a node of each blockchain protocol, or "engine", with settings for a small chain on one
-// machine. The chain begins with a fixed set of nodes, the founders. Nodes that come later are joiners.
+// machine. The chain begins with a fixed set of nodes, the founders, which the option `members` lists with their
+// addresses. Nodes that come later are joiners.
 
 /** The part of a node that this command uses, whichever protocol it runs. */
 export interface ChainNode {
@@ -81,17 +82,17 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
 
 async function startProofOfWork(
   { time, blockInterval, balances }: ChainSettings,
-  { signs, reaches, joinsAt, ...member }: MemberSettings,
+  { signs, reaches, joinsAt, ...nodeSettings }: MemberSettings,
 ): Promise<RunningParticipant<ChainNode>> {
   // A block is valid if its 256-bit hash is below the target. We choose the target so that all founders together find
   // one block per interval. `bits` is the compact form in which a block stores it.
-  const hashesPerBlock = (hashRate * Object.keys(member.members).length * blockInterval) / 1000
+  const hashesPerBlock = (hashRate * Object.keys(nodeSettings.members).length * blockInterval) / 1000
   const target = 2n ** 256n / BigInt(Math.ceil(hashesPerBlock))
   const genesis = { time, bits: bitsOf(target), balances }
   const options = { ...defaultProofOfWorkOptions, genesis, blockInterval, reward: 0 }
 
   return runParticipant<ProofOfWork, Message, Durable>({
-    ...member,
+    ...nodeSettings,
     ...joinOption(joinsAt, { joinerSigns: false }),
     hashRate,
     codec: proofOfWorkCodec,
@@ -101,16 +102,16 @@ async function startProofOfWork(
 
 async function startProofOfStake(
   { time, blockInterval, balances }: ChainSettings,
-  { signs, reaches, joinsAt, ...member }: MemberSettings,
+  { signs, reaches, joinsAt, ...nodeSettings }: MemberSettings,
 ): Promise<RunningParticipant<ChainNode>> {
-  const genesis = { time, balances, stakes: equalStakes(member) }
+  const genesis = { time, balances, stakes: equalStakes(nodeSettings) }
   // `absenceMax` normally limits how long a node may be away, because it could be offered a forged history afterwards.
   // Here all nodes stop and start together, so nobody could offer one.
   const rules = { blockInterval, slotsPerEpoch, reward: 0, absenceMax: Infinity }
   const options = { ...defaultProofOfStakeOptions, genesis, ...rules }
 
   return runParticipant<ProofOfStake, StakeMessage, StakeDurable>({
-    ...member,
+    ...nodeSettings,
     ...joinOption(joinsAt, { joinerSigns: false }),
     codec: proofOfStakeCodec,
     make: (env, nodes) => new ProofOfStake(nodeEnvironment(env, reaches, signs), nodes, options),
@@ -119,20 +120,21 @@ async function startProofOfStake(
 
 async function startDelegatedProofOfStake(
   { time, blockInterval, balances }: ChainSettings,
-  { signs, reaches, joinsAt, ...member }: MemberSettings,
+  { signs, reaches, joinsAt, ...nodeSettings }: MemberSettings,
 ): Promise<RunningParticipant<ChainNode>> {
   // The schedule lists the producers, which take turns. Until the first election, they are the founders.
-  const schedule = Object.keys(member.members)
-  const genesis = { time, balances, stakes: equalStakes(member), schedule }
+  const schedule = Object.keys(nodeSettings.members)
+  const genesis = { time, balances, stakes: equalStakes(nodeSettings), schedule }
   const producers = schedule.length
 
-  // `safeElectionsFrom` is the slot from which the current election rules apply. It can be 0 even for a chain that an
-  // older release has stored. Those releases had no `elect` command, so such a chain has never had an election.
+  // Releases before 0.2.0 had other rules for elections, and `safeElectionsFrom` is the slot at which a chain switches
+  // to the current ones. Even a chain that such a release has stored can switch at slot 0: the release had no `elect`
+  // command, so the chain contains no election that the rules could affect.
   const rules = { genesis, blockInterval, producers, reward: 0, safeElectionsFrom: 0 }
   const options = { ...defaultDelegatedProofOfStakeOptions, ...rules }
 
   return runParticipant<DelegatedProofOfStake, DelegatedMessage, DelegatedDurable>({
-    ...member,
+    ...nodeSettings,
     // Only in this protocol can a joiner be elected, and then it signs blocks.
     ...joinOption(joinsAt, { joinerSigns: true }),
     codec: delegatedProofOfStakeCodec,
@@ -140,7 +142,10 @@ async function startDelegatedProofOfStake(
   })
 }
 
-/** The `join` option of `runParticipant` for a joiner. A founder has no `address` here, and gets no such option. */
+/**
+ * The `join` option of `runParticipant` for a joiner. `joinerSigns` says whether the joiner may ever sign a block. A
+ * founder has no `address` here, and gets no such option.
+ */
 function joinOption(
   address: string | undefined,
   { joinerSigns }: { readonly joinerSigns: boolean },

@@ -11,9 +11,7 @@ const syncsMax = 16
  * A "position" is a byte offset in the whole journal, which is stored in several files, called segments.
  */
 export class JournalTail {
-  /**
-   * `synced` is the position up to which the journal is synced. `durable` counts the records that this process synced.
-   */
+  /** The member's journal. */
   readonly journal: Pick<Journal<unknown>, 'synced' | 'durable' | 'segments'>
   /** The positions up to which the journal was synced, the newest last. */
   private readonly positions: number[] = []
@@ -26,10 +24,10 @@ export class JournalTail {
    * Called after each event. Notes the synced position, if this process has written anything and the position is new.
    */
   observe(): void {
-    const { synced, durable } = this.journal
-    if (durable === 0 || synced === this.positions.at(-1)) return
+    const { synced: syncedPosition, durable: recordsSyncedSinceStart } = this.journal
+    if (recordsSyncedSinceStart === 0 || syncedPosition === this.positions.at(-1)) return
 
-    this.positions.push(synced)
+    this.positions.push(syncedPosition)
     if (this.positions.length > syncsMax) this.positions.shift()
   }
 
@@ -38,19 +36,19 @@ export class JournalTail {
    */
   lose(disk: VirtualDisk, syncs: number): void {
     // A segment's file has this layout:   | head | records | free space | copy of the head |
-    // The head and its copy are each `head.length` bytes long. The first record has the position `head.start`.
+    // The head describes the segment: `length` is the size of the head itself, and `start` the first record's position.
     const head = this.journal.segments.inUse.at(-1)
     // If fewer syncs are remembered, go back to the oldest of them.
     const keptUpTo = this.positions.at(-1 - syncs) ?? this.positions[0]
     if (head === undefined || keptUpTo === undefined) return
 
-    // Recovery must be able to tell that the file was truncated. So make the file one byte too short for the kept
-    // records and the copy of the head. Recovery then finds that the last record extends into the place reserved for
-    // that copy.
-    const recordsEnd = head.length + Math.max(0, keptUpTo - head.start)
-    const length = recordsEnd + head.length - 1
+    // Recovery must be able to tell that the file was truncated. It expects the file to end with the copy of the head,
+    // so it notices if a record reaches into that place. The new length makes the last kept record do so by one byte.
+    const keptRecordBytes = Math.max(0, keptUpTo - head.start)
+    const shortestIntactLength = head.length + keptRecordBytes + head.length
+    const truncatedLength = shortestIntactLength - 1
 
     const name = segmentFileName(head.id)
-    if (length < (disk.files.get(name)?.bytes.length ?? 0)) disk.truncate(name, length)
+    if (truncatedLength < (disk.files.get(name)?.bytes.length ?? 0)) disk.truncate(name, truncatedLength)
   }
 }

@@ -1,6 +1,10 @@
 // What the proofs of the conformance suite for log engines share: their types, and the steps that they are built from.
 // Each proof runs in an `EngineWorld`, which is a small simulated cluster. There, a command is identified by its
 // sequence number, and `world.until(condition)` runs until the condition holds, or returns false on timeout.
+//
+// Engines change their membership in one of two ways. Usually the leader is asked. In an engine that does not trust its
+// leader, the members _consent_ instead: each publishes its approval in its own metadata, which is called its
+// `contact`.
 
 import { assert, isByzantineEngine, present, type MembershipChange, type NodeId } from '../../../core/index.ts'
 import { electionTimeout, type EngineWorld } from './engine-world.ts'
@@ -68,10 +72,11 @@ export function newNodeId(world: World, skipped = 0): NodeId {
 }
 
 /**
- * Proposes a command until a member accepts it, and waits until all running members have applied it.
+ * Proposes a command until a member accepts it, and waits until all running members have applied it. If every member
+ * accepts commands, each attempt goes to the next member.
  *
- * As on a real member, sequence numbers must increase. Consenting to a membership change uses up a number too, so the
- * proofs that change the membership leave gaps.
+ * As on a real member, sequence numbers must increase. `publish`, below, uses up a number too, so a proof that changes
+ * the membership must skip some: it may commit 10, request a change, and then commit 20.
  */
 export function commit(world: World, sequence: number): void {
   for (let tries = 0; !world.propose(proposerOf(world, sequence + tries), sequence); tries++) {
@@ -88,7 +93,7 @@ export function awaitApplied(world: World, sequence: number, ids: readonly NodeI
   )
 }
 
-/** A machine lists a command as its origin, which is one letter, followed by its sequence number. */
+/** A member's state machine lists each applied command as its origin and sequence number, such as "a17". */
 export function hasApplied(world: World, id: NodeId, sequence: number): boolean {
   return world.member(id).machine.commands.some((command) => command.slice(1) === `${sequence}`)
 }
@@ -117,10 +122,14 @@ export function requestChange(world: World, type: 'addVoter' | 'addLearner' | 'r
   }
 }
 
-/** Makes each of these members publish the metadata. That takes a sequence number, so it uses the next unused one. */
+/**
+ * Makes each of these members publish `contact` as its metadata. Like a command, that needs a sequence number, so it
+ * takes the one after that of the last applied command.
+ */
 export function publish(world: World, ids: readonly NodeId[], contact: string): void {
   const lastCommand = world.member(awaitLeader(world)).machine.commands.at(-1)
-  const sequence = Number(lastCommand?.slice(1) ?? 0) + 1
+  const lastSequence = Number(lastCommand?.slice(1) ?? 0)
+  const sequence = lastSequence + 1
 
   for (const id of ids) {
     const engine = world.engine(id)
