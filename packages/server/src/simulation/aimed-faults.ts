@@ -2,7 +2,7 @@ import type { RandomState } from 'synod/internal/core'
 import { between, chance, pick } from 'synod/internal/simulator'
 import type { Fault, FaultType } from './faults.ts'
 import { machineOf } from './os/machine.ts'
-import type { Machine, Site } from './os/machine.ts'
+import type { Machine, Site as World } from './os/machine.ts'
 import { scenarioHost } from './os/speeds.ts'
 import { faultNumber } from './random-faults.ts'
 import type { Call, CallMoment } from './timeline/timeline.ts'
@@ -33,7 +33,10 @@ const allShots = [
   ...shotsAt('caller', 'ended', ['clock-jump', 'compaction']),
 ]
 
-/** Whether the shot can hit only a write, and not a read. */
+/**
+ * Whether the shot can hit only a write, and not a read. Only a write is `applied`, and a lost response is meant to
+ * leave the caller unsure whether its write took effect.
+ */
 function needsWrite({ type, moment }: Shot): boolean {
   return type === 'lost-response' || moment === 'applied'
 }
@@ -87,8 +90,8 @@ export interface FaultSink {
  * fault would take that call, and the run would change in more than the one fault.
  */
 export class AimedFaults {
-  /** The simulated world's event loop, timeline and random generators. It is unrelated to a `CallSite`. */
-  private readonly world: Site
+  /** The simulation's event loop, timeline and random generators. */
+  private readonly world: World
   private readonly sink: FaultSink
   private readonly allowedShots: readonly Shot[]
   private readonly callSites = new Map<string, CallSite>()
@@ -97,7 +100,7 @@ export class AimedFaults {
   private readonly earlyFaults: AimedFault[] = []
   private faultsDrawn = 0
 
-  constructor(world: Site, allowed: readonly FaultType[], sink: FaultSink) {
+  constructor(world: World, allowed: readonly FaultType[], sink: FaultSink) {
     this.world = world
     this.sink = sink
     this.allowedShots = allShots.filter(({ type }) => allowed.includes(type))
@@ -110,7 +113,8 @@ export class AimedFaults {
     this.drawEarlyFaults(seedRandom)
     this.scheduleLaterFaults(pick(seedRandom, [2000, 5000, 15_000]))
 
-    // The timeline announces each moment of each call. The scenario's own calls are spared, as it cannot have faults.
+    // The timeline announces each moment of each call. Calls that the test's scenario makes itself are spared, because
+    // its host cannot have faults.
     this.world.timeline.listeners.add((call, moment) => {
       if (moment === 'began' && call.source !== scenarioHost) this.assignFaultTo(call)
 

@@ -39,7 +39,10 @@ export function memberNames(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `m${i + 1}`)
 }
 
-/** Small files and frequent snapshots let a short run reach more of the code. Fewer heartbeats make it faster. */
+/**
+ * Overrides the ordinary values in `memberConfig`. Small files and frequent snapshots let a short run reach more of the
+ * code. Fewer heartbeats make it faster.
+ */
 const testTuning: Partial<ServerConfig> = {
   heartbeatInterval: 200,
   quotaBytes: 256 * 1024 * 1024,
@@ -87,8 +90,9 @@ function memberConfig(name: string, names: readonly string[], engine: EngineName
 /**
  * The program of a member's simulated machine. It runs the real server, as `synod start` does.
  *
- * After each crash or exit, the machine creates a new simulated process and calls `main` again, on this same object. So
- * several fields record the process that they were set in, and their values do not count in a later one.
+ * After each crash or exit, the machine creates a new simulated process and calls `main` again, on this same object. A
+ * crash resets none of the fields. So `lastStartedProcess`, `serving` and `loggedLeader` each name the process that set
+ * them, and are ignored unless that is still the current one.
  */
 export class MemberProgram implements Program {
   /** The member's ID, once it has started. */
@@ -154,7 +158,8 @@ export class MemberProgram implements Program {
     try {
       const backup = this.pendingBackup
       if (backup !== undefined) {
-        // Use a new directory for each attempt, because an interrupted restore may have left files behind.
+        // `reinstall` switches to yet another empty directory, because an earlier process may have crashed during this
+        // restore, and left files behind.
         this.reinstall(backup)
         await restoreIn(process, this.config, backup)
         this.pendingBackup = undefined
@@ -236,6 +241,7 @@ export class MemberProgram implements Program {
           this.loggedLeader = { process, id: undefined }
         } else if (/^(elected leader|(new )?primary) /.test(message)) {
           this.loggedLeader = { process, id: fields.leader ?? fields.primary }
+          // A member logs every new leader. Only the winner itself adds the election to the timeline.
           if (this.leader === this.id) this.note(`${elected} in term ${String(fields.term ?? fields.view)}`)
         }
       },

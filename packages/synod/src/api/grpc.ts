@@ -15,8 +15,10 @@
  * A streaming route receives each message as it arrives:
  *
  * ```ts
- * const echoes = { stream: (call: Streaming) => ({ message: (sent: Uint8Array) => call.send(sent), halfClosed: () =>
- * call.end() }) } ```
+ * const echoes = {
+ *   stream: (call: Streaming) => ({ message: (sent: Uint8Array) => call.send(sent), halfClosed: () => call.end() }),
+ * }
+ * ```
  *
  * @module
  */

@@ -1,5 +1,6 @@
 /**
- * Code shared by the blockchain protocols: the block tree, ledger and payment pool.
+ * Code shared by the blockchain protocols: the block tree, the ledger, payments, the exchange of blocks between nodes,
+ * and the rules for choosing a branch and making it final.
  *
  * @module
  */

@@ -42,17 +42,17 @@ export function placeBlock<Block extends SignedBlock, Derived>(
 ): boolean {
   const { state, env, chain } = node
   // The block may also connect orphans that were waiting for it.
-  const placed = chain.tree.add(block).map((entry) => entry.block)
-  for (const connected of placed) {
-    env.persist({ type: 'block', block: connected })
+  const connected = chain.tree.add(block).map((entry) => entry.block)
+  for (const each of connected) {
+    env.persist({ type: 'block', block: each })
     // `open` lists the blocks that are not finalized yet, parents first.
-    state.open.push(connected.id)
+    state.open.push(each.id)
   }
 
   // A block that was not connected still bears its producer's signature, so it can be evidence too.
-  const toCheck = placed.length > 0 ? placed : [block]
+  const toCheck = connected.length > 0 ? connected : [block]
   for (const signed of toCheck) recordEquivocation(node, signed)
-  return placed.length > 0
+  return connected.length > 0
 }
 
 /** Records evidence if the tree has another block by this producer for the slot. */

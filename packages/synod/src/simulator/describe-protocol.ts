@@ -63,7 +63,8 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
       },
     }),
     operation: (stream) => drawInput(description, stream),
-    // `descriptionOf` finds the description on this function, so a subject whose `play` is replaced loses it.
+    // The description is attached to the function `play`, where `descriptionOf` finds it. A subject that replaces
+    // `play` no longer runs that description, and so loses it.
     play: Object.assign(play, { description }),
   }
 }

@@ -144,7 +144,8 @@ const byzantineRules: Rules<ByzantineFaults<unknown>> = { tolerates: aFunction, 
 export function checkDescription<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
 ): void {
-  // A misspelling of one of these fields would silently turn off a check.
+  // An unknown field normally causes only a warning. A misspelling of one of these is an error, because it would turn
+  // off a check.
   checkSpelling('describeProtocol', description, [
     'inputs',
     'requests',
@@ -153,7 +154,8 @@ export function checkDescription<P extends Protocol<unknown, Message, Durable>, 
     'settled',
     'byzantine',
   ])
-  // Checks each field that is present by its rule. The last argument is the advice for a field that does not exist.
+  // Checks each field by its rule, and warns of unknown ones. The last argument is advice for someone who has written
+  // `properties`.
   checkReleasedOptions('describeProtocol', description, rules, { properties: 'use `invariants`' })
 
   const { faults = [], invariants = [], situations = [], inputs = {}, requests, byzantine } = description

@@ -99,6 +99,9 @@ const handshakeRetryAfter = 50
  * - As in production, a node can send to a peer only after a handshake. Its `welcomedBy` lists the peers that have
  *   accepted one, and its `contacts` lists the addresses of those that it wants to reach.
  * - A turn is one event of a process, and the `flush` calls that the process asks for at its end.
+ *
+ * Every event of a process goes through `deliver`, which runs it at once or queues it while the node is busy. `enter`
+ * and `act` are shorthands that create the event from a function.
  */
 export class World<Simulated extends SimulatedNode> {
   readonly schedule: Schedule = new Schedule()
@@ -244,6 +247,7 @@ export class World<Simulated extends SimulatedNode> {
     node.member = member
     this.trace.event(traced.start, this.now, node.number, life)
 
+    // The process reads its disk, and then reports whether it could open. If so, it connects to the others.
     member.open((opened) => {
       if (opened === undefined || !node.lives(life)) return
       for (const other of this.nodes.keys()) {
@@ -298,12 +302,12 @@ export class World<Simulated extends SimulatedNode> {
     if (member?.options.fastFailover !== true || link.isCut || this.cut.has(link.name)) return
 
     const { handshakes } = link
-    const report = new LocalEvent(this, peer, life, traced.closed, node.number, () => {
+    const closing = new LocalEvent(this, peer, life, traced.closed, node.number, () => {
       // Like the real transport, ignore the end of a connection that a newer one has replaced.
       if (link.handshakes === handshakes) member.disconnected?.(node.id)
     })
-    // The report travels over the link like a frame of 0 bytes.
-    this.schedule.add(link.closeArrival(this.transmit(node, link, 0)), report)
+    // The news travels over the link like a frame of 0 bytes.
+    this.schedule.add(link.closeArrival(this.transmit(node, link, 0)), closing)
   }
 
   /** Closes all connections from and to a node. Both sides must then repeat the handshake. */
@@ -401,7 +405,7 @@ export class World<Simulated extends SimulatedNode> {
     disk.world = {
       random: stream,
       alive: () => node.lives(life),
-      schedule: (operation, step) => {
+      schedule: (operation, complete) => {
         let time = draw(stream, operation === 'sync' ? syncTime : diskTime)
         if (operation === 'sync' && disk.faults.syncTime !== undefined) {
           time = disk.faults.syncTime
@@ -412,7 +416,8 @@ export class World<Simulated extends SimulatedNode> {
         // `worldTime` is the simulated time, plus the time that the node has already spent in the current event.
         const at = node.clock.worldTime + time
         if (at < node.diskStalledUntil) this.count('stalledDisk')
-        this.schedule.add(Math.max(at, node.diskStalledUntil), new LocalEvent(this, node, life, traced.disk, 0, step))
+        const completion = new LocalEvent(this, node, life, traced.disk, 0, complete)
+        this.schedule.add(Math.max(at, node.diskStalledUntil), completion)
       },
       happened: (operation, written) => {
         node.operations++
@@ -514,6 +519,11 @@ export class World<Simulated extends SimulatedNode> {
     return clock.worldTime + this.bottlenecks.transmit(link.name, clock.worldTime, bytes, channel === 'urgent')
   }
 
+  // Handshakes
+  //
+  // `connect` sends a hello to the peer, `sendHandshakeResponse` carries the peer's answer back, and `finishHandshake`
+  // acts on it. The trace records both arrivals under the kind `traced.start`.
+
   /** Starts a handshake from `from` to `to`, and retries until it is accepted or permanently refused. */
   private connect(from: NodeId, to: NodeId): void {
     const node = this.nodes.get(from)
@@ -546,6 +556,7 @@ export class World<Simulated extends SimulatedNode> {
     const { cluster } = member.options
     const { protocol } = member.codec
     const contact = node.contacts[from] ?? ''
+    // How far the peer's journal had got when this node last heard from it. Runs from older replay files omit that.
     const lastSeen = member.lastSeen?.(to)
     // The hello includes the node's own address. Without one, it has the smallest valid address: only a format version.
     const hello = { cluster, from, to, diskId, protocol, contact: contact === '' ? '{"v":1}' : contact, lastSeen }
@@ -553,6 +564,7 @@ export class World<Simulated extends SimulatedNode> {
     // The hello travels to the peer, whose process accepts or refuses it by calling `respond`.
     const handshake = { node, nodeLife, peer, linkToPeer, linkFromPeer, resets, bothLive, retryLater }
     const respond = (refusal: Refusal | undefined): void => {
+      // Count the new connection for `reportClosed`. Runs from older replay files do not count their connections.
       if (refusal === undefined && lastSeen !== undefined) linkToPeer.handshakes++
       this.sendHandshakeResponse(handshake, refusal)
     }
@@ -567,6 +579,7 @@ export class World<Simulated extends SimulatedNode> {
     const { node, nodeLife, peer, linkFromPeer, bothLive, retryLater } = handshake
     this.schedule.at(this.transmit(peer, linkFromPeer, 0) + linkFromPeer.latency(), () => {
       if (!bothLive()) return
+      // The process hears of every refusal. Only `busy` is temporary, so only then is the handshake repeated.
       if (refusal?.code === 'busy') retryLater()
       this.enter(node, nodeLife, traced.start, peer.number, () => this.finishHandshake(handshake, refusal))
     })
@@ -582,7 +595,8 @@ export class World<Simulated extends SimulatedNode> {
 
     // If the link was reset in the meantime, this handshake is void, and the reset has begun a new one.
     if (linkToPeer.resets !== resets) return
-    // The peer may have ended while this node was paused, and its next process needs a new handshake.
+    // The peer may have ended while this node was paused. The node's process still hears that it was accepted, but it
+    // cannot send to the peer's next process without a new handshake.
     if (bothLive()) node.welcomedBy.add(peer.id)
     node.member?.connected(peer.id)
   }

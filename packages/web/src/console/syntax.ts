@@ -20,7 +20,7 @@ function looksLikeYaml(text: string): boolean {
   return /^\s*(?:%YAML|---|-|(?:"[^"]*"|'[^']*'|[^\s:]+):)(?:\s|$)/.test(firstContentLine)
 }
 
-/** Each token becomes a node of the page, so the text after this many is not colored. */
+/** Each token becomes an element of the page, so their number is limited. The rest of the text is not colored. */
 const tokensMax = 10_000
 
 /**

@@ -29,7 +29,8 @@ export function groupsOf({ record, at, scene }: Pick<PictureProps, 'record' | 'a
       return facts?.includes(quorum.fact ?? '') === true
     }
 
-    // A quorum for a proposed value has that value's color. Otherwise the first group gets hue 5, and the second hue 4.
+    // A quorum for a proposed value has that value's color. Otherwise the first group is teal and the second purple,
+    // which are the style sheet's hues 5 and 4.
     const hue = quorum.value === undefined ? `var(--hue-${5 - i})` : hueOf(quorum.value)
     return { label: quorum.label, members: record.members.filter((id) => isListed(id) || hasFact(id)), hue }
   })

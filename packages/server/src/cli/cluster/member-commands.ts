@@ -3,6 +3,9 @@
 //
 // A Synod cluster runs one of several consensus protocols, called "engines". Only PBFT needs special treatment here: it
 // tolerates Byzantine (lying) members, so its members sign their messages, and none can change the membership alone.
+//
+// `rpc(path, request)` returns three arguments for a client's method: the path, a function that writes the request, and
+// one that reads the response. `client.ask` is for reads, and `client.change` for writes.
 
 import { dirname } from 'node:path'
 import { Rejected, type Endpoint } from '@synod/client/internal/cluster'
@@ -53,6 +56,7 @@ export interface MemberListOptions extends ClientOptions {
  */
 async function askConfirmedOrKnownMembers(client: LocalClient): Promise<MembersResponse> {
   const call = rpc('/etcdserverpb.Cluster/MemberList', { linearizable: true })
+  // An undefined timeout stands for the time that is left until the command's deadline.
   const defaultTimeout = undefined
   try {
     return await client.firstResponse(async (endpoint) =>
@@ -151,7 +155,7 @@ async function requestAddition(
   const peerUrls = addresses.map(({ url }) => url)
   const request = { peerUrls, isLearner: options.learner === true }
 
-  // These two are declared out here because the `catch` below needs them too.
+  // Both are learned before the change is sent. If its outcome is unknown, the `catch` below needs them.
   let membersBefore: readonly Member[] = []
   let engine = ''
   try {
@@ -251,12 +255,13 @@ async function runMemberCommand(
     const found = findMember(idOrName, before)
     const request = { id: found.id, peerUrls }
     const call = rpc(`/etcdserverpb.Cluster/${method}`, request)
-    // Even with PBFT, an update needs no consent from a quorum, because each member changes its own addresses. So the
-    // engine is not asked for, and an empty name makes `sendMembershipChange` send one ordinary request.
-    const engine = method === 'MemberUpdate' ? '' : await askEngine(client)
-    const response = await sendMembershipChange(client, { engine, members: before }, ...call, {
-      unknown: unknownChangeAdvice,
-    })
+    const changeOptions = { unknown: unknownChangeAdvice }
+
+    // Even with PBFT, an update needs no consent from a quorum, because each member changes its own addresses.
+    if (method === 'MemberUpdate') return { member: found, ...(await client.change(...call, changeOptions)) }
+
+    const engine = await askEngine(client)
+    const response = await sendMembershipChange(client, { engine, members: before }, ...call, changeOptions)
     return { member: found, ...response }
   })
 

@@ -18,12 +18,12 @@ export async function checkPort(
   // An address with a path is a Unix socket.
   if (address.path !== undefined) return ok('socket', `${flag} ${url} is checked only when the member starts`)
 
-  const check = `port ${port}`
+  const checkName = `port ${port}`
   const errorCode = await tryToListen(host, port)
-  if (errorCode === undefined) return ok(check, `${flag} ${url} is free`)
+  if (errorCode === undefined) return ok(checkName, `${flag} ${url} is free`)
   if (errorCode !== 'EADDRINUSE') {
     return problem(
-      check,
+      checkName,
       `${flag} ${url} ${whyUnusable[errorCode] ?? `cannot be listened on (${errorCode})`}`,
       'choose another address',
     )
@@ -32,14 +32,14 @@ export async function checkPort(
   // The port is taken. That is fine if it is held by this member itself, or by the etcd that the member will replace.
   const listener = findListener(port)
   if (listener !== undefined && listener.pid === memberPid)
-    return ok(check, `${flag} ${url} is in use by this member (process ${listener.pid})`)
+    return ok(checkName, `${flag} ${url} is in use by this member (process ${listener.pid})`)
   if (replacesEtcd && listener === undefined)
-    return unknown(check, `${flag} ${url} is in use, probably by etcd (run as root to see)`)
+    return unknown(checkName, `${flag} ${url} is in use, probably by etcd (run as root to see)`)
   if (replacesEtcd && listener?.name.startsWith('etcd') === true)
-    return ok(check, `${flag} ${url} is in use by etcd (process ${listener.pid})`)
+    return ok(checkName, `${flag} ${url} is in use by etcd (process ${listener.pid})`)
   const who =
     listener === undefined ? 'another process (run as root to see which)' : `process ${listener.pid} (${listener.name})`
-  return problem(check, `${flag} ${url} is in use by ${who}`, 'stop that process, or choose another port')
+  return problem(checkName, `${flag} ${url} is in use by ${who}`, 'stop that process, or choose another port')
 }
 
 /** Listens briefly. Returns the error code, or undefined on success. */

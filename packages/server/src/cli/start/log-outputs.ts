@@ -53,9 +53,10 @@ export function checkLogOutputs(list: string | undefined): void {
 /**
  * Opens one destination of `--log-outputs`. A file is opened in the background.
  *
- * Logging must never block the member, so lines pass through a `LogQueue`, which drops them if the destination stalls.
- * While the destination cannot be written at all, its lines are also copied to standard error. `report` logs such
- * problems of the destination itself.
+ * Logging must never block the member. A destination can have two kinds of trouble:
+ *
+ * - It is too slow. Lines pass through a `LogQueue`, which then drops them. `report` logs how many were dropped.
+ * - It cannot be written at all, so that `output.error` is set. Its lines are then also copied to standard error.
  */
 export function openLogOutput(name: string, report: Logger['error']): LogOutput {
   const reportDropped = (where: string, dropped: number): void =>
@@ -63,6 +64,7 @@ export function openLogOutput(name: string, report: Logger['error']): LogOutput 
 
   const stderrQueue = new LogQueue(standardOutput(stderr), (dropped) => reportDropped('stderr', dropped))
   const copyToStderr = (line: string): void => {
+    // An empty text is no log line: `LogQueue.flush` writes one to find out when the lines before it are written.
     if (line !== '') stderrQueue.write(`synod: --log-outputs ${name} cannot be written (${output.error}): ${line}`)
   }
   // When a file begins to fail, its `Output` calls this with the lines that were still waiting to be written.
@@ -82,8 +84,9 @@ export function openLogOutput(name: string, report: Logger['error']): LogOutput 
       queue.write(line)
       const failedAfterWrite = output.error !== undefined
 
-      // If a file begins to fail during this very write, `copyUnwritten` has already copied the line. So for a file,
-      // only an earlier failure calls for a copy here. A standard stream has no such callback.
+      // Each line must be copied once. If a file begins to fail during this very write, `copyUnwritten` has copied the
+      // line already, so we copy only if the file had failed before. A standard stream does not call `copyUnwritten`,
+      // so we copy whenever it is failing now.
       const needsCopy = isFile ? failedBeforeWrite : failedAfterWrite
       const isStderrItself = output === stderrQueue.output
       if (needsCopy && !isStderrItself) copyToStderr(line)

@@ -74,7 +74,7 @@ function pairsOf(names: readonly string[]): [string, string][] {
   return names.flatMap((name, i) => names.slice(0, i).map((earlier): [string, string] => [earlier, name]))
 }
 
-/** Links that are mostly as slow as Synod supports. The ordinary random bottlenecks rarely reach those limits. */
+/** Links of which most are at or near the slowest that Synod supports. Ordinary random bottlenecks rarely are. */
 function drawDistantLinks(random: RandomState, names: readonly string[]): Bottleneck[] {
   return pairsOf(names).map((pair) => ({
     type: 'link',

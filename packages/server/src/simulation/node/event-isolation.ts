@@ -188,22 +188,26 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
   // An invalid listener is passed on, so that Node.js throws its usual error.
   if (typeof listener !== 'function' || wrappers.has(listener)) return listener
 
-  // Only the wrappers that `once` creates have this field.
-  const isOnce = listener.listener !== undefined
   const emitterSubscriptions = subscriptions.get(emitter) ?? new Set()
-  const remove = (): unknown => EventEmitter.prototype.removeListener.call(emitter, event, wrapper)
+  const removeFromEmitter = (): unknown => EventEmitter.prototype.removeListener.call(emitter, event, wrapper)
 
-  // A `once` listener ends in two steps. It leaves the emitter as soon as the event is emitted, so that it gets no
-  // second one. Its subscription is canceled only at the delivery, because canceling would drop a delayed event.
-  const delivery = new Delivery(process, function (...values) {
+  // If the program has called `once`, then `listener` is Node.js's own wrapper around the program's function.
+  const isOnce = listener.listener !== undefined
+  const programsListener = listener.listener ?? listener
+
+  // This runs when the event is emitted. A `once` listener leaves the emitter now, so that it gets no second event.
+  const wrapper: Listener = function (...values) {
+    if (isOnce) removeFromEmitter()
+    return delivery.deliver.apply(this, values)
+  }
+  wrapper.listener = programsListener
+
+  // This runs when the event is delivered, which a pause may delay. Only now is a `once` subscription canceled: doing
+  // that earlier would drop the delayed event.
+  const delivery: Delivery = new Delivery(process, function (...values) {
     if (isOnce) subscription.cancel()
     return listener.apply(this, values)
   })
-  const wrapper: Listener = function (...values) {
-    if (isOnce) remove()
-    return delivery.deliver.apply(this, values)
-  }
-  wrapper.listener = listener.listener ?? listener
 
   const subscription: Subscription = {
     process,
@@ -224,7 +228,7 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
     },
     abandon() {
       subscription.cancel()
-      remove()
+      removeFromEmitter()
     },
   }
 
@@ -299,7 +303,8 @@ export function isolateEventTargets(): void {
         const delivery = deliveries?.get(running.getStore())
 
         if (delivery === undefined) {
-          // The caller has no wrapper of its own. Remove the plain listener, and the wrappers of all other processes.
+          // The caller has no wrapper of its own, so someone else must have added the listener, if anyone. An ordinary
+          // `EventTarget` would remove it all the same. So remove the plain listener, and every process's wrapper.
           original.call(this, type, listener, options)
           for (const { deliver } of deliveries?.values() ?? []) original.call(this, type, deliver, options)
         } else {

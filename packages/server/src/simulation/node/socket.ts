@@ -114,19 +114,23 @@ export class Socket extends ReferencedDuplex implements Handle {
     return { address: this.localAddress, family: familyOf(this.localAddress), port: this.localPort }
   }
 
-  /** Whether the process can still use the socket. */
+  /** Whether the process can still use the socket: the kernel has not closed it, and the process has not ended. */
   get isOpen(): boolean {
     return !this.isGone && this.process.isAlive
   }
 
   /**
-   * The route on which this end receives, which is that of the peer's pipe. No other connection has the same object.
+   * The direction of the connection in which this end receives. Each connection has its own `Route` objects, so the
+   * result also identifies this connection.
    */
   get incoming(): Route | undefined {
     return this.connection?.peer.connection?.out.route
   }
 
   // Opening and losing the connection
+  //
+  // Opening takes two steps. First the listener's kernel calls `join` on both ends. Later, in an event of the process
+  // that has opened the connection, `connected` tells the program.
 
   /** Completes the handshake for this end. `opener` is the machine that has opened the connection. */
   join(peer: Socket, opener: Host): void {
@@ -209,8 +213,10 @@ export class Socket extends ReferencedDuplex implements Handle {
 
     if (segment !== 'fin') this.bytesWritten += segment.length
     this.idleTimer?.refresh()
+
+    const isEmptyWrite = segment !== 'fin' && segment.length === 0
     // The buffer is copied, because the program may reuse it before it arrives.
-    if (this.isOpen && segment.length > 0) connection.out.send(segment === 'fin' ? segment : Buffer.from(segment))
+    if (this.isOpen && !isEmptyWrite) connection.out.send(segment === 'fin' ? segment : Buffer.from(segment))
     this.deadConnection?.checkUnacknowledged()
 
     if (this.hasRoomToWrite) done()
@@ -262,13 +268,14 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.process.post(() => this.readInbox(), isSlow ? slowRead.delayMs : 0)
   }
 
+  /** Performs one read: either of the data at the front of the inbox, or of the FIN or reset that is next. */
   private readInbox(): void {
     this.isReadPosted = false
     if (this.isGone) return
 
     const isSlow = this.process.host.slowReads > 0
-    const data = this.takeData(isSlow ? slowRead.bytes : readBytes)
-    if (data === undefined) this.readEnd()
+    const data = this.takeFromInbox(isSlow ? slowRead.bytes : readBytes)
+    if (data === undefined) this.readFinOrReset()
     else this.readData(data)
 
     this.postRead()
@@ -283,11 +290,10 @@ export class Socket extends ReferencedDuplex implements Handle {
     if (peer?.blockedWrite !== undefined) peer.process.post(() => peer.resumeWrite())
 
     this.tap?.record('received', data)
-    this.deliver(data)
+    this.passToProgram(data)
   }
 
-  /** Handles the FIN or the reset that is next in the inbox. */
-  private readEnd(): void {
+  private readFinOrReset(): void {
     const segment = this.inbox.shift()
     if (segment === 'rst') {
       this.destroy(systemError('read', 'ECONNRESET'))
@@ -299,7 +305,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     this.read(0)
   }
 
-  private deliver(data: Buffer): void {
+  private passToProgram(data: Buffer): void {
     // This is a shortcut for speed. If the stream is flowing, with nothing buffered and nothing to decode, `push` would
     // emit the same event, but would also schedule a tick to ask for more.
     const isFlowing = this.readableFlowing === true && this.readableLength === 0 && this.readableEncoding === null
@@ -308,7 +314,7 @@ export class Socket extends ReferencedDuplex implements Handle {
   }
 
   /** Takes up to `bytesMax` bytes from the front of the inbox. Returns undefined if a FIN or a reset is next. */
-  private takeData(bytesMax: number): Buffer | undefined {
+  private takeFromInbox(bytesMax: number): Buffer | undefined {
     const { inbox } = this
     const parts: Buffer[] = []
     let left = bytesMax

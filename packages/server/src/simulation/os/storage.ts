@@ -71,7 +71,8 @@ export class Storage {
       random: this.random,
       alive: () => process.isAlive,
       schedule: (operation, complete) => {
-        // A sync on the main thread freezes the whole process if the disk hangs. We test both cases, by chance.
+        // If the disk hangs, a sync on the main thread freezes the whole process, while one in the background delays
+        // only its caller. Where the code might choose the main thread, each case gets half of the chance.
         const freezesProcess = this.hangFaults > 0 && operation === 'sync' && mayBlock() && chance(this.random, 0.5)
         if (freezesProcess) {
           const resume = process.pause()

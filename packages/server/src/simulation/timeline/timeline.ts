@@ -135,7 +135,7 @@ export class Timeline {
     this.entries.push({ at: this.loop.now, source, text, importance, subject })
   }
 
-  /** Records the beginning of a call. Do so before the request is sent, and report the outcome to the result. */
+  /** Records the beginning of a call, before its request is sent. Later, call `returned` or `failed` on the `Call`. */
   call(process: Process, request: Request): Call {
     const call = new Call(this, process, request)
     this.entries.push(call)

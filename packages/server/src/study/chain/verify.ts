@@ -26,7 +26,7 @@ import { hasMagic, nameOf, readChainFile } from './files.ts'
 //
 // A `ChainReader` does the validation. The files may have gaps, so it sorts the headers into "segments", each of which
 // holds headers that are linked to each other. A segment is a `HeaderTree`, because it may contain forks. Its first
-// header is `start`, and `best` is the tip with the most work. `reader.tree` is the main segment.
+// header is `start`, and `best` is the tip with the most work. The report is about the main segment, `reader.tree`.
 
 export interface VerifyOptions {
   /** The ID of a transaction, or a file with the raw transaction. */
@@ -43,7 +43,7 @@ export interface VerifyOptions {
 interface Inclusion {
   readonly id: string
   /** The segment that has the block. */
-  readonly tree: HeaderTree
+  readonly segment: HeaderTree
   readonly block: AcceptedHeader
   /** What a Merkle proof has left unproven. It is empty if the transaction was found in a full block. */
   readonly notProven: readonly OpenQuestion[]
@@ -65,12 +65,12 @@ export async function verify(files: readonly string[], options: VerifyOptions): 
   })
   await readInto(reader, files)
 
-  const { tree } = reader
-  if (tree === undefined) throw new UsageError(`${files.map(nameOf).join(', ')}: no headers found`)
+  const main = reader.tree
+  if (main === undefined) throw new UsageError(`${files.map(nameOf).join(', ')}: no headers found`)
   const inclusions = proof === undefined ? findInBlocks(reader, transaction) : findInProof(reader, proof, transaction)
 
-  if (options.json === true) printJson(asJson(reader, tree, inclusions))
-  else printReport(reader, tree, inclusions)
+  if (options.json === true) printJson(asJson(reader, main, inclusions))
+  else printReport(reader, main, inclusions)
   return exitCodes.ok
 }
 
@@ -105,7 +105,8 @@ async function readInto(reader: ChainReader, files: readonly string[]): Promise<
     if (cause instanceof Malformed) throw new UsageError(cause.message, { cause })
     if (!(cause instanceof InvalidHeader || cause instanceof InvalidBlock)) throw cause
 
-    // If nothing names the network, the reader assumes mainnet. Another network's headers then have the wrong target.
+    // If nothing names the network, the reader assumes mainnet. Another network's headers then seem to have the wrong
+    // "target", which is the difficulty of their proof of work.
     const mayBeOtherNetwork = reader.network === undefined && cause.detail.code === 'wrong-target'
     const hint = mayBeOtherNetwork ? '. The files do not name their network: add --network if it is not mainnet' : ''
     throw new CommandError(`not valid: ${cause.message}${hint}`, exitCodes.failed, { cause })
@@ -131,8 +132,8 @@ function findInBlocks(reader: ChainReader, transaction: Wanted | undefined): Inc
   const { id } = transaction
   const location = reader.locate(reader.blocksWith(id))
   if (location !== undefined) {
-    const { tree, block } = requireConfirmed(reader, location, `${id} is in`)
-    return [{ id, tree, block, notProven: [] }]
+    const { segment, block } = requireConfirmed(reader, location, `${id} is in`)
+    return [{ id, segment, block, notProven: [] }]
   }
 
   // It was not found. If some blocks were given only as headers, it may be in one of those.
@@ -155,14 +156,14 @@ function findInProof(reader: ChainReader, proof: MerkleProof, transaction: Wante
     throw new CommandError(`the proof is for block ${hash}, which is not in these files${hint}`)
   }
 
-  const { tree, block } = requireConfirmed(reader, location, 'the proof is for')
+  const { segment, block } = requireConfirmed(reader, location, 'the proof is for')
   const proven = proof.proven.filter(({ id }) => transaction === undefined || id === transaction.id)
   if (proven.length === 0) throw new CommandError(`the proof does not cover ${transaction?.id ?? 'any transaction'}`)
 
   // A proof alone cannot tell a transaction from an inner node of the Merkle tree. The size of the transaction settles
   // that, and is known if the user has passed the raw transaction.
   const sized = transaction?.size === undefined ? undefined : { id: transaction.id, size: transaction.size }
-  return proven.map(({ id }) => ({ id, tree, block, notProven: openQuestions(proof, sized) }))
+  return proven.map(({ id }) => ({ id, segment, block, notProven: openQuestions(proof, sized) }))
 }
 
 /** Returns the block and its segment, or throws if the block confirms nothing. `subject` begins the error message. */
@@ -170,19 +171,20 @@ function requireConfirmed(
   reader: ChainReader,
   location: BlockLocation,
   subject: string,
-): Pick<Inclusion, 'tree' | 'block'> {
-  const { tree, header, isOnBestChain } = location
-  const found = `${subject} block ${tree.hashOf(header)}`
+): Pick<Inclusion, 'segment' | 'block'> {
+  const { tree: segment, header, isOnBestChain } = location
+  const found = `${subject} block ${segment.hashOf(header)}`
   if (!isOnBestChain) throw new CommandError(`${found}, which is not part of the chain with the most work`)
 
   // If the files have a chain from genesis, a block that is not linked to that chain proves nothing.
-  const isDetachedFromGenesis = reader.tree?.fromGenesis === true && tree !== reader.tree
+  const main = reader.tree
+  const isDetachedFromGenesis = main?.fromGenesis === true && segment !== main
   if (isDetachedFromGenesis)
     throw new UsageError(
-      `${found}, which is not linked to the chain from genesis: add the file with the parent of block ${tree.hashOf(tree.start)}`,
+      `${found}, which is not linked to the chain from genesis: add the file with the parent of block ${segment.hashOf(segment.start)}`,
     )
 
-  return { tree, block: header }
+  return { segment, block: header }
 }
 
 /** A range of heights, including both ends. */
@@ -209,26 +211,26 @@ function gapsText(gaps: readonly Gap[]): string {
 }
 
 /** The number of confirmations: the transaction's block and those above it in its segment. */
-function confirmationsOf({ tree, block }: Inclusion): number {
-  return tree.best.height - block.height + 1
+function confirmationsOf({ segment, block }: Inclusion): number {
+  return segment.best.height - block.height + 1
 }
 
 /** The work of the transaction's block and those above it. A header's `work` is cumulative, so this is a difference. */
-function confirmingWork({ tree, block }: Inclusion): bigint {
-  return tree.best.work - (block.parent?.work ?? 0n)
+function confirmingWork({ segment, block }: Inclusion): bigint {
+  return segment.best.work - (block.parent?.work ?? 0n)
 }
 
 /** How many headers and blocks are in other segments than the main one. */
-function countUnlinked({ segments, tree }: ChainReader): number {
-  return segments.reduce((sum, segment) => sum + (segment === tree ? 0 : segment.size), 0)
+function countUnlinked({ segments, tree: main }: ChainReader): number {
+  return segments.reduce((sum, segment) => sum + (segment === main ? 0 : segment.size), 0)
 }
 
-function printReport(reader: ChainReader, tree: HeaderTree, inclusions: readonly Inclusion[]): void {
-  printLine(`${extentText(tree)}, to ${timeText(tree.best)}: valid`)
+function printReport(reader: ChainReader, main: HeaderTree, inclusions: readonly Inclusion[]): void {
+  printLine(`${extentText(main)}, to ${timeText(main.best)}: valid`)
 
-  if (!tree.fromGenesis)
-    printLine(`Not linked to ${chainName(tree)} genesis block: only their own proof of work supports these blocks.`)
-  if (!tree.heightsKnown)
+  if (!main.fromGenesis)
+    printLine(`Not linked to ${chainName(main)} genesis block: only their own proof of work supports these blocks.`)
+  if (!main.heightsKnown)
     printLine("Their targets were not checked. To check them, pass the first block's height with --height.")
 
   const others = countUnlinked(reader)
@@ -241,7 +243,7 @@ function printReport(reader: ChainReader, tree: HeaderTree, inclusions: readonly
   }
 
   for (const inclusion of inclusions) printLine(inclusionText(inclusion))
-  if (inclusions.some((inclusion) => inclusion.tree !== tree))
+  if (inclusions.some(({ segment }) => segment !== main))
     printLine('That block is among those checked separately: its depth and work count only the blocks linked to it.')
 
   const questions = new Set(inclusions.flatMap(({ notProven }) => notProven))
@@ -249,8 +251,8 @@ function printReport(reader: ChainReader, tree: HeaderTree, inclusions: readonly
 }
 
 function inclusionText(inclusion: Inclusion): string {
-  const { id, tree, block } = inclusion
-  const place = tree.heightsKnown ? block.height : tree.hashOf(block)
+  const { id, segment, block } = inclusion
+  const place = segment.heightsKnown ? block.height : segment.hashOf(block)
   const confirmations = counted(confirmationsOf(inclusion), 'confirmation')
   const bits = Math.log2(Number(confirmingWork(inclusion))).toFixed(1)
   return `${shortId(id)} is in block ${place}, with ${confirmations} and 2^${bits} hashes of work`
@@ -263,11 +265,12 @@ const notProvenTexts: Readonly<Record<OpenQuestion, string>> = {
 }
 
 /** Says which blocks the segment covers. The genesis block is not counted, but any other first block is. */
-function extentText(tree: HeaderTree): string {
-  const afterFirst = tree.best.height - tree.start.height
-  if (tree.fromGenesis) return `${afterFirst} blocks after ${chainName(tree)} genesis`
+function extentText(segment: HeaderTree): string {
+  const { start, best } = segment
+  const afterFirst = best.height - start.height
+  if (segment.fromGenesis) return `${afterFirst} blocks after ${chainName(segment)} genesis`
   if (afterFirst === 0) return '1 block'
-  return tree.heightsKnown ? `blocks ${tree.start.height} to ${tree.best.height}` : `${afterFirst + 1} blocks`
+  return segment.heightsKnown ? `blocks ${start.height} to ${best.height}` : `${afterFirst + 1} blocks`
 }
 
 function chainName({ network }: HeaderTree): string {
@@ -282,23 +285,23 @@ function shortId(id: string): string {
   return `${id.slice(0, 8)}…${id.slice(-4)}`
 }
 
-function asJson(reader: ChainReader, tree: HeaderTree, inclusions: readonly Inclusion[]): object {
-  const { best, network, fromGenesis, heightsKnown } = tree
+function asJson(reader: ChainReader, main: HeaderTree, inclusions: readonly Inclusion[]): object {
+  const { best, network, fromGenesis, heightsKnown } = main
   return {
     network: network.name,
     fromGenesis,
     // The target changes at certain heights, so it can be checked only if the heights are known.
     targetsChecked: heightsKnown,
     // As in `extentText`, the genesis block is not counted.
-    blocks: best.height - tree.start.height + (fromGenesis ? 0 : 1),
+    blocks: best.height - main.start.height + (fromGenesis ? 0 : 1),
     leftOut: countUnlinked(reader),
     gaps: gapsOf(reader),
-    tip: blockJson(tree, best),
+    tip: blockJson(main, best),
     work: String(best.work),
     transactions: inclusions.map((inclusion) => ({
       id: inclusion.id,
-      block: blockJson(inclusion.tree, inclusion.block),
-      linkedToTip: inclusion.tree === tree,
+      block: blockJson(inclusion.segment, inclusion.block),
+      linkedToTip: inclusion.segment === main,
       depth: confirmationsOf(inclusion),
       work: String(confirmingWork(inclusion)),
       notProven: inclusion.notProven,
@@ -306,7 +309,7 @@ function asJson(reader: ChainReader, tree: HeaderTree, inclusions: readonly Incl
   }
 }
 
-function blockJson(tree: HeaderTree, header: AcceptedHeader): object {
-  const hash = tree.hashOf(header)
-  return tree.heightsKnown ? { hash, height: header.height, time: header.time } : { hash, time: header.time }
+function blockJson(segment: HeaderTree, header: AcceptedHeader): object {
+  const hash = segment.hashOf(header)
+  return segment.heightsKnown ? { hash, height: header.height, time: header.time } : { hash, time: header.time }
 }

@@ -85,31 +85,31 @@ export class Pending {
   }
 
   /**
-   * Reserves memory for `states` more states with `words` words in total. Throws `OutOfMemory` without losing any
+   * Reserves memory for `states` more states with `wordCount` words in total. Throws `OutOfMemory` without losing any
    * entry.
    */
-  reserve(words: number, states: number): void {
-    this.chunkWithSpace(words + entryOverhead * states)
+  reserve(wordCount: number, states: number): void {
+    this.chunkWithSpace(wordCount + entryOverhead * states)
   }
 
   /**
    * Returns a chunk with space for this many more words: the last one, or else a new one. If the last chunk is empty
    * but too small, the new one replaces it, so that there is never an empty chunk in the middle.
    */
-  private chunkWithSpace(words: number): Chunk {
+  private chunkWithSpace(wordCount: number): Chunk {
     const last = this.chunks.at(-1)
-    if (last !== undefined && last.to + words <= last.words.length) return last
+    if (last !== undefined && last.to + wordCount <= last.words.length) return last
 
-    const chunk = { words: this.allocate(words), from: 0, to: 0 }
+    const chunk = { words: this.allocate(wordCount), from: 0, to: 0 }
     if (last !== undefined && last.from === last.to) this.chunks.pop()
     this.chunks.push(chunk)
     return chunk
   }
 
   /** Reuses the spare chunk if possible, which reduces garbage collection. */
-  private allocate(words: number): Int32Array {
+  private allocate(wordCount: number): Int32Array {
     const { spare } = this
-    if (words > chunkWords || spare === undefined) return zeros(Math.max(chunkWords, words))
+    if (wordCount > chunkWords || spare === undefined) return zeros(Math.max(chunkWords, wordCount))
     this.spare = undefined
     return spare
   }

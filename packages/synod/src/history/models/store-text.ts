@@ -44,10 +44,11 @@ function describeOperation(operation: StoreOperation): string {
     }
     case 'compact':
       return `compact ${operation.revision}`
-    // The checker creates the next two itself. This is a write of unknown outcome, with the revisions it may have made.
+    // No client sends `within` or `observe`: the checker creates them. `within` is a write whose outcome is unknown,
+    // with the revisions that it may have made.
     case 'within':
       return `${describeOperation(operation.request)} (revision ${operation.revisions.join(' or ')}, if it happened)`
-    // These are revisions that were observed, for example by a watch.
+    // `observe` lists revisions that someone has seen, for example through a watch.
     case 'observe': {
       const seen = operation.seen.map(
         ({ revision, changes }) => `@${revision} ${changes.map(describeChange).join(', ')}`,

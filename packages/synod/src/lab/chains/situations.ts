@@ -30,7 +30,7 @@ type PunishingChain = ParticipantNode<
   ChainNodeState<ChainBlock & { readonly equivocations: readonly Equivocation[] }, unknown>
 >
 
-/** A block includes such evidence. */
+/** A block includes evidence that a producer has signed two blocks for one slot. */
 export const punishedBlocks: Situation<PunishingChain> = whenever(
   'a producer was caught with two blocks',
   ({ state }) => {

@@ -93,7 +93,7 @@ class Steps {
     this.groups = [names.slice(0, replaced), names.slice(replaced, producers), names.slice(producers)]
 
     const genesis = { ...defaultDelegatedProofOfStakeOptions.genesis, stakes: { holder: 1 }, schedule }
-    // The current election rules apply from this height on, so Infinity turns them off.
+    // The current election rules apply from this time slot on, so Infinity turns them off.
     const safeElectionsFrom = earlierRules ? Infinity : 0
     this.options = { ...defaultDelegatedProofOfStakeOptions, genesis, producers, safeElectionsFrom }
     this.genesis = genesisOf(this.options)
@@ -120,7 +120,7 @@ class Steps {
 
     for (const [branchIndex, tip] of processes.entries()) {
       if (tip === null) continue
-      // Right after the fork the branches are equal, so it is enough to extend the first one.
+      // Until the first branch has grown past the fork, the two are equal, so it is enough to extend the first one.
       if (branchIndex === 1 && first.height === shared.fork) continue
 
       for (const producer of tip.schedule) {
@@ -129,14 +129,15 @@ class Steps {
     }
   }
 
-  private mayBuild(producer: NodeId, tip: Branch, { promised }: Shared): boolean {
+  private mayBuild(producer: NodeId, tip: Branch, { promised: commitments }: Shared): boolean {
     // A producer that has made a block must keep to its lock.
-    const commitment = promised[producer]
+    const commitment = commitments[producer]
     if (commitment !== undefined) return compareLocks(tip, commitment) >= 0
 
-    // Any other may build anywhere. But such producers of one group are interchangeable, so only the first is tried.
+    // A producer that has made no block may build anywhere. But within a group, such producers are interchangeable, so
+    // only the first of them is tried.
     const group = this.groups.find((names) => names.includes(producer)) ?? []
-    return producer === group.find((id) => promised[id] === undefined)
+    return producer === group.find((id) => commitments[id] === undefined)
   }
 
   /** Offers the producer's next block on a branch: without a vote, and also with one if an election is possible. */
@@ -153,13 +154,14 @@ class Steps {
     const confirmedOnThisBranch = tip.last[producer]?.height ?? 0
     const confirmsFrom = confirmableFrom(this.bounds.confirmsAgain === true ? confirmedOnThisBranch : commitment.height)
 
+    // The stakeholder's vote can be in the first block of the chain, or in the first block after the fork.
     const isFirstOfBranch = tip.height === (shared.fork ?? 0)
     const hasHolderVoted = tip.choices['holder'] !== undefined
     const mayElect = this.bounds.replaced > 0 && isFirstOfBranch && !hasHolderVoted
 
     for (const elects of mayElect ? [false, true] : [false]) {
       const after = this.extend(tip, producer, confirmsFrom, elects)
-      const promise = {
+      const newCommitment = {
         height: Math.max(commitment.height, after.height),
         term: after.term ?? 0,
         proposed: after.proposed,
@@ -168,7 +170,7 @@ class Steps {
       const vote = elects ? `, with a vote for ${this.elected.join(', ')}` : ''
       take(`${producer} makes block ${after.height} of branch ${branchIndex + 1}${vote}`, {
         process: [branchIndex, after],
-        shared: { ...shared, promised: { ...shared.promised, [producer]: promise } },
+        shared: { ...shared, promised: { ...shared.promised, [producer]: newCommitment } },
       })
     }
   }
@@ -177,8 +179,9 @@ class Steps {
   private extend(tip: Branch, producer: NodeId, confirmsFrom: number, elects: boolean): Branch {
     const { genesis, options } = this
 
-    // A block's time slot must belong to its producer, and be later than its parent's. Nothing else depends on slots.
-    // So the genesis block, with slot 0, stands in for the parent, and the new block takes its producer's second turn.
+    // The production code needs a parent block and a time slot, which the model does not keep. It asks only that the
+    // slot belongs to the producer, and is later than the parent's. So we pass the genesis block, whose slot is 0, as
+    // the parent, and use the producer's slot in the second round. For a, b and c, those are the slots 3, 4 and 5.
     const slot = tip.schedule.length + tip.schedule.indexOf(producer)
     const vote = { holder: 'holder', producers: this.elected, sequence: 1, signature: new Uint8Array() }
 

@@ -11,10 +11,12 @@ import { ancestry, entryIn, headOf, trackNewBlocks, type Node } from './added-bl
 // honest node. They share no code with the protocol. For each run, an invariant's `watch` returns a function that is
 // called after every event, and that describes a violation or returns undefined.
 //
+// - Each node votes for the producers that it wants. Such a vote is a `Choice`, and a node numbers its votes with
+//   `sequence`.
 // - The elected producers (the `schedule`) take turns, one time slot each. A _round_ is one turn of each of them.
 // - With each block, its producer confirms the heights from `confirmsFrom` up to the block's own.
 // - A branch's _lock_ is its term (which election it follows) and its proposed height (the highest that a quorum has
-//   confirmed). After signing a block, a producer must not build on a branch with a lower lock.
+//   confirmed). A producer that signs a block takes that lock, and must not build on a branch with a lower one.
 // - An _entry_ is a block together with what a node has derived from it. A node's _head_ is the last block of its
 //   chain.
 
@@ -59,8 +61,9 @@ function producersKeepPromises(liars: readonly NodeId[]): Invariant<Node> {
 }
 
 /**
- * Whether the block confirms an ancestor that is more than eight rounds older. An honest producer does not do that. If
- * its clock were far ahead, it would lock itself with a block that nobody else accepts.
+ * Whether the block confirms an ancestor that is more than eight rounds older. An honest producer does not do that,
+ * because the ancestor may only seem old to a clock that is far ahead. The others would ignore the block until its slot
+ * comes, and all that time its lock could keep the producer from building on their chain.
  */
 function confirmsOldBlocks(state: DelegatedProofOfStakeState, entry: Entry): boolean {
   const { slot, confirmsFrom, parent } = entry.block
@@ -84,7 +87,7 @@ function findBrokenPromise(one: SignedBlock, other: SignedBlock): string | undef
 /** Whether a producer that has signed `first` may sign `second` afterward. */
 function maySignInOrder(first: SignedBlock, second: SignedBlock): boolean {
   const confirmsOnlyNewHeights = second.entry.block.confirmsFrom > first.entry.height
-  const keepsToLock = compareInOrder(lockOf(second.parent), lockOf(first.entry)) >= 0
+  const keepsToLock = compareLexically(lockOf(second.parent), lockOf(first.entry)) >= 0
   return confirmsOnlyNewHeights && keepsToLock
 }
 
@@ -103,7 +106,7 @@ const headIsTheBest: Invariant<Node> = {
       if (lastSeen.get(id) === summary) return undefined
       lastSeen.set(id, summary)
 
-      const better = descendantsOfIrreversible(state).find((entry) => compareInOrder(rankOf(entry), rankOf(head)) > 0)
+      const better = descendantsOfIrreversible(state).find((entry) => compareLexically(rankOf(entry), rankOf(head)) > 0)
       if (better !== undefined) return `${id} prefers [${rankOf(head).join()}] to [${rankOf(better).join()}]`
 
       // The node must decide (report as final) all that its head shows to be irreversible, and nothing without proof.
@@ -144,8 +147,8 @@ function rankOf(entry: Entry): number[] {
   return [...lockOf(entry), entry.irreversible, entry.height]
 }
 
-/** Compares two lists lexicographically. The result is positive if `one` is higher. */
-function compareInOrder(one: readonly number[], other: readonly number[]): number {
+/** Compares two lists by their first differing number. The result is positive if `one` is higher. */
+function compareLexically(one: readonly number[], other: readonly number[]): number {
   const differences = one.map((value, i) => value - (other[i] ?? 0))
   return differences.find((difference) => difference !== 0) ?? 0
 }
@@ -185,14 +188,15 @@ function remembersVote({ choices }: DelegatedProofOfStakeState, { holder, sequen
 }
 
 /**
- * Whether a producer remembers its block, that it has used the block's slot, and the height and lock that this implies.
+ * Whether a producer's disk has all that it must know about a block that it has signed: the block itself, that the slot
+ * is used up, the height up to which it has confirmed, and its lock.
  */
 function remembersBlock(durable: DelegatedProofOfStakeState, block: Block): boolean {
   const entry = durable.tree.entries[block.id]
   if (entry === undefined || durable.producedSlots?.[block.slot] !== true) return false
 
   const lock = [durable.lockedTerm ?? 0, durable.locked]
-  return durable.produced.height >= entry.height && compareInOrder(lock, lockOf(entry)) >= 0
+  return durable.produced.height >= entry.height && compareLexically(lock, lockOf(entry)) >= 0
 }
 
 /**

@@ -26,8 +26,8 @@ export class Withdrawals {
       known?.incarnation === incarnation ? known : { incarnation, suspected: [], counts: new Map() }
     this.observers.set(id, observer)
 
-    // A gossip detector is built on an `inner` detector, which has the timeouts. Other kinds never start an inner
-    // detector, so its incarnation stays 0, and the one that counts is the node's main detector, `output`.
+    // We need the suspicions of the detector that has the timeouts. Usually that is the node's only detector, `output`.
+    // A gossip detector leaves the timeouts to a second one, `inner`. If that was never started, its incarnation is 0.
     const hasInnerDetector = detection.inner.incarnation > 0
     const { suspected } = hasInnerDetector ? detection.inner : detection.output
     for (const other of observer.suspected) {

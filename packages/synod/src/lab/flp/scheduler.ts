@@ -15,7 +15,7 @@ import { Valences, valenceText, type Configuration, type Next } from './valence.
 export interface SchedulerChoice {
   /** The event that the adversary chooses, which is the path's next one. Undefined at the end of the path. */
   readonly next: number | undefined
-  /** The event that has been pending longest. It is a message if any is in flight. */
+  /** The message that has been in flight longest. If there is no message, the timer that has been pending longest. */
   readonly oldest: number
   /** The number of steps for which the oldest event has been pending. */
   readonly waited: number

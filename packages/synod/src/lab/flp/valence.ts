@@ -106,7 +106,9 @@ export class Valences {
    * `stepsMax` steps. To decide quickly, the schedule favors one participant, whose ballot is meant to win.
    */
   private tryToDecide(from: Configuration, seed: number): { value: '0' | '1'; events: number[] } | undefined {
-    // Successive seeds go through all pairs of a favored participant and a crashed one. Undefined means no crash.
+    // Successive seeds go through all pairs of a favored participant and a crashed one, where undefined means no crash.
+    // With a, b and c, seeds 0 to 2 favor each in turn and crash the first other one, seeds 3 to 5 crash the second
+    // other one, and seeds 6 to 8 crash none.
     const { nodes } = this
     const favored = present(nodes[seed % nodes.length], 'there are participants')
     const crashCandidates = [...nodes.filter((id) => id !== favored), undefined]

@@ -69,10 +69,11 @@ export class LockStepReferee implements Referee<LockStepMessage<unknown>, Joined
     const lateness = now - dueToStart
     if (lateness > delayMax + tolerance) check.fail(`${id} goes on, although its timer was ${lateness} ms late`)
 
-    // Compare two moments, each as the real time since this node began. The round's last message comes from a peer that
-    // began `delayMax` later and has a slow clock, and it takes `delayMax` to arrive. The round ends earliest if this
-    // node's own clock is fast.
-    const latestArrival = delayMax + (dueToStart - beganAt) / (1 - driftMax) + delayMax
+    // Both of the following are real times since this node began. In the worst case, a peer began `delayMax` later, and
+    // its slow clock makes it start this round late. Its message then takes another `delayMax` to arrive.
+    const latestSending = delayMax + (dueToStart - beganAt) / (1 - driftMax)
+    const latestArrival = latestSending + delayMax
+    // The round ends earliest if this node's own clock is fast.
     const earliestEnd = (now + delay - beganAt) / (1 + driftMax)
     if (earliestEnd + tolerance < latestArrival)
       check.fail(`${id} may end a round after ${earliestEnd} ms, but its messages may arrive after ${latestArrival} ms`)

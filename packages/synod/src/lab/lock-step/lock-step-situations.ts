@@ -7,7 +7,7 @@ import type { Forgeries } from './traitors.ts'
  * Returns the coverage goals ("situations") of a synchronous broadcast algorithm: states that at least one of many
  * simulated runs must reach. They are the algorithm's own goals, and those that all such algorithms share.
  *
- * `liars` are the run's Byzantine nodes, also called traitors, and f is the number of faulty nodes that it tolerates.
+ * `liars` are the run's Byzantine nodes, also called traitors. The algorithm is set to tolerate f of them.
  */
 export function lockStepSituations<State, Message>(
   { situations, attacks }: LockStepDescription<State, Message>,

@@ -42,7 +42,7 @@ export class AskedPaxos extends Paxos {
 
 export interface PaxosSettings {
   readonly paxos: PaxosOptions
-  /** In ballots up to this round, most messages that carry a proposal are lost. Default: 0. */
+  /** In ballots up to this round, most messages that carry a proposed value (`spreadsValue`) are lost. Default: 0. */
   readonly lossyRounds?: number
 }
 

@@ -36,12 +36,15 @@ export interface PbftSettings extends StoreSettings {
  * Returns the engine with its invariants and coverage goals (`situations`), for one run.
  *
  * The checks see each replica through an observer, which the run creates by calling `observe`. The observers of honest
- * replicas are collected in `honestReplicas`. `blame` receives the violations that `BlameCheck` finds.
+ * replicas are collected in `honestReplicas`.
+ *
+ * A backup "blames" the primary when it asks for a view change. `BlameCheck` verifies that the backup had a reason, and
+ * reports its violations to `blameVerdict`.
  */
 function testedPbft(
   plan: Plan,
   honestReplicas: Map<NodeId, ObservedPbft>,
-  blame: Check,
+  blameVerdict: Check,
 ): TestedEngine<Message, Durable, ObservedPbft> {
   const signatures = new VirtualSignatures()
   const { liars } = plan.settings as PbftSettings
@@ -49,8 +52,8 @@ function testedPbft(
 
   return {
     engine: pbftEngine,
-    // With more than f faulty replicas nothing is guaranteed. Check only client-visible behavior, and that the views
-    // stay together.
+    // With more than f faulty replicas, the invariants about a replica's state need not hold, except that the views
+    // stay together. The run still checks what the clients see.
     invariants: hasTooManyLiars ? [viewsStayTogether] : [...pbftInvariants, reportCoversCommits],
     situations: pbftSituations,
     membershipSituations: [],
@@ -60,11 +63,11 @@ function testedPbft(
     observe: (id, settings) => {
       const options = replicaOptions(plan, settings as PbftSettings)
       const votersNow = (): readonly NodeId[] => votersToIntroduce(id, plan, honestReplicas)
-      const replica = new ObservedPbft(id, options, signatures, liars[id], votersNow)
-      if (liars[id] !== undefined) return replica
+      const observer = new ObservedPbft(id, options, signatures, liars[id], votersNow)
+      if (liars[id] !== undefined) return observer
 
-      honestReplicas.set(id, replica)
-      return needsOldBlaming(plan) ? replica : withBlameCheck(replica, blame)
+      honestReplicas.set(id, observer)
+      return needsOldBlaming(plan) ? observer : withBlameCheck(observer, blameVerdict)
     },
   }
 }
@@ -97,11 +100,11 @@ function votersToIntroduce(
   return voters.length === 0 ? plan.nodes : voters
 }
 
-/** Returns an observer like `replica`, except that a new `BlameCheck` watches each engine that it creates. */
-function withBlameCheck(replica: ObservedPbft, blame: Check): ObservedEngine<Message, Durable, ObservedPbft> {
+/** Returns a variant of the observer, in which a new `BlameCheck` watches each engine that it creates. */
+function withBlameCheck(observer: ObservedPbft, blameVerdict: Check): ObservedEngine<Message, Durable, ObservedPbft> {
   const engine: ObservedPbft['engine'] = (env, durableCount) =>
-    new BlameCheck(blame).watch(env, (watched) => replica.engine(watched, durableCount))
-  return overlay(replica, { engine })
+    new BlameCheck(blameVerdict).watch(env, (watched) => observer.engine(watched, durableCount))
+  return overlay(observer, { engine })
 }
 
 /**
@@ -148,7 +151,10 @@ export function pbftJudgedBy(
   }
 }
 
-/** Only `withhold` makes a faulty member act as a client throughout a run, so it is drawn more often. */
+/**
+ * In the attack `withhold`, a faulty member sends requests of its own, and keeps most of them from the primary. No
+ * other attack acts as a client throughout a run, so this one is drawn more often.
+ */
 const weightedAttacks = [...attacks, 'withhold', 'withhold'] as const
 
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettings {
@@ -186,6 +192,9 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettin
     }),
     liars,
   }
+  // A tenth of the runs have the extra clients.
   const extraClients = choose(stream, 10) === 0 ? { watchesAndLocks: true } : {}
-  return { ...drawn, ...extraClients, member: withHostOptions(stream, drawn.member, { isByzantine: true }) }
+  // The server and the library set a few of a member's options differently, so those are drawn too.
+  const member = withHostOptions(stream, drawn.member, { isByzantine: true })
+  return { ...drawn, ...extraClients, member }
 }

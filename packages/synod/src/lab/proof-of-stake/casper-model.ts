@@ -44,13 +44,13 @@ const spans: readonly Span[] = casperLinks.map(({ source, target }) => ({
   root: target.root,
 }))
 
-/** Whether two checkpoints, of which the first is the earlier, are on one branch. A name begins with its branch. */
+/** Whether the earlier of two checkpoints is on the later one's branch. The first letter of a name is its branch. */
 function isAncestor(ancestor: string, descendant: string): boolean {
   return ancestor === genesis.root || ancestor.charAt(0) === descendant.charAt(0)
 }
 
-function hasVotedFor(votes: number, link: number): boolean {
-  return ((votes >>> link) & 1) === 1
+function hasVotedFor(votes: number, linkIndex: number): boolean {
+  return ((votes >>> linkIndex) & 1) === 1
 }
 
 /** Returns the branches with a final checkpoint. `support[i]` is the number of votes for `casperLinks[i]`. */
@@ -74,7 +74,7 @@ export function isSlashable(votes: number): boolean {
 export function casperModel(validators: number, liars: number): Model<Validator, null, never> {
   const processes = Array.from({ length: validators }, (_, i) => ({ lies: i < liars, votes: 0 }))
   const finalBranchesOf = (all: readonly Validator[]): readonly string[] => {
-    const support = casperLinks.map((_, link) => all.filter(({ votes }) => hasVotedFor(votes, link)).length)
+    const support = casperLinks.map((_, linkIndex) => all.filter(({ votes }) => hasVotedFor(votes, linkIndex)).length)
     return finalBranches(support, validators)
   }
 
@@ -82,15 +82,15 @@ export function casperModel(validators: number, liars: number): Model<Validator,
     initial: [{ processes, shared: null, messages: [] }],
     actions(state, take) {
       for (const [i, { lies, votes }] of state.processes.entries()) {
-        const cast = spans.filter((_, link) => hasVotedFor(votes, link))
-        for (const [link, span] of spans.entries()) {
-          if (hasVotedFor(votes, link)) continue
+        const cast = spans.filter((_, linkIndex) => hasVotedFor(votes, linkIndex))
+        for (const [linkIndex, span] of spans.entries()) {
+          if (hasVotedFor(votes, linkIndex)) continue
           const isAllowed = lies || judgeVote(span, cast) === 'ok'
           if (!isAllowed) continue
 
-          const { source, target } = present(casperLinks[link], 'each span has a link')
+          const { source, target } = present(casperLinks[linkIndex], 'each span has a link')
           const name = `${i} votes from ${source.root} to ${target.root}`
-          take(name, { process: [i, { lies, votes: votes | (1 << link) }] })
+          take(name, { process: [i, { lies, votes: votes | (1 << linkIndex) }] })
         }
       }
     },

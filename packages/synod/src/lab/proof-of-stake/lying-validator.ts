@@ -2,11 +2,11 @@
 // - `take` gets every block, including the validator's own, and returns whether it was added to the tree.
 // - `timeout` gets the timer `slot`, which begins a slot, and the timer `vote`, at which an honest validator votes.
 //
-// In a validator's state, `open` lists the blocks that are not final yet, and `signed` its own votes. `ledger.chain` is
-// the ID of the genesis block, which also identifies the chain in signatures. A validator loses stake (is "slashed") if
-// a block includes evidence against it: two conflicting votes (`proofs`), or two blocks for one slot (`equivocations`).
+// In a validator's state, `open` lists the blocks that are not final yet, and `signed` its own votes. A validator loses
+// its stake (is "slashed") if a block includes evidence against it: two conflicting votes (`proofs`), or two blocks for
+// one slot (`equivocations`).
 
-import { tellOthers } from '../../chain/index.ts'
+import { tellOthers, type BlockId } from '../../chain/index.ts'
 import { present, type TimerName } from '../../core/index.ts'
 import {
   branchIn,
@@ -23,6 +23,11 @@ import { SimulatedValidator } from './simulated-validator.ts'
 /** No real signature has this length, so the checks can recognize a forgery. */
 export const forgedSignature: Uint8Array = new Uint8Array(3)
 
+/** The ID of the genesis block. Each signature covers it, and so is valid only on this blockchain. */
+function genesisIdOf({ state }: SimulatedValidator): BlockId {
+  return state.ledger.chain
+}
+
 /**
  * A Byzantine validator that tries to finalize two branches. It proposes two blocks in each of its slots, and votes for
  * the tip of every branch. It has only its own key.
@@ -38,7 +43,7 @@ export class LyingValidator extends SimulatedValidator {
   /** Publishes a second, empty block for the same slot. */
   private equivocate(block: Block): void {
     const empty = { ...block, payments: [], votes: [], proofs: [], equivocations: [] }
-    const other = proofOfStakeBlocks.sign(this.state.ledger.chain, empty, this.env)
+    const other = proofOfStakeBlocks.sign(genesisIdOf(this), empty, this.env)
 
     // If the first block was empty too, the two are identical.
     if (other.id === block.id || !super.take(other)) return
@@ -70,12 +75,13 @@ export class LyingValidator extends SimulatedValidator {
       if (entry === undefined || parents.has(head)) continue
 
       // As in an honest vote, link the branch's latest justified checkpoint to the checkpoint of the current epoch.
+      // The branch has two `checkpoints`: that of the previous epoch, and that of the current one.
       const { checkpoints, justified, finalized } = branchIn(epoch, entry, head, options)
       const [, target] = checkpoints
       const source = justified.at(-1) ?? finalized
       if (source.epoch >= target.epoch || target.epoch !== epoch) continue
 
-      const vote = signVote(state.ledger.chain, { validator: env.self, source, target, head }, env)
+      const vote = signVote(genesisIdOf(this), { validator: env.self, source, target, head }, env)
       tellOthers(this, { type: 'vote', vote })
     }
   }
@@ -87,12 +93,14 @@ export class LyingValidator extends SimulatedValidator {
  */
 export class ForgingValidator extends SimulatedValidator {
   override take(block: Block): boolean {
-    const isOwnAndNew = block.producer === this.env.self && block.slot === this.state.slot
-    if (!isOwnAndNew || block.parent !== this.chain.head || this.env.choose(4) === 0) return super.take(block)
+    const { env, state, chain } = this
+    const isJustProduced = block.producer === env.self && block.slot === state.slot && block.parent === chain.head
+    const isReplaced = isJustProduced && env.choose(4) !== 0
+    if (!isReplaced) return super.take(block)
 
     // The valid block is dropped, and the others get a forgery in its place.
     const forgeries = this.forgeriesOf(block)
-    this.publish(present(forgeries[this.env.choose(forgeries.length)], 'there is a forgery'))
+    this.publish(present(forgeries[env.choose(forgeries.length)], 'there is a forgery'))
     return false
   }
 
@@ -108,7 +116,7 @@ export class ForgingValidator extends SimulatedValidator {
   /** In another leader's slot, sends one block in its own name, and one in the leader's with a forged signature. */
   private produceOutOfTurn(): void {
     const { state, chain, options, env } = this
-    const leader = leaderAt(state.slot, state.ledger.chain, options)
+    const leader = leaderAt(state.slot, genesisIdOf(this), options)
     if (leader === undefined || leader === env.self) return
 
     const empty = { parent: chain.head, slot: state.slot, payments: [], votes: [], proofs: [], equivocations: [] }
@@ -118,7 +126,10 @@ export class ForgingValidator extends SimulatedValidator {
     this.publish({ ...this.signBlock({ ...empty, parent, producer: leader }), signature: forgedSignature })
   }
 
-  /** Variants of a valid block that each have a forged signature, false evidence, or an invalid vote. */
+  /**
+   * Variants of a valid block that each have a forged signature, false evidence, or an invalid vote. A variant with
+   * evidence has no votes, so that only the evidence can make it invalid.
+   */
   private forgeriesOf(block: Block): Block[] {
     const { state, env } = this
     const payment = paymentOf(this, env, { to: 0, amount: 1 })
@@ -130,7 +141,7 @@ export class ForgingValidator extends SimulatedValidator {
 
     const changes: Partial<Block>[] = [
       // The only payment has a forged signature.
-      { payments: [...block.payments, { ...payment, signature: forgedSignature }].slice(-1) },
+      { payments: [{ ...payment, signature: forgedSignature }] },
       // The evidence shows the same block twice, or a second block that was never signed.
       { equivocations: [{ ...offender, blocks: [seal, seal] }], votes: [] },
       { equivocations: [{ ...offender, blocks: [seal, forgedSeal] }], votes: [] },
@@ -138,7 +149,7 @@ export class ForgingValidator extends SimulatedValidator {
 
     const vote = block.votes.at(-1) ?? state.signed.at(-1)
     if (vote !== undefined) {
-      const elsewhere = state.ledger.chain
+      const otherHead = genesisIdOf(this)
       changes.push(
         // The block has a vote twice, a vote with a forged signature, or a vote for the wrong checkpoints.
         { votes: [vote, vote] },
@@ -146,7 +157,7 @@ export class ForgingValidator extends SimulatedValidator {
         ...this.misdirectedVotes(vote).map((misdirected) => ({ votes: [misdirected] })),
         // The evidence shows the same vote twice, or a second vote that was never signed.
         { proofs: [[vote, vote]], votes: [] },
-        { proofs: [[vote, { ...vote, head: elsewhere, signature: forgedSignature }]], votes: [] },
+        { proofs: [[vote, { ...vote, head: otherHead, signature: forgedSignature }]], votes: [] },
       )
     }
     return changes.map((change) => this.signBlock({ ...block, ...change }))
@@ -157,21 +168,22 @@ export class ForgingValidator extends SimulatedValidator {
    * source. Each is also a second vote in its epoch, for which this validator can be slashed.
    */
   protected misdirectedVotes(vote: Vote): Vote[] {
-    const { chain } = this.state.ledger
+    const genesisId = genesisIdOf(this)
     const ownVote = { ...vote, validator: this.env.self }
     return [
-      signVote(chain, { ...ownVote, target: { epoch: vote.target.epoch, root: chain } }, this.env),
-      signVote(chain, { ...ownVote, source: { epoch: vote.target.epoch - 1, root: vote.head } }, this.env),
+      signVote(genesisId, { ...ownVote, target: { epoch: vote.target.epoch, root: genesisId } }, this.env),
+      signVote(genesisId, { ...ownVote, source: { epoch: vote.target.epoch - 1, root: vote.head } }, this.env),
     ]
   }
 
+  /** Returns the vote in the name of a random validator, with a forged signature. */
   private inAnotherName(vote: Vote): Vote {
     const validator = this.nodes[this.env.choose(this.nodes.length)] ?? vote.validator
     return { ...vote, validator, signature: forgedSignature }
   }
 
   private signBlock(content: Omit<Block, 'id' | 'signature'>): Block {
-    return proofOfStakeBlocks.sign(this.state.ledger.chain, content, this.env)
+    return proofOfStakeBlocks.sign(genesisIdOf(this), content, this.env)
   }
 
   private publish(block: Block): void {
@@ -202,8 +214,8 @@ export class SurroundingValidator extends ForgingValidator {
   }
 
   private surround({ validator, head }: Vote, epoch: number): void {
-    const { chain } = this.state.ledger
-    const content = { validator, source: { epoch: 0, root: chain }, target: { epoch, root: head }, head }
-    tellOthers(this, { type: 'vote', vote: signVote(chain, content, this.env) })
+    const genesisId = genesisIdOf(this)
+    const content = { validator, source: { epoch: 0, root: genesisId }, target: { epoch, root: head }, head }
+    tellOthers(this, { type: 'vote', vote: signVote(genesisId, content, this.env) })
   }
 }

@@ -25,7 +25,10 @@ import { forgedSignature } from './lying-validator.ts'
 import { checkpointOf, contradict, differenceOf, justifiedOf, textOf } from './reference-branch.ts'
 import { entryIn, ReferenceTree } from './reference-tree.ts'
 
-/** Returns a description of the violation, if any. */
+/**
+ * Tests a node's state, and describes the violation, if any. The result is reported to a `Check`, which is the
+ * simulator's named record of whether a rule was tested and whether it held.
+ */
 type Rule = (state: ProofOfStakeState) => string | undefined
 
 /**
@@ -35,7 +38,7 @@ type Rule = (state: ProofOfStakeState) => string | undefined
 export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: ProofOfStake) => void {
   const reference = new ReferenceTree(options)
   const validBlocks = declareCheck(run, 'blocks follow the rules')
-  const forkChoiceRules = new Map<Check, Rule>([
+  const stateRules = new Map<Check, Rule>([
     [validBlocks, blockRule(reference)],
     [declareCheck(run, 'the heaviest branch wins'), (state) => checkHead(state, reference)],
     [declareCheck(run, 'finality follows the votes'), finalityRule(reference)],
@@ -49,8 +52,8 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
       if (violation !== undefined) check.fail(`${node.env.self} ${violation}`)
     }
     // The first violation is enough, and the later rules assume that the blocks are valid.
-    const checkForkChoice = (): void => {
-      for (const [check, rule] of forkChoiceRules) {
+    const checkState = (): void => {
+      for (const [check, rule] of stateRules) {
         const violation = rule(node.state)
         report(check, violation)
         if (violation !== undefined) return
@@ -69,12 +72,14 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
     const take = node.take.bind(node)
     node.take = (block) => {
       const { tree, decided } = node.state
-      // The final blocks have the heights from 1 to `decided.length`. A parent below the last of them means a fork.
-      const forksBelowFinal = (tree.entries[block.parent]?.height ?? Infinity) < decided.length
+      // Block heights start at 1, so the last final block has the height `decided.length`. A block whose parent is
+      // lower than that competes with a final block.
+      const parentHeight = tree.entries[block.parent]?.height ?? Infinity
+      const forksBelowFinal = parentHeight < decided.length
       if (!take(block)) return false
 
       if (forksBelowFinal) report(validBlocks, 'accepted a block that conflicts with a final one')
-      else checkForkChoice()
+      else checkState()
       return true
     }
 
@@ -83,7 +88,7 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
     node.timeout = (timer) => {
       const before = node.state.signed.at(-1)
       timeout(timer)
-      if (timer === 'slot') checkForkChoice()
+      if (timer === 'slot') checkState()
 
       const vote = node.state.signed.at(-1)
       if (vote === undefined || vote === before) return
@@ -153,12 +158,17 @@ function blockRule(reference: ReferenceTree): Rule {
   }
 }
 
-/** Whether the block or anything in it has the signature that the simulated attackers use for forgeries. */
+/** Whether a block, vote or the like has the simulated attackers' forged signature. No real one has that length. */
+function isForged({ signature }: { readonly signature: { readonly length: number } }): boolean {
+  return signature.length === forgedSignature.length
+}
+
+/** Whether the block, or anything in it, is forged. */
 function hasForgedSignature(block: Block): boolean {
   // The evidence that a leader has produced two blocks for one slot consists of their IDs and signatures.
   const seals = block.equivocations.flatMap(({ blocks }) => blocks)
   const signedParts = [block, ...block.payments, ...block.votes, ...block.proofs.flat(), ...seals]
-  return signedParts.some(({ signature }) => signature.length === forgedSignature.length)
+  return signedParts.some(isForged)
 }
 
 /** The node's head is the one that the reference selects. */
@@ -175,7 +185,7 @@ function checkHead(state: ProofOfStakeState, reference: ReferenceTree): string |
  * finalized by the votes on some branch that it knows.
  */
 function finalityRule(reference: ReferenceTree): Rule {
-  // The decided blocks that have passed the second test, which is not repeated for them.
+  // The decided blocks for which such a branch has been found. The search is not repeated for them.
   const verifiedFinal = new Set<BlockId>()
 
   return (state) => {
@@ -204,8 +214,7 @@ function checkKnownVotes({ votes, latest, proofs }: ProofOfStakeState): string |
   for (const [validator, all] of Object.entries(votes)) {
     // The comparison is quadratic and runs at every step, so it covers only the newest votes.
     const recent = all.slice(-8)
-    if (recent.some(({ signature }) => signature.length === forgedSignature.length))
-      return `has accepted a forged vote in the name of ${validator}`
+    if (recent.some(isForged)) return `has accepted a forged vote in the name of ${validator}`
     if (validator in proofs) continue
 
     if (recent.some((one) => recent.some((other) => contradict(one, other))))

@@ -6,9 +6,15 @@ import { onEitherDisk } from '../log-engine/model/engine-properties.ts'
 import { violationOf, type EnginePast } from '../log-engine/model/engine-past.ts'
 
 // The properties that `synod explore raft` checks. Most are the simulator's invariants (`raftInvariants`), which watch
-// a whole run. A search has no single run, so each is adapted to check either one global state or one step of one
-// server. A property of the kind `always` must hold in every state. One of the kind `sometimes` must hold in at least
-// one, which shows that the bounds are wide enough to be interesting.
+// a whole run. A search has no single run, so an invariant is used in one of three ways:
+//
+// - `betweenTwo` shows it one server before and after a step.
+// - `inOneSituation` shows it the servers of one global state, one after another.
+// - An invariant that must remember more than that is not used. A function in this file restates it for a single state
+//   or step, as `lostVote` does.
+//
+// A property of the kind `always` must hold in every state. One of the kind `sometimes` must hold in at least one,
+// which shows that the bounds are wide enough to be interesting.
 //
 // While the voters change, a membership is "joint". It then has two halves, the new `voters` and the `outgoing` ones,
 // and a quorum needs a majority of each. "Ongaro" is his dissertation, "Consensus: Bridging Theory and Practice".
@@ -19,7 +25,7 @@ type RaftInvariant = (typeof raftInvariants)[number]
 /** One global state of the search: all servers, and the history that led there. */
 type GlobalState = Situation<RaftState, EnginePast>
 
-/** The invariants that compare the states of one member before and after an event. */
+/** The invariants that compare the states of one server before and after an event. */
 const stepInvariants: ReadonlySet<string> = new Set([
   'leader append-only',
   'monotonicity',
@@ -32,10 +38,7 @@ const stepInvariants: ReadonlySet<string> = new Set([
   'a leader follows its members',
 ])
 
-/**
- * The invariants that compare several members in one state. An invariant that needs to remember earlier states is in
- * neither list. The functions below restate those for a single state or step.
- */
+/** The invariants that compare several servers in one state. */
 const stateInvariants: ReadonlySet<string> = new Set([
   'election safety',
   'log matching',
@@ -60,8 +63,8 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
     .filter(({ name }) => stateInvariants.has(name))
     .map((invariant) => {
       if (invariant.name !== 'durable quorum') return inOneSituation(invariant, followersFirst)
-      // This invariant demands that a quorum has an entry on disk. Damage to a disk would violate it through no fault
-      // of Raft, so `onEitherDisk` also counts a damaged server for what its disk held before the damage.
+      // "Durable quorum" demands that a quorum has each committed entry on disk. Damage to a disk would violate it
+      // through no fault of Raft, so `onEitherDisk` also counts a damaged server for what its disk held before.
       return onEitherDisk(inOneSituation(byEitherMembership(invariant), followersFirst))
     }),
   onEitherDisk({ name: 'elected by a quorum', broken: anyElectedWithoutQuorum }),
@@ -100,8 +103,9 @@ function lacksEntryOfMajority(leader: RaftState, states: readonly RaftState[]): 
 }
 
 /**
- * If a leader has appended an uncommitted membership, a single state does not show whether its last commit used that
- * membership or the previous one. So an invariant about quorums is violated only if it fails under both.
+ * Adapts an invariant about quorums to a single state. Suppose that a leader has appended a membership that is not
+ * committed yet. The state does not show whether the leader's last commit came before or after that, and so which
+ * membership's quorum it needed. The invariant is therefore violated only if it fails under both.
  */
 function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
   return {
@@ -112,12 +116,13 @@ function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
 
       return (node, nodes) => {
         const { state } = node
-        const memberships = state.memberships.filter(({ index }) => index <= state.commitIndex)
+        const committedMemberships = state.memberships.filter(({ index }) => index <= state.commitIndex)
+        const asIfNotAppended = { ...node, state: { ...state, memberships: committedMemberships } }
 
         // Both must see every node, because an invariant compares a node with those that it has seen before.
-        const underNewest = byNewest(node, nodes)
-        const underCommitted = byCommitted({ ...node, state: { ...state, memberships } }, nodes)
-        return underNewest === undefined ? undefined : underCommitted
+        const violationUnderNewest = byNewest(node, nodes)
+        const violationUnderCommitted = byCommitted(asIfNotAppended, nodes)
+        return violationUnderNewest === undefined ? undefined : violationUnderCommitted
       }
     },
   }
@@ -171,7 +176,7 @@ function membershipAt({ memberships }: RaftState, index: number): Membership | u
 
 /**
  * Each running leader must have the votes of a quorum of the membership that elected it (Ongaro §4.3). A single state
- * does not show all past votes, because a member forgets its vote when it enters a later term. So a member counts if
+ * does not show all past votes, because a server forgets its vote when it enters a later term. So a server counts if
  * its disk has a vote for this leader in this term, or if it has moved on to a later term.
  */
 function anyElectedWithoutQuorum({ nodes }: GlobalState): string | undefined {
@@ -194,7 +199,7 @@ function electedWithoutQuorum(
 
   // `termStart` is the index of the leader's first entry, so the membership before it is the one that elected it.
   const { voters = [], outgoing = [] } = membershipAt(state, termStart - 1) ?? {}
-  if (isQuorum(voters, voted) && isQuorum(outgoing, voted)) return undefined
+  if (hasMajority(voters, voted) && hasMajority(outgoing, voted)) return undefined
   return `${id} leads term ${currentTerm} with votes from ${voted.join(', ')}, which is not a quorum of ${[...voters, ...outgoing].join(', ')}`
 }
 
@@ -224,7 +229,7 @@ function changedWithoutQuorum(
   const holders = nodes.filter(hasEntry).map((node) => node.id)
 
   const { voters, outgoing } = membership
-  if (isQuorum(voters, holders) && isQuorum(outgoing, holders)) return undefined
+  if (hasMajority(voters, holders) && hasMajority(outgoing, holders)) return undefined
   return `${id} commits the membership at ${index}, which only ${holders.join(', ')} have: not a quorum of ${[...voters, ...outgoing].join(', ')}`
 }
 
@@ -232,9 +237,9 @@ function termAt({ log, compacted }: RaftState, index: number): number | undefine
   return log[index - compacted.index - 1]?.term
 }
 
-/** Whether `voted` includes a majority of one half of a joint membership. An empty half needs none. */
-function isQuorum(half: readonly NodeId[], voted: readonly NodeId[]): boolean {
-  return half.length === 0 || 2 * half.filter((id) => voted.includes(id)).length > half.length
+/** Whether `ids` includes a majority of one half of a membership. An empty half needs none. */
+function hasMajority(half: readonly NodeId[], ids: readonly NodeId[]): boolean {
+  return half.length === 0 || 2 * half.filter((id) => ids.includes(id)).length > half.length
 }
 
 function twoLeaders({ history: { leaders } }: GlobalState): boolean {

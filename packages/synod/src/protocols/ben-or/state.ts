@@ -1,6 +1,9 @@
 import type { Bit, ByNode, Choice, Decided, Durable, Exchange } from './messages.ts'
 
-/** The state of a `BenOr` node. */
+/**
+ * The state of a `BenOr` node. Each round consists of up to three "exchanges", in each of which every node sends a vote
+ * to all others: the report, the proposal and, with a common coin, the confirmation.
+ */
 export interface BenOrState {
   /** The current round, or 0 if the node has no input yet. */
   round: number

@@ -46,10 +46,9 @@ export class SignedMessages implements Synchronous<SignedState, SignedMessage> {
 
   /** The commander starts with its own order, which it signs and sends in round 1. */
   initial(order: Order | undefined): SignedState {
-    const { orders, commander } = this.options
-    if (this.env.self !== commander) return { orders: [], relay: [] }
+    if (this.env.self !== this.options.commander) return { orders: [], relay: [] }
 
-    const value = order ?? present(orders[0], 'there is an order')
+    const value = order ?? this.defaultOrder()
     return { orders: [value], relay: [{ value, signatures: [] }] }
   }
 
@@ -67,19 +66,20 @@ export class SignedMessages implements Synchronous<SignedState, SignedMessage> {
    * signatures: with fewer, a traitor has delayed it (§6).
    */
   receive(state: SignedState, round: number, incoming: readonly Incoming<SignedMessage>[]): SignedState {
-    const orders = [...state.orders]
+    const possibleOrders = this.options.orders
+    const seen = [...state.orders]
     const relay: SignedValue[] = []
     for (const { message } of incoming) {
       const { value, signatures } = message
-      if (orders.includes(value) || !this.options.orders.includes(value)) continue
+      if (seen.includes(value) || !possibleOrders.includes(value)) continue
       if (signatures.length < round || !isSound(this.env, this.generals, this.scope, message)) continue
 
-      orders.push(value)
+      seen.push(value)
       // The first signature is the commander's. If m lieutenants have signed too, one of these m + 1 generals is loyal
       // and has sent the order to all others. With fewer, we must forward it ourselves.
       if (signatures.length - 1 < this.options.traitors) relay.push(message)
     }
-    return { orders, relay }
+    return { orders: seen, relay }
   }
 
   /**
@@ -87,14 +87,18 @@ export class SignedMessages implements Synchronous<SignedState, SignedMessage> {
    * order if there are none. The result does not depend on the order of arrival.
    */
   decision({ orders: seen }: SignedState): Order {
-    const { orders } = this.options
-    const ranked = orders.filter((order) => seen.includes(order))
+    const ranked = this.options.orders.filter((order) => seen.includes(order))
     const median = ranked[Math.floor((ranked.length - 1) / 2)]
-    return present(median ?? orders[0], 'there is an order')
+    return median ?? this.defaultOrder()
   }
 
-  /** A general forwards each order once. */
+  /** The most messages that a loyal general sends to one peer in a round: one for each possible order. */
   mostMessages(): number {
     return this.options.orders.length
+  }
+
+  /** The first of the possible orders, which is "retreat" in the paper. */
+  private defaultOrder(): Order {
+    return present(this.options.orders[0], 'there is an order')
   }
 }

@@ -6,8 +6,8 @@ import type { BroadcastMessage } from './reliable-broadcast.ts'
 export type Round = number
 
 /**
- * A message that belongs to a round. `again` marks a retransmission, which always gets a response with whatever its
- * sender seems to be missing. The paper assumes reliable links, and sends each message once.
+ * A message that belongs to a round. The paper assumes reliable links, and sends each message once. Here messages are
+ * retransmitted, with `again` set. The receiver then responds with what the sender has missed, such as the proposal.
  */
 interface OfRound {
   readonly round: Round

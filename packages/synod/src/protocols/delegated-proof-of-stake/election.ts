@@ -33,8 +33,8 @@ export function electedSchedule(
   // clear result, in which every name has either passed the threshold or has no support at all. Then only those that
   // passed are elected, so the schedule may shrink.
   const supported = candidates.filter(({ support }) => support > 0)
-  const mayShrink = supported.length > 0 && supported.every(({ passesThreshold }) => passesThreshold)
-  const eligible = candidates.filter(({ passesThreshold, hasSeat }) => passesThreshold || (hasSeat && !mayShrink))
+  const isClearResult = supported.length > 0 && supported.every(({ passesThreshold }) => passesThreshold)
+  const eligible = candidates.filter(({ passesThreshold, hasSeat }) => passesThreshold || (hasSeat && !isClearResult))
 
   // The option `producers` is the number of seats, but the initial schedule may be longer. Cutting it down to size here
   // would let the first voter choose who drops out, so there are at least as many seats as current producers.

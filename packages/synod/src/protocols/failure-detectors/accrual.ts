@@ -84,7 +84,7 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
     const hasRestarted = freshness === 'another life'
     this.setArrivals(from, arrived(before, this.clock.now(), hasRestarted, this.options))
 
-    // The sender is alive, so stop suspecting it. `become` updates the state in place.
+    // The sender is alive, so stop suspecting it. `become` changes the fields that all detectors' states have.
     this.become({ suspected: without(this.state.suspected, from) })
   }
 

@@ -1,5 +1,5 @@
 import type { Command, Invariant, NodeId } from '../../core/index.ts'
-import { isLower, isSame, type Ballot, type Proposal } from './messages.ts'
+import { isLower, isSame as isSameBallot, type Ballot, type Proposal } from './messages.ts'
 import type { PaxosState } from './state.ts'
 
 // The safety properties of single-decree Paxos, which the simulator and the model checker check.
@@ -41,7 +41,7 @@ const p2c: Invariant<PaxosNode> = {
       const reports = Object.values(promises).filter((report) => report !== null)
       const observed = Object.keys(promises).flatMap((id) => history.below(ballot, id))
       const highest = highestOf([...reports, ...observed])
-      if (highest === undefined || isEqual(highest.value, value)) return undefined
+      if (highest === undefined || isSameValue(highest.value, value)) return undefined
 
       const proposed = `${describeValue(value)} in ${describeBallot(ballot)}`
       return `${node.id} proposes ${proposed}, though ${describeValue(highest.value)} was accepted in ${describeBallot(highest.ballot)}`
@@ -59,7 +59,7 @@ const oneValuePerBallot: Invariant<PaxosNode> = {
         const ballot = describeBallot(proposal.ballot)
         const before = values.get(ballot)
         if (before === undefined) values.set(ballot, proposal.value)
-        else if (!isEqual(before, proposal.value))
+        else if (!isSameValue(before, proposal.value))
           return `ballot ${ballot} has two values, ${describeValue(before)} and ${describeValue(proposal.value)}, after an event on ${node.id}`
       }
       return undefined
@@ -67,36 +67,48 @@ const oneValuePerBallot: Invariant<PaxosNode> = {
   },
 }
 
-/** What `ballotsAreNew` remembers about a proposer. */
+/** What `ballotsAreNew` remembers about a proposer. A ballot consists of a round and its proposer's ID. */
 interface RoundHistory {
-  /** The highest round that it has begun and that was seen on its disk, in any run. */
-  readonly lastDurable: number
-  /** The last round that it has begun since it last started, or 0 if none. */
+  /** The last round that the proposer has begun in this incarnation, or 0 if none. */
   readonly begun: number
+  /** The highest round that the proposer has begun and written to its disk, in any incarnation. */
+  readonly lastDurable: number
   readonly incarnation: number
 }
 
-/** A proposer never reuses a durable round, which other nodes may have seen, even after a restart. */
+/** Brings a proposer's history up to date after an event. */
+function historyAfter(before: RoundHistory, { state, durable, incarnation }: PaxosNode): RoundHistory {
+  const begunEarlier = incarnation === before.incarnation ? before.begun : 0
+  const begun = state.attempt?.ballot.round ?? begunEarlier
+
+  const isBegunDurable = begun > 0 && durable.round >= begun
+  const lastDurable = isBegunDurable ? Math.max(begun, before.lastDurable) : before.lastDurable
+  return { lastDurable, begun, incarnation }
+}
+
+/**
+ * A proposer never reuses a round that other nodes may have seen, even after a restart. It sends nothing in a round
+ * until that round is on its disk. So after a crash, it may reuse only a round that never got there.
+ */
 const ballotsAreNew: Invariant<PaxosNode> = {
   name: 'ballots are new',
   watch: () => {
     const histories = new Map<NodeId, RoundHistory>()
-    return ({ id, state: { attempt }, durable, incarnation }) => {
-      // Bring the proposer's history up to date.
+    return (node) => {
+      const { id, incarnation } = node
       const before = histories.get(id) ?? { lastDurable: 0, begun: 0, incarnation }
-      const isRestarted = incarnation !== before.incarnation
-      const begun = attempt?.ballot.round ?? (isRestarted ? 0 : before.begun)
-      const isBegunDurable = begun > 0 && durable.round >= begun
-      const lastDurable = isBegunDurable ? Math.max(begun, before.lastDurable) : before.lastDurable
-      histories.set(id, { lastDurable, begun, incarnation })
+      histories.set(id, historyAfter(before, node))
 
-      if (attempt === undefined) return undefined
-      if (attempt.ballot.id !== id) return `${id} uses the ballot ${describeBallot(attempt.ballot)}`
+      const ballot = node.state.attempt?.ballot
+      if (ballot === undefined) return undefined
+      if (ballot.id !== id) return `${id} uses the ballot ${describeBallot(ballot)}`
 
       // Without a restart, the proposer may stay in its round or go higher. After a restart, it must go above the last
-      // durable round. It may reuse one that never became durable, because no message was sent for that round.
+      // durable round.
+      const isRestarted = incarnation !== before.incarnation
       const lowestAllowed = isRestarted ? before.lastDurable + 1 : before.begun
-      return begun < lowestAllowed ? `${id} begins round ${begun} again, after round ${before.lastDurable}` : undefined
+      if (ballot.round >= lowestAllowed) return undefined
+      return `${id} begins round ${ballot.round} again, after round ${before.lastDurable}`
     }
   },
 }
@@ -165,7 +177,7 @@ const oneValueIsChosen: Invariant<PaxosNode> = {
         for (const chosen of [state.chosen, durable.chosen]) {
           if (chosen === undefined) continue
           first ??= { id, value: chosen.value }
-          if (!isEqual(first.value, chosen.value))
+          if (!isSameValue(first.value, chosen.value))
             return `${first.id} learns ${describeValue(first.value)}, and ${id} learns ${describeValue(chosen.value)}`
         }
       }
@@ -191,7 +203,8 @@ class AcceptanceHistory {
   observe({ id, durable: { accepted } }: PaxosNode): void {
     const known = this.seen.get(id) ?? []
     this.seen.set(id, known)
-    if (accepted !== undefined && !known.some(({ ballot }) => isSame(ballot, accepted.ballot))) known.push(accepted)
+    if (accepted !== undefined && !known.some(({ ballot }) => isSameBallot(ballot, accepted.ballot)))
+      known.push(accepted)
   }
 
   /** The proposals that acceptor `id` has accepted in ballots below this one. */
@@ -217,7 +230,7 @@ function highestOf(proposals: readonly Proposal[]): Proposal | undefined {
 }
 
 /** Whether two values are the same command. The checksum stands in for its bytes. */
-function isEqual(a: Command, b: Command): boolean {
+function isSameValue(a: Command, b: Command): boolean {
   return a.origin === b.origin && a.sequence === b.sequence && a.checksum === b.checksum
 }
 

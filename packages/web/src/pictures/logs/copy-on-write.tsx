@@ -15,7 +15,8 @@ const centerOf = (i: number, count: number): number => (100 * (i + 0.5)) / count
  * points to the versions that were current when it began. The panel draws the versions in a row, with arrows from the
  * live store above them, and from the frozen view below them.
  *
- * A lesson can highlight `live`, `frozen`, `version KEY=VALUE` and `file`. `part` returns the CSS class for that.
+ * A lesson can highlight the parts `live`, `frozen`, `version KEY=VALUE` and `file`. `part(name)` returns the CSS class
+ * that highlights a part, if the lesson asks for it.
  */
 export function CopyOnWrite({ record, at, part }: PictureProps): JSX.Element {
   // A look is a member's visible state, and its `machine` is the member's key-value store.

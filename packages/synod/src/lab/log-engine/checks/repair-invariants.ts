@@ -31,7 +31,7 @@ export interface RepairView<State, Node> {
   stage(state: State): 'intact' | 'asking' | 'fetching'
   /** The peers that have responded to this member's questions. */
   reporters(state: State): readonly NodeId[]
-  /** The voters for which this member may still vote. */
+  /** The members to which this one may give a vote: the voters of every membership that may still be in force. */
   candidates(node: Node): readonly NodeId[]
   term(state: State): Term
   /** The highest index that the member knows to be decided. */
@@ -43,11 +43,11 @@ export interface RepairView<State, Node> {
   /** Identifies the entry at an index. Returns undefined if there is none, or if it is compacted. */
   entry(state: State, index: Index): string | undefined
   /**
-   * How far this member has got. In Raft, it is the term and index of its last entry. Once something is decided beyond
-   * the `latest` that every member had at some time, no candidate can win with a vote from before that time.
+   * The mark by which voters would judge this member as a candidate. In Raft, it is the term and index of its last
+   * entry. A candidate cannot win once something with a later mark has been decided.
    */
   latest(state: State): Mark
-  /** How far this member knows the log to be decided, in a form that can be compared with `latest`. */
+  /** The mark of the newest decision that this member knows of. In Raft, it is that of its last committed entry. */
   latestDecided(state: State): Mark
 }
 
@@ -63,11 +63,11 @@ function laterOf(one: Mark, other: Mark): Mark {
 interface StartOfRepair {
   /** The incarnation of the member that is asking. */
   readonly incarnation: number
-  /** The greatest `RepairView.latest` on any member's disk. */
+  /** The greatest `RepairView.latest` on any member's disk. Whoever got the forgotten vote had no later mark. */
   readonly latest: Mark
   /** The term on each member's disk. */
   readonly terms: ReadonlyMap<NodeId, Term>
-  /** For each member, the voters for which it could vote. */
+  /** For each member, the members to which it could give a vote. */
   readonly candidates: ReadonlyMap<NodeId, readonly NodeId[]>
 }
 
@@ -122,7 +122,12 @@ function captureStart<State, Node extends RepairNode<State>>(
   }
 }
 
-/** Describes a candidate that could still win with the member's forgotten vote, or returns undefined. */
+/**
+ * Describes a candidate that could still win with the member's forgotten vote, or returns undefined.
+ *
+ * Such a candidate needs further votes, from what we call "electors". For each elector, the member must have heard from
+ * everyone that the elector may vote for, and must have adopted the elector's own term.
+ */
 function findOverlookedCandidate<State, Node extends RepairNode<State>>(
   view: RepairView<State, Node>,
   { id, state }: Node,
@@ -130,30 +135,38 @@ function findOverlookedCandidate<State, Node extends RepairNode<State>>(
   start: StartOfRepair,
 ): string | undefined {
   const reporters = view.reporters(state)
-  // Take the current voters from the member that has decided the most.
-  const bestInformed = nodes.reduce((one, other) => (view.decided(other.state) > view.decided(one.state) ? other : one))
-  const voters = view.candidates(bestInformed)
 
-  // A candidate that holds the forgotten vote needs further votes to win. The "electors" are the voters that have
-  // reported to the member. Those that are intact can vote, so the member must also hear from anyone they may vote for.
-  const electors = nodes.filter((node) => reporters.includes(node.id) && voters.includes(node.id))
-  const intactElectors = electors.filter((node) => view.stage(node.state) === 'intact')
-
-  for (const elector of intactElectors) {
-    // The forgotten vote is older than the repair, so only those matter that were candidates then and still are.
+  for (const elector of electorsAmong(view, reporters, nodes)) {
+    // The forgotten vote is older than the repair. So a candidate matters only if the elector could vote for it when
+    // the repair started, and still can.
     const candidatesAtStart = start.candidates.get(elector.id) ?? []
     const candidates = view.candidates(elector).filter((other) => other !== id && candidatesAtStart.includes(other))
     const unheard = candidates.find((other) => !reporters.includes(other))
     if (unheard !== undefined)
       return `${id} resumes without a report from ${unheard}, which may hold its vote and can get that of ${elector.id}`
 
-    // The elector may be a candidate itself, so the member must have adopted its term. If the elector has lost records
-    // too, it may have forgotten that term and its candidacy. So take the lower of its terms at the start and now.
+    // The forgotten vote may have gone to the elector itself, in the term that the elector had at the start. But if the
+    // elector's disk now has a lower term, it has lost records too, and that candidacy is gone.
     const term = Math.min(start.terms.get(elector.id) ?? 0, view.term(elector.durable))
     if (view.term(state) < term)
       return `${id} resumes in term ${view.term(state)}, although it may have voted for ${elector.id} in term ${term}`
   }
   return undefined
+}
+
+/** The reporters that can vote now: those that are voters, and are not under repair themselves. */
+function electorsAmong<State, Node extends RepairNode<State>>(
+  view: RepairView<State, Node>,
+  reporters: readonly NodeId[],
+  nodes: readonly Node[],
+): Node[] {
+  // The member that has decided the most knows the current voters.
+  const bestInformed = nodes.reduce((one, other) => (view.decided(other.state) > view.decided(one.state) ? other : one))
+  const voters = view.candidates(bestInformed)
+
+  return nodes.filter(
+    ({ id, state }) => reporters.includes(id) && voters.includes(id) && view.stage(state) === 'intact',
+  )
 }
 
 /** When a member votes again, it has every decided entry that it had before its loss. */
@@ -165,7 +178,8 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
     precondition: ({ state }) => view.stage(state) !== 'intact',
     watch: () => {
       /**
-       * Each member's disk as it was when last seen intact. A restart creates a new object, and leaves this one alone.
+       * Each member's `durable` state from before its loss. It needs no copy: the restart at which the loss shows
+       * creates a new object, so this one no longer changes.
        */
       const lastIntactDisks = new Map<NodeId, State>()
       /** The repairs in progress, each with the highest index that was decided when the loss was noticed. */

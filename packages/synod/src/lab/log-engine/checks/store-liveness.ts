@@ -23,7 +23,7 @@ interface Parts {
   /** The Byzantine members. */
   readonly liars: ReadonlySet<NodeId>
   /** Tracks the newest decided membership. */
-  readonly decided: DecidedMembership
+  readonly decidedMembership: DecidedMembership
   /** Tracks the members whose disk was replaced by an older copy. */
   readonly reverts: Reverts
   /** For each member's engine, the memberships in its log (`known`), and a text about its open requests (`asks`). */
@@ -65,18 +65,18 @@ export class StoreLiveness<Message, Durable> {
     const healthy = candidates.filter((id) => this.takesPart(id))
     if (this.parts.faultModel.isByzantine) return this.byzantineCore(healthy, candidates)
 
-    const { plan, decided } = this.parts
+    const { plan, decidedMembership } = this.parts
     const hasAdminOperations = plan.errands.length > 0
-    const voterSets = hasAdminOperations ? decided.pendingVoterSets(this.liveMemberships()) : [plan.nodes]
+    const voterSets = hasAdminOperations ? decidedMembership.pendingVoterSets(this.liveMemberships()) : [plan.nodes]
 
     // `quorumOfAll` prefers the nodes that come first, so rotate the list to give different seeds different cores.
     const first = healthy.length === 0 ? 0 : plan.seed % healthy.length
     const quorum = quorumOfAll(rotated(healthy, first), voterSets)
     if (quorum === undefined) return undefined
 
-    const damaged = this.underRepair(candidates).filter((id) => !this.isIgnoredLearner(id))
-    this.demandedRepairs = damaged
-    return [...quorum, ...damaged].toSorted()
+    const repairing = this.underRepair(candidates).filter((id) => !this.isIgnoredLearner(id))
+    this.demandedRepairs = repairing
+    return [...quorum, ...repairing].toSorted()
   }
 
   /**
@@ -84,7 +84,7 @@ export class StoreLiveness<Message, Durable> {
    * its disk, and a learner cannot publish that ID early in its repair.
    */
   private isIgnoredLearner(id: NodeId): boolean {
-    const { newest } = this.parts.decided
+    const { newest } = this.parts.decidedMembership
     return newest !== undefined && newest.learners.includes(id) && readContact(newest.contacts[id]).disk === undefined
   }
 
@@ -117,10 +117,10 @@ export class StoreLiveness<Message, Durable> {
     if (honest.length < quorumSize) return undefined
 
     const first = this.parts.plan.seed % honest.length
-    const damaged = this.underRepair(candidates)
-    this.demandedRepairs = damaged
+    const repairing = this.underRepair(candidates)
+    this.demandedRepairs = repairing
     const quorum = rotated(honest, first).slice(0, quorumSize)
-    return [...quorum, ...faulty, ...damaged].toSorted()
+    return [...quorum, ...faulty, ...repairing].toSorted()
   }
 
   /** Returns the extra time that the core needs to catch up. No fixed time would be enough for a log of any length. */
@@ -152,6 +152,7 @@ export class StoreLiveness<Message, Durable> {
    */
   takesPart(id: NodeId): boolean {
     const { member, disk } = this.world.node(id)
+    // The disk is an older copy, whether or not the member has found that out yet.
     if (this.parts.reverts.isUnnoticed(id) || member?.state.lifecycle.type === 'reverted') return false
     return member?.phase === 'running' && !member.status.repairing && !disk.hasMissedBlock
   }
@@ -183,13 +184,7 @@ export class StoreLiveness<Message, Durable> {
     for (const id of core) if (!this.probes.has(id)) this.probe(id)
     const answered = core.filter((id) => this.probes.get(id) === 'ok')
 
-    // A quorum may follow a leader outside the core, which some core members cannot reach. The core cannot depose that
-    // leader (Ongaro §9.6), so one acknowledged write is all that can be demanded. PBFT does replace such a leader.
-    const followingOutsider = answered.filter((id) => {
-      const leader = this.world.node(id).member?.status.leader
-      return leader !== undefined && !core.includes(leader)
-    })
-    if (followingOutsider.length > 0 && !this.parts.faultModel.isByzantine) return true
+    if (this.servesThroughOutsideLeader(core, answered)) return true
 
     if (members.some((member) => member?.status.repairing === true)) return false
     // No client renews a lease after the faults have ended, so every lease must expire.
@@ -199,12 +194,27 @@ export class StoreLiveness<Message, Durable> {
     return answered.length === core.length && appliedIndexes.size === 1
   }
 
+  /**
+   * Whether a member of the core has had its write acknowledged while it follows a leader outside the core. Other
+   * members of the core may be unable to reach that leader, and they cannot depose it while a quorum follows it
+   * (Ongaro's dissertation, §9.6). So that one write is all the progress that can be demanded.
+   *
+   * The exception does not apply in Byzantine mode, because PBFT does replace such a leader.
+   */
+  private servesThroughOutsideLeader(core: readonly NodeId[], answered: readonly NodeId[]): boolean {
+    const followingOutsider = answered.filter((id) => {
+      const leader = this.world.node(id).member?.status.leader
+      return leader !== undefined && !core.includes(leader)
+    })
+    return followingOutsider.length > 0 && !this.parts.faultModel.isByzantine
+  }
+
   /** Returns the honest members of the core of which progress can still be demanded. */
   private obligedMembers(chosenCore: readonly NodeId[]): NodeId[] {
     const honest = chosenCore.filter((id) => !this.parts.liars.has(id))
 
     // Since the core was chosen, some of its nodes may have been removed, or may have failed to join.
-    const { newest } = this.parts.decided
+    const { newest } = this.parts.decidedMembership
     const currentMembers = newest === undefined ? honest : membersOf(newest)
 
     // A member under repair may also find more damage, and halt. The run checks separately that each halt has a cause.
@@ -223,12 +233,12 @@ export class StoreLiveness<Message, Durable> {
     const { isByzantine, quorum } = this.parts.faultModel
     const isHealthy = (id: NodeId): boolean => world.isUp(id) && this.takesPart(id) && !this.parts.liars.has(id)
     const statuses = [...world.nodes.keys()].filter(isHealthy).flatMap((id) => world.node(id).member?.status ?? [])
-    const [newest] = statuses.toSorted((a, b) => b.decided - a.decided)
+    const [bestInformed] = statuses.toSorted((a, b) => b.decided - a.decided)
 
     // In Byzantine mode, an admin operation is a member's consent to a change, which may take effect at any later time.
-    if (newest === undefined || (isByzantine && this.parts.plan.errands.length > 0)) return undefined
+    if (bestInformed === undefined || (isByzantine && this.parts.plan.errands.length > 0)) return undefined
 
-    const { membership, decided, lastIndex } = newest
+    const { membership, decided, lastIndex } = bestInformed
     // An undecided entry may be a change, a joint membership is yet to end, and a joining member will become a voter.
     if (decided < lastIndex || isJoint(membership) || membership.joining.some(isHealthy)) return undefined
 
@@ -238,6 +248,7 @@ export class StoreLiveness<Message, Durable> {
     const hasLongDelays = latency.kind === 'stragglers' && latency.straggle > this.parts.roundTripMax
     // Priorities and Byzantine members can both move leadership without an outage.
     const isLeaderStable = this.parts.settings.leaderPriorities === undefined && this.parts.liars.size === 0
+    // How many of the healthy voters can fail without the loss of the quorum.
     const spare = members.length - quorum(membership.voters.length)
     const { commandsPerSync } = this.parts
     return storeService(world, members, { spare, isLeaderStable, hasLongDelays, commandsPerSync })

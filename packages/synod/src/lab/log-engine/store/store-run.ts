@@ -203,7 +203,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       roundTripMax: this.roundTripMax,
       commandsPerSync: this.tested.commandsPerSync?.(this.plan.settings) ?? Infinity,
       liars: this.liars,
-      decided: this.decidedMembership,
+      decidedMembership: this.decidedMembership,
       reverts: this.reverts,
       observed: this.observed,
       extraClients: this.extraClients,
