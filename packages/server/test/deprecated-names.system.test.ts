@@ -99,6 +99,7 @@ test('an engine with only `standing` runs in a world of members, and its `partin
   world.kill(removed)
   leader.change([{ type: 'remove', id: removed }], nothing)
 
+  // `parting` lists the removed members to which the leader still sends, until they learn of their removal.
   expect(world.run(5000, () => leader.engine.standing.parting.length > 0)).toBe(true)
   expect([leader.standing.parting, leader.status.removedPeers]).toEqual([[removed], [removed]])
   expect([leader.standing.stranded, leader.status.unrepairable]).toEqual([false, false])
@@ -173,6 +174,7 @@ test('the state of Raft has `heard`, `beats` and `parting`, which stay out of cl
   leader.change([{ type: 'remove', id: removed }], nothing)
   expect(world.run(5000, () => state.progress[removed]?.parting !== undefined)).toBe(true)
 
+  // `left` counts the election timeouts for which the leader keeps sending to the removed member.
   expect(state.progress[removed]?.parting?.left).toBe(10)
   expect(state.beats).toBe(state.heartbeatRounds)
   state.heard = true
@@ -253,6 +255,7 @@ test('links with only `estrange` are told of a removed member', () => {
         engine: ownEngine,
         codec: raftCodec,
         machine: machine(),
+        // A removed member's links are closed after this many milliseconds.
         options: { ...options, farewell: 100 },
       })
     },
@@ -293,6 +296,8 @@ test('a world has `visit`, and its links have `impose` and `lift`', () => {
   world.run(10)
   const node = world.node('a')
   const call = vi.fn<() => void>()
+  // `visit` runs an event's `call` on a node. `life` names the node's incarnation. `kind` and `detail` only label
+  // the event in the simulation's trace.
   const event: Partial<Parameters<typeof world.visit>[0]> = { node, life: node.life, kind: 0, detail: 0, call }
   world.visit(event as Parameters<typeof world.visit>[0])
   world.run(10)

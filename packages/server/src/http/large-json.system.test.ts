@@ -88,7 +88,8 @@ test.each([
 })
 
 test('a large tail is joined over several ticks, and the message may be reused at once', async () => {
-  // A response is given to the gateway as a message, whose buffer is reused, and a tail of further parts.
+  // The gateway gets a protobuf response in two parts: a "message", whose buffer is reused for the next response, and a
+  // "tail" of further buffers. Here the message is `count`, and the tail has five large key-value pairs.
   const { response } = present(gatewayRoutes.get('/v3/kv/range'), 'the gateway has ranges')
 
   const kv = {
@@ -113,7 +114,8 @@ test('a large tail is joined over several ticks, and the message may be reused a
     guard: (work) => void work(),
   })
 
-  writer.write(joinedJson(response, count, tail), 0)
+  const queuedBytes = 0
+  writer.write(joinedJson(response, count, tail), queuedBytes)
   // Overwrite the message, as its next use would.
   count.fill(0)
   writer.end()

@@ -22,7 +22,7 @@ function settings(names: readonly string[], token: string, name: string) {
   )
   const publicKeys = Object.fromEntries(cluster.members.map((member) => [member.node, keyOf(member.name)]))
   const self = cluster.members.find((member) => member.name === name)
-  if (self === undefined) throw new Error(`${name} is named`)
+  if (self === undefined) throw new Error(`${name} is not one of the members`)
   return { cluster, self, signing: { publicKeys } }
 }
 
@@ -41,20 +41,23 @@ test('a joining member identifies an initial member by its original key, whateve
 })
 
 test('a joining member recognizes its own ID by its key', () => {
-  const discovery = discoveryOf({ ...settings(['a', 'liar', 'new'], 'first', 'new'), engine: 'pbft' }, undefined)
+  const noTls = undefined
+  const discovery = discoveryOf({ ...settings(['a', 'liar', 'new'], 'first', 'new'), engine: 'pbft' }, noTls)
   const ids = ['liar', 'new'].map((name) => memberWithKey(signerText(keyOf(name))))
 
   expect(ids.map((id) => discovery.isSelf(id))).toEqual([false, true])
 })
 
 test('a moved member refuses the directory of a member with another key', () => {
-  // The directory belongs to member a. The settings below list a third member, which counts as a move.
+  // The data directory belongs to member a. A member has "moved" if its settings list other members or addresses than
+  // at its first start. The settings below do, because they add a third member.
   const identityOfA = initialMemberIdentity(settings(['a', 'liar'], 'first', 'a'))
-  const refusal = (name: string): string | undefined => {
+  const errorWithKeyOf = (name: string): string | undefined => {
     const moved = settings(['a', 'liar', 'new'], 'first', name)
     const signing = { ...moved.signing, keyFile: 'key', signersFile: 'signers' }
     return wrongKey({ ...moved, signing, directory: 'data' }, identityOfA, identityOfA.membership)?.message
   }
 
-  expect([refusal('a'), refusal('liar')]).toEqual([undefined, expect.stringMatching(/is not the key of the member/)])
+  expect(errorWithKeyOf('a')).toBeUndefined()
+  expect(errorWithKeyOf('liar')).toMatch(/is not the key of the member/)
 })

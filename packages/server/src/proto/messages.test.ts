@@ -32,8 +32,8 @@ import {
 import type { ResponseHeader } from 'synod/internal/wire'
 import type { KeyValue } from 'synod/internal/store'
 
-// Goal: the hand-written codecs match the .proto files. Method: random messages through a second, reflective
-// implementation, in both directions.
+// Goal: the hand-written codecs match the .proto files. Method: random messages go through them, and through "the
+// reference" (`encode` and `decode`), a second implementation that reads those files. Both directions are tested.
 
 function written(write: (out: ProtoWriter) => void): Uint8Array {
   const out = new ProtoWriter()
@@ -329,21 +329,29 @@ describe('malformed and unusual input', () => {
   })
 
   test('a length beyond the message, a number of 11 bytes, field 0 and a group are refused', () => {
-    const refused = (...bytes: number[]): string => {
+    const errorOf = (...bytes: number[]): string => {
       try {
         readPut(new ProtoReader(Uint8Array.from(bytes)))
-        return 'read'
+        return 'no error'
       } catch (error) {
-        return error instanceof WireError ? error.message : 'broken'
+        return error instanceof WireError ? error.message : 'an error of another class'
       }
     }
 
-    expect(refused(0x0a, 5, 1)).toBe('unexpected EOF')
-    expect(refused(0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f)).toBe('unexpected EOF')
-    expect(refused(0x18, ...Array.from({ length: 10 }, () => 0xff), 1)).toBe('proto: integer overflow')
-    expect(refused(0x00)).toBe('proto: illegal tag 0 (wire type 0)')
-    expect(refused(0x3b)).toBe('proto: illegal wireType 3')
-    expect(refused(0x08, 1)).toBe('proto: wrong wireType = 0, expected 2')
+    // A field begins with a tag: its number and its wire type. In a put, field 1 is the key, and field 3 the lease.
+    const wireTypes = { varint: 0, bytes: 2, group: 3 }
+    const tag = (field: number, wireType: keyof typeof wireTypes): number => (field << 3) | wireTypes[wireType]
+
+    // A key of five bytes of which only one follows, and a key with a huge length.
+    expect(errorOf(tag(1, 'bytes'), 5, 1)).toBe('unexpected EOF')
+    expect(errorOf(tag(1, 'bytes'), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f)).toBe('unexpected EOF')
+
+    expect(errorOf(tag(3, 'varint'), ...Array.from({ length: 10 }, () => 0xff), 1)).toBe('proto: integer overflow')
+    expect(errorOf(tag(0, 'varint'))).toBe('proto: illegal tag 0 (wire type 0)')
+    expect(errorOf(tag(7, 'group'))).toBe('proto: illegal wireType 3')
+
+    // A number in place of the key is refused too.
+    expect(errorOf(tag(1, 'varint'), 1)).toBe('proto: wrong wireType = 0, expected 2')
   })
 
   test('a transaction 20,000 levels deep is refused without recursing into it', () => {
@@ -363,8 +371,10 @@ describe('malformed and unusual input', () => {
     const large = new Uint8Array(9_000_000).fill(7)
 
     out.reset().bytes(1, large)
+    // The tag takes one byte, and the length four.
     expect(out.finish().length).toBe(large.length + 5)
 
+    // The next message only has the number 5 in field 3, whose tag is 0x18.
     out.reset().number(3, 5)
     expect(out.finish()).toEqual(Uint8Array.of(0x18, 5))
     expect(out.finish().buffer.byteLength).toBeLessThan(10_000)

@@ -30,7 +30,9 @@ async function withScriptedMember(
   timeout = 1000,
   statusAfter: (attempts: number) => Head = () => ({}),
 ): Promise<void> {
-  await withLedger('', async () => {
+  // `withLedger` supplies the simulated clock and network. No real member is started.
+  const noMembers = ''
+  await withLedger(noMembers, async () => {
     const attempts: Head[] = []
     const welcome = { type: 'welcome', cluster: 'c', electionTimeout: 1000, member: 'a', leader: 'a', addresses: {} }
 
@@ -44,6 +46,7 @@ async function withScriptedMember(
 
         const head = JSON.parse(line.split('\t')[0] ?? '') as Head
         const { type, id } = head
+        // Members tell their clients how many commands they have applied. The mock reports its number of attempts.
         if (type === 'hello') {
           send({ ...welcome, ...statusAfter(attempts.length), commands: attempts.length })
           return
@@ -88,8 +91,11 @@ test.each([
   })
 })
 
-const drops = Array.from({ length: 5 }, () => 'drop')
-const freezes = drops.map(() => 'freeze')
+// A call may itself be what blocks or crashes the members, so the client limits its repetitions. While two silent
+// members have the call, the client waits, until it closes their connections. It gives up after losing five.
+const fiveDrops = Array.from({ length: 5 }, () => 'drop')
+// Two attempts can be open at once, so the sixth is sent before the fifth connection is lost.
+const sixFreezes = Array.from({ length: 6 }, () => 'freeze')
 
 // `command` and `query` are the outcomes of each kind of call. A query changes nothing, so its outcome is never
 // unknown.
@@ -100,13 +106,8 @@ test.each([
   { steps: ['freeze', 'invalid'], timeout: 3000, command: unknown('disconnected'), query: rejected('invalid') },
   { steps: ['freeze', 'freeze'], timeout: 30_000, command: unknown('disconnected'), query: rejected('unreachable') },
   { steps: ['freeze', 'freeze', 'ok'], timeout: Infinity, command: 7, query: 7 },
-  {
-    steps: [...freezes, 'freeze'],
-    timeout: Infinity,
-    command: unknown('disconnected'),
-    query: rejected('unreachable'),
-  },
-  { steps: drops, timeout: Infinity, command: unknown('disconnected'), query: rejected('unreachable') },
+  { steps: sixFreezes, timeout: Infinity, command: unknown('disconnected'), query: rejected('unreachable') },
+  { steps: fiveDrops, timeout: Infinity, command: unknown('disconnected'), query: rejected('unreachable') },
 ])(
   'a call that silences or crashes members is repeated within bounds: $steps',
   async ({ steps, timeout, ...expected }) => {
@@ -149,8 +150,8 @@ test.each([
 test('a command in doubt is repeated with the same numbers', async () => {
   await withScriptedMember(['expired', 'drop', 'no-leader', 'ok'], async ({ commands }, attempts) => {
     expect(await commands.add('')).toBe(7)
-    // `since` is the number of commands that the member had applied when the client began. It is renewed after
-    // `expired`, but must not change once an attempt may have been applied.
+    // Each attempt has `since`, a count of applied commands before which no attempt was applied. After the rejection
+    // `expired`, the client renews that count. After the `drop`, an attempt may have been applied, so the count stays.
     expect(attempts).toMatchObject([0, 1, 1, 1].map((since) => ({ sequence: 1, since })))
   })
 })
@@ -181,6 +182,7 @@ test('an abort or a close leaves only the commands that were sent in doubt', asy
     await sleep(100)
     await client.close()
 
+    // The first two attempts were the calls that were aborted after 100 ms.
     expect(attempts).toHaveLength(2 + 1024)
     expect(await Promise.all(calls.slice(-2))).toMatchObject([unknown('stopping'), rejected('stopping')])
     await expect(queries.all()).rejects.toMatchObject(rejected('stopping'))
@@ -189,6 +191,7 @@ test('an abort or a close leaves only the commands that were sent in doubt', asy
 
 test('a command waits until an earlier subscription has its position', async () => {
   await withScriptedMember(['overloaded', 'ok', 'ok'], async (client, attempts) => {
+    // A subscription first asks for its starting position among the events. Here, it has to ask twice.
     client.subscribe()
     await client.commands.add('')
     expect(attempts.map(({ type }) => type)).toEqual(['position', 'position', 'command'])

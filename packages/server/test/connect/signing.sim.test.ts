@@ -10,9 +10,10 @@ import { signingOf, withJournal, type journal, type JournalMember } from '../fix
 
 // Goal: a client with `signing` works with correct PBFT members. It sends its calls in signed batches, and the members
 // sign ("vouch for") the outcomes. Method: simulated members. See lying-members.sim.test.ts for Byzantine members.
-// `withJournal('abcd', …)` starts members a to d, and `connectAs` gives a client with that name's key. The command
-// `append` adds a text and returns its index. Only Alice and Bob may call it, and it throws for "bad". `reflect`
-// returns its input.
+//
+// `withJournal('abcd', …)` starts members a to d. With '', the test starts them itself. `connectAs` gives a client with
+// that name's key. The command `append` adds a trimmed text and returns its index. Only Alice and Bob may call it, and
+// it throws for "bad". The command `reflect` returns its input, and the query `text` a string of the given length.
 
 test('the members check each call of a batch by itself', async () => {
   await withJournal('abcd', async () => {
@@ -44,6 +45,7 @@ test('the members check each call of a batch by itself', async () => {
       },
       { call: queries['secret']?.(), expected: rejected('undeclared') },
       { call: queries['find']?.(1), expected: rejected('malformed') },
+      // This query returns `Math.random()`, so the members do not agree on its result.
       {
         call: queries['random']?.(),
         expected: { ...rejected('malformed'), message: expect.stringContaining('different results') },
@@ -85,9 +87,10 @@ test('long inputs and results arrive, and those beyond the limits are refused', 
     const long = 'é'.repeat(300_000)
 
     expect((await commands.reflect(long)) === long).toBe(true)
+    // The limit for an input is 12 MiB, and each of these characters takes two bytes.
     await expect(commands.reflect('é'.repeat(7 * 2 ** 20))).rejects.toMatchObject(rejected('too-large'))
 
-    // A batch has no room for the third result, so that query is asked again.
+    // A batch's results are cut off after 1 MiB, so the client has to send the third query again.
     const texts = await Promise.all([1, 2, 3].map(async () => queries.text(600_000)))
     expect(texts.map(({ length }) => length)).toEqual([600_000, 600_000, 600_000])
   })
@@ -126,9 +129,11 @@ test('members vouch for the outcomes of a batch after a restart, and after a sna
     const startD = world.inject('crash', hostOf('d'))
     const outcomes = await outcomesAt('a', batch, { proposes: true })
 
-    // Member d misses enough commands to need a snapshot, and b restarts.
+    // Members take a snapshot every 40 entries, so d misses enough commands to need one.
     const { commands, queries } = connectAs('bob')
     for (let round = 0; round < 45; round++) await commands.reflect(round)
+
+    // Restart b too. Forget the old member objects first, so that `untilReady` waits for the new ones.
     cluster.members.clear()
     world.inject('crash', hostOf('b'), { duration: 100 })
     startD()
@@ -155,6 +160,7 @@ test('a client follows the replacement of a member', async () => {
     const { commands } = connectAs('alice')
     await commands.append('before')
 
+    // Start e at about the time when the members add it, and wait until they have removed d.
     await sleep(3000)
     cluster.start('e', 'abcde', { join: true })
     await cluster.untilReady('e')
@@ -162,7 +168,8 @@ test('a client follows the replacement of a member', async () => {
     await sleep(5000)
     await commands.append('meanwhile')
 
-    // The client needs two signed answers. It now reaches only a, so the second must come from the new member.
+    // The client, whose machine is called `test`, needs two signed answers. Of the initial members, it now reaches only
+    // a, so the second answer must come from the new member.
     for (const name of 'bcd') world.inject('partition', hostOf(name), { peer: 'test' })
     expect(await commands.append('after')).toBe(2)
   })

@@ -73,6 +73,7 @@ test.each([
   const peakUnread = await peakDuring(unread, Promise.all(all))
 
   expect(peakUnread).toBe(1)
+  // The put was sent after all eight reads, but has finished before half of them.
   expect(await receivedBeforePut).toBeLessThan(4)
 
   // Afterwards, no memory is reserved, no read holds old revisions, and nothing was logged as a problem.

@@ -7,7 +7,7 @@ import { RealNode } from '../fixtures/real-node.ts'
 import { etcdctl } from '../conformance/replay-commands.ts'
 
 // Goal: every etcdctl command works. Method: the installed program, against three members. Its own help lists the
-// commands. The transcripts compare the responses with etcd's.
+// commands. The exact responses are compared with etcd's elsewhere, in ../conformance.
 
 /** These commands contact no server, or Synod refuses them, as docs/build/etcd-compatibility.md says. */
 const untestedCommands = /^(completion|help|version|migrate|options|snapshot (restore|status)|downgrade|diagnosis)/
@@ -105,13 +105,14 @@ async function changeMembers(operator: Operator, cluster: RealCluster): Promise<
 
   const id = added.id.toString(16)
   await cluster.until(async () => (await operator.start(`member promote ${id}`).ended()).code === 0)
-  // A member may publish its name after its disk, so it can be promoted before it counts as started.
+  // A new member may publish its name only after it has been promoted. Until then, it is listed as unstarted.
   await cluster.until(async () => !(await operator.run('member list', /started/)).includes('unstarted'))
   await operator.run('member list', /(started, m\d.*false\n[^]*){4}/)
 
   await operator.run(`member update ${id} --peer-urls=${added.peerUrl}`, /updated/)
   await cluster.until(async () => (await operator.start(`member remove ${id}`).ended()).code === 0)
 
+  // The members are numbered from 1 to 3.
   const leader = await cluster.leader()
   const next = cluster.member((leader % 3) + 1).id.toString(16)
   operator.endpoint = cluster.member(leader).url
@@ -124,7 +125,7 @@ async function manageUsers(operator: Operator): Promise<void> {
   await operator.run('auth enable', /Enabled/)
 
   operator.flags = ['--user=root:secret']
-  // Only later versions of etcdctl have this command.
+  // Only later versions of etcdctl have this command. The others print their usage.
   await operator.run('auth status', /Status: true|USAGE/)
 
   await operator.run('user add alice:old', /created/)

@@ -73,6 +73,7 @@ test('the files describe every method and message', async () => {
 
   // The extension of protobufjs adds this function, without a type.
   const { fromDescriptor } = protobuf.Root as unknown as { fromDescriptor: (set: object) => protobuf.Root }
+  // Encode the files as a `FileDescriptorSet`, which repeats them in its field 1. The wire type 2 stands for bytes.
   const set = protobuf.Writer.create()
   const fileFieldTag = (1 << 3) | 2
   for (const bytes of distinctFiles) set.uint32(fileFieldTag).bytes(bytes)

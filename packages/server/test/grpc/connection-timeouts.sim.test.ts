@@ -20,6 +20,7 @@ import { simulate } from './simulate.ts'
 // `start(limits)` starts a server, and `dial` opens a plain socket to it. `hello` is HTTP/2's preface with a SETTINGS
 // frame. `frame(type, flags, stream, payload)` encodes a frame, `open(stream)` the headers of a call, and
 // `request(stream)` a whole call. `isAnswer(stream)` tests whether the received frames include that call's response.
+// Calls have odd stream IDs. `server.counters.limitHits` counts how often each limit has taken effect.
 
 test('a client that does not complete its preface and SETTINGS in time is disconnected', () =>
   simulate(async () => {
@@ -53,10 +54,11 @@ test('trickling bytes does not extend the handshake timeout', () =>
     expect(server.counters.limitHits.handshake_timeout).toBe(1)
   }))
 
-const halfHeaders = open(1).subarray(0, 12)
-// A HEADERS frame without the flag END_HEADERS, and a CONTINUATION without it that adds the header `x: y`.
-const openBlock = frame(FrameType.headers, 0, 1, block('/t.T/Echo'))
-const continuation = frame(FrameType.continuation, 0, 1, Buffer.from([0, 1, 120, 1, 121]))
+// Each of these starts a second call, on stream 3, and never completes its headers.
+const halfHeaders = open(3).subarray(0, 12)
+// A HEADERS frame and a CONTINUATION frame, both without the flag END_HEADERS. The latter adds the header `x: y`.
+const openBlock = frame(FrameType.headers, 0, 3, block('/t.T/Echo'))
+const continuation = frame(FrameType.continuation, 0, 3, Buffer.from([0, 1, 120, 1, 121]))
 
 test.each([
   ['a frame that does not end', halfHeaders, Uint8Array.of(0)],
@@ -69,14 +71,8 @@ test.each([
     wire.socket.write(Buffer.concat([hello, request(1)]))
     await wire.until(isAnswer(1))
 
-    // Start stream 3, and then drip bytes that never complete it. A frame's 9-byte header has the stream ID at offset
-    // 5.
-    const bytes = Buffer.from(first)
-    bytes.writeUInt32BE(3, 5)
-    wire.socket.write(bytes)
-    const piece = Buffer.from(drip)
-    if (piece.length > 9) piece.writeUInt32BE(3, 5)
-    const timer = setInterval(() => void wire.socket.write(piece), 50)
+    wire.socket.write(first)
+    const timer = setInterval(() => void wire.socket.write(drip), 50)
     atEnd(() => clearInterval(timer))
 
     await Promise.race([wire.untilClosed(), pause(5000)])
@@ -114,7 +110,8 @@ test('a request may take any time as long as its frames complete', () =>
 test('a client that reads nothing while its socket is full is disconnected', () =>
   simulate(async () => {
     const stalling = { backlogBytesMax: 64 * 1024, unsentBytesMax: 1024 * 1024, stallTimeoutMs: 300 }
-    const fail = { unary: (call: Unary) => call.fail(9, 'x'.repeat(500)) }
+    const failedPrecondition = 9
+    const fail = { unary: (call: Unary) => call.fail(failedPrecondition, 'x'.repeat(500)) }
     const { server, port } = await start(stalling, { routes: new Map([['/t.T/Fail', fail]]) })
     const wire = dial(port)
 
@@ -124,6 +121,7 @@ test('a client that reads nothing while its socket is full is disconnected', () 
     wire.socket.write(Buffer.concat([hello, ...flood]))
 
     await eventually(() => server.counters.limitHits.stall_timeout === 1)
+    // Before that, the server had stopped taking further requests from this client.
     expect(server.counters.limitHits.unsent_answers).toBe(1)
     await eventually(() => server.connections === 0)
   }))
@@ -166,6 +164,7 @@ test('cancelling many long-lived calls at once is not a rapid reset', () =>
     const { port, calls } = await start({ resetsPerSecondMax: 10 })
     const wire = dial(port)
     const ids = Array.from({ length: 100 }, (_, i) => 2 * i + 1)
+    // The method `Keep` adds its call to `calls`, and never responds.
     wire.socket.write(Buffer.concat([hello, ...ids.map((id) => request(id, '/t.T/Keep'))]))
     await eventually(() => calls.length === 100)
     // A reset counts as rapid only within a second of its call's start.

@@ -43,6 +43,7 @@ test('only a node with a certificate for its name joins', async () => {
       members: { a: `127.0.0.1:${firstPort}` },
       ...(node === 'a' ? {} : { join: { address } }),
       ...(tls === undefined ? {} : { tls }),
+      // The protocol needs `verify` to check signatures, but nothing is signed in this test.
       make: (env, nodes) =>
         new ProofOfWork(Object.assign(env, { verify: () => false }), nodes, defaultProofOfWorkOptions),
       codec: proofOfWorkCodec,

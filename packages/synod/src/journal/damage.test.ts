@@ -3,14 +3,22 @@ import { present, random } from '../core/index.ts'
 import { Bench, command, values, write, type Record } from '../../test/fixtures/journal/journal-bench.ts'
 import { formatVersion, JournalUnreadable, segmentFileName, UnknownFormat, type Journal } from './index.ts'
 
-// Goal: recovery reads everything that is left of a damaged journal, and tells a torn tail from a hole. Method: write
-// numbered records to a virtual disk, flip bytes, and scan the journal again. `values` lists the numbers that were
-// found, with 'hole' for each loss. A segment file has 16 KiB: a head, the records, and a copy of the head.
+// Goal: recovery reads everything that is left of a damaged journal, and tells a torn tail from a hole. A "torn tail"
+// is an unsynced last write that a power loss has interrupted, and is simply truncated. A "hole" is a loss of synced
+// data, and must be reported. Method: write numbered records to a virtual disk, invert bytes, and scan the journal.
+//
+// A journal consists of "segments", which here are files of 16 KiB: a head, the records, and a copy of the head. The
+// head has a "checkpoint", which is the state from which the records continue. A "flush" is one write and its sync.
+//
+// - `bench.opened()` is a startup. It scans the journal, repairs it, and writes a checkpoint as its first record.
+// - `bench.scan()` only reads. `values` lists the numbers that it has found, with 'hole' for each loss.
+// - `bench.run()` completes the disk's pending operations.
+// - `write(bench, journal, from, to)` writes these numbers, each in a flush of its own.
 
 const headBytes = 4096
 /** The offset of the head's copy, which is also where the records must end. */
 const headCopy = 16_384 - headBytes
-/** Offsets within a head. Damage to the ID only invalidates its checksum. */
+/** The offsets of two fields within a head. Damage to the ID only invalidates the head's checksum. */
 const versionByte = 8
 const idByte = 30
 
@@ -34,7 +42,7 @@ describe('a damaged journal', () => {
     const bench = new Bench()
     bench.formatted()
 
-    // Both heads have the unknown version.
+    // Invert the version in both heads.
     bench.disk.corrupt(segmentFileName(1), versionByte)
     bench.disk.corrupt(segmentFileName(1), headCopy + versionByte)
 
@@ -57,7 +65,7 @@ describe('a damaged journal', () => {
       bench.disk.corrupt(segmentFileName(1), byte)
       expect(values(bench.scan().items).at(-1)).toBe(20)
 
-      // The next startup repairs that head, so the other one can be damaged afterwards.
+      // The next startup rewrites both heads. If the copy was the damaged one, the last scan depends on that repair.
       const again = bench.opened()
       write(bench, again.journal, 21, 25)
       bench.disk.corrupt(segmentFileName(1), idByte)
@@ -80,6 +88,7 @@ describe('a damaged journal', () => {
     const headWrites = (): number[] => written.filter((offset) => offset < headBytes || offset >= headCopy)
     expect(headWrites()).toEqual([])
 
+    // If either head is damaged, both are written again.
     bench.disk.corrupt(segmentFileName(1), headCopy + idByte)
     bench.opened()
     expect(headWrites()).toEqual([0, headCopy])
@@ -92,7 +101,7 @@ describe('a damaged journal', () => {
       bench.disk.corrupt(segmentFileName(id), headCopy + idByte)
     }
 
-    /** Ends a little after the beginning of its third segment. */
+    /** Writes a journal that ends four records into its third segment. `last` is the number of its last record. */
     const threeSegments = (bench: Bench, segmentBytes?: number): { journal: Journal<Record>; last: number } => {
       bench.formatted(segmentBytes)
       const { journal } = bench.opened(segmentBytes)
@@ -116,15 +125,19 @@ describe('a damaged journal', () => {
 
     it('is read whole even if its head took more than 4,096 bytes', () => {
       const bench = new Bench()
+      // This checkpoint makes each head twice as long as usual.
       bench.checkpoint = { value: 0, filler: 5000 }
-      const { last } = threeSegments(bench, 65_536)
+      const longHeadBytes = 2 * headBytes
+      const segmentBytes = 65_536
+      const { last } = threeSegments(bench, segmentBytes)
 
       bench.disk.corrupt(segmentFileName(3), idByte)
-      bench.disk.corrupt(segmentFileName(3), 65_536 - 2 * headBytes + idByte)
+      bench.disk.corrupt(segmentFileName(3), segmentBytes - longHeadBytes + idByte)
       expect(values(bench.scan().items)).toEqual(upTo(last))
 
+      // Writing continues, with checkpoints of the usual size.
       bench.checkpoint = { value: 0 }
-      write(bench, bench.opened(65_536).journal, last + 1, last + 5)
+      write(bench, bench.opened(segmentBytes).journal, last + 1, last + 5)
       expect(values(bench.scan().items)).toEqual(upTo(last + 5))
     })
 
@@ -133,6 +146,7 @@ describe('a damaged journal', () => {
       const { last } = threeSegments(bench)
 
       damageBothHeads(bench, 3)
+      // Invert the first eight bytes of the first record.
       bench.disk.corrupt(segmentFileName(3), headBytes, 8)
 
       const found = values(bench.scan().items)
@@ -145,10 +159,10 @@ describe('a damaged journal', () => {
       const { last } = threeSegments(bench)
       damageBothHeads(bench, 2)
       const { journal } = bench.opened()
-      bench.index = last
       write(bench, journal, last + 1, last + 300)
 
-      // Compact far enough that the second segment would become the first.
+      // `cut(index)` releases the segments that a log compacted up to `index` does not need. A segment's `index` is the
+      // last log index when it began. So this cut would normally make the second segment the first.
       const third = present(journal.segments.inUse[2], 'there are three segments')
       journal.cut(third.index - 1)
       bench.run()
@@ -170,7 +184,8 @@ describe('a damaged journal', () => {
       const { journal } = bench.opened()
       last = writeUntilSegments(bench, journal, 3, last)
 
-      // The first segment's file is reused as the next one, and the second is still waiting.
+      // Release segments 1 and 2, and begin segment 4. That reuses the file of segment 1, so the damaged file of
+      // segment 2 is now the oldest on the disk.
       journal.cut(present(journal.segments.inUse[2], 'there are three segments').index)
       bench.run()
       last = writeUntilSegments(bench, journal, 2, last)
@@ -190,6 +205,7 @@ describe('a damaged journal', () => {
     it('that was torn while it was started is truncated or read, and is not reported as lost later', () => {
       for (let seed = 0; seed < 200; seed++) {
         const bench = new Bench()
+        // Advance the disk's random generator, so that each run's power cut tears the writes differently.
         for (let i = 0; i < seed; i++) random(bench.random)
         bench.formatted()
         const { journal } = bench.opened()
@@ -215,29 +231,37 @@ describe('a damaged journal', () => {
   })
 
   describe('a tail that was truncated where the next segment starts', () => {
-    /** Nearly fills the first segment, writes one more small record, and cuts the power. `torn` is its lost byte. */
-    const cutAtTheEnd = (bench: Bench, torn: number): number => {
+    /**
+     * Nearly fills the first segment, and ends it with a torn record. The next startup then continues in the second
+     * segment, so the torn bytes are never overwritten. Returns the number of the last intact record.
+     */
+    const tearEndOfFirstSegment = (bench: Bench): number => {
       bench.formatted()
       const { journal } = bench.opened()
 
-      // In the first segment, an offset is the position plus the head.
+      // `journal.position` counts the bytes of all records so far, which in the first segment follow the head.
       const offset = (): number => headBytes + journal.position
-      const left = (): number => headCopy - offset()
+      const bytesLeft = (): number => headCopy - offset()
       let last = 0
-      while (left() > 400) {
+      while (bytesLeft() > 400) {
         last++
-        write(bench, journal, last, last, left() > 1000 ? 100 : 8)
+        // Use smaller commands near the end, so that there is still room for one more record.
+        const commandBytes = bytesLeft() > 1000 ? 100 : 8
+        write(bench, journal, last, last, commandBytes)
       }
 
-      const at = offset()
+      // Get that record onto the disk without the journal's knowledge: start a second sync, and complete only that one.
+      const recordOffset = offset()
       journal.append({ value: last + 1, command: command(20, last + 1) })
       journal.flush()
       bench.disk.sync(segmentFileName(1), () => undefined)
       bench.steps.at(-1)?.()
       bench.powerCut()
-      bench.disk.corrupt(segmentFileName(1), at + torn)
 
-      // No space is left after the record that startup writes.
+      // Tear the record after its header, which has 40 bytes.
+      bench.disk.corrupt(segmentFileName(1), recordOffset + 80)
+
+      // The checkpoint that the startup writes is too large for the rest of the first segment.
       bench.checkpoint = { value: 0, filler: 600 }
       const opened = bench.opened()
       expect(values(opened.found.items)).toEqual(upTo(last))
@@ -249,11 +273,12 @@ describe('a damaged journal', () => {
 
     it('is not reported as a hole at later starts', () => {
       const bench = new Bench()
-      const last = cutAtTheEnd(bench, 80)
+      const last = tearEndOfFirstSegment(bench)
       expect(values(bench.scan().items).slice(-4)).toEqual([last, 1000, 1001, 1002])
     })
   })
 
+  // A "mark" is a record without data. An idle journal writes one only to state that its earlier records are synced.
   describe('a mark that is lost to damage or a power loss', () => {
     /** Writes five flushes, a mark, and one more synced flush. Returns the offsets of the mark and the last flush. */
     const markedAndWritten = (bench: Bench): { mark: number; flush: number; journal: Journal<Record> } => {
@@ -298,6 +323,8 @@ describe('a damaged journal', () => {
     })
 
     it('is not assumed for a gap before the first record of a startup', () => {
+      // Recovery takes a gap for a lost mark if the next record says that the gap was not synced yet. But the first
+      // record of a startup may say that of real data too, as it does here of record 6.
       const bench = new Bench()
       const { flush } = markedAndWritten(bench)
       write(bench, bench.opened().journal, 7, 7)

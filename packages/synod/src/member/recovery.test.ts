@@ -3,43 +3,55 @@ import { recoveryTermAfter, simpleMembership, type RecoveryStage, type Term } fr
 import type { MemberCore } from './member-core.ts'
 import { Recovery } from './recovery.ts'
 
-// After most voters have lost data, a recovery election begins a new generation of terms. `Recovery` tells the engine
-// whether another such election is needed (`due`), or ordinary ones may be held again (`allowed`).
+// After most voters have lost data, a recovery election picks the best log that is left. It uses a much higher term,
+// which begins a new "generation" of terms. `Recovery` collects the members' reports about their logs, and sets the
+// engine's stage: `due` if another such election is needed, or `allowed` if ordinary elections may be held again.
 
-const recoveryTerm = recoveryTermAfter(1)
+const oldTerm = 1
+const recoveryTerm = recoveryTermAfter(oldTerm)
+
+/** The last index that was committed before the recovery. */
+const oldCommitIndex = 10
+/** The index at which every member's log ends after the recovery election. */
+const lastIndex = 20
 
 /**
- * Returns the stage that member a reaches after a recovery election, if all logs end at the same index and there is no
- * leader. `decidedTerms` has the term of each peer's last committed entry. That of a is from before the recovery.
+ * Returns the stage that member a reaches after a recovery election, while there is no leader. Member a has committed
+ * nothing since that election. `decidedTerms` has the term of each peer's last committed entry.
  */
 function stageWith(decidedTerms: { readonly b: Term; readonly c: Term }): RecoveryStage | undefined {
   const membership = simpleMembership(['a', 'b', 'c'])
   let stage: RecoveryStage | undefined
   const core = {
     options: { self: 'a', electionTimeout: 1000 },
-    status: { term: recoveryTerm, decided: 10, lastIndex: 20, repairing: false, membership },
-    engine: { snapshotAt: () => ({ term: 1 }), setRecovery: (next: RecoveryStage | undefined) => (stage = next) },
+    status: { term: recoveryTerm, decided: oldCommitIndex, lastIndex, repairing: false, membership },
+    engine: {
+      // `Recovery` calls this to look up the term of a committed entry.
+      snapshotAt: () => ({ term: oldTerm }),
+      setRecovery: (next: RecoveryStage | undefined) => (stage = next),
+    },
     ports: { clock: { now: () => 0 }, log: { warn: () => {} } },
     timers: { on: () => {}, set: () => {} },
     transmit: () => {},
   }
   const recovery = new Recovery(core as unknown as MemberCore)
 
-  // A finding counts only after it has held for several checks.
+  // `Recovery` asks for an election only after several checks in a row have come to the same conclusion.
   for (let checks = 0; checks < 10; checks++) {
     for (const [id, decidedTerm] of Object.entries(decidedTerms)) {
-      const decided = decidedTerm === recoveryTerm ? 20 : 10
+      const decided = decidedTerm === recoveryTerm ? lastIndex : oldCommitIndex
       const { voters } = membership
-      recovery.handleReport(id, { type: 'logReport', isRepairing: false, lastIndex: 20, decided, decidedTerm, voters })
+      recovery.handleReport(id, { type: 'logReport', isRepairing: false, lastIndex, decided, decidedTerm, voters })
     }
-    // This runs one check.
+    // No timer fires here, but each call of `begin` runs one check.
     recovery.begin()
   }
   return stage
 }
 
-// A Multi-Paxos log can reach an index and still lack the slots before it.
+// All logs end at the same index, but that does not prove that the recovery is complete: a Multi-Paxos log can reach an
+// index and still lack the slots before it.
 test('a recovery is repeated until a quorum has committed an entry of its generation', () => {
-  expect(stageWith({ b: 1, c: recoveryTerm })).toBe('due')
+  expect(stageWith({ b: oldTerm, c: recoveryTerm })).toBe('due')
   expect(stageWith({ b: recoveryTerm, c: recoveryTerm })).toBe('allowed')
 })

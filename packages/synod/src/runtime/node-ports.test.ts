@@ -83,7 +83,8 @@ test('the native checksum matches the portable one', () => {
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(200), (bytes, cut) => {
       expect(ports.checksum(bytes)).toBe(crc32(bytes))
 
-      // A checksum can be continued, with the first part's as the seed. It can also cover a range of the bytes.
+      // The arguments are the bytes, a seed, and the start and end of a range. A checksum is continued by passing that
+      // of the first part as the seed.
       const seed = ports.checksum(bytes.subarray(0, cut))
       expect(ports.checksum(bytes.subarray(cut), seed)).toBe(crc32(bytes))
       expect(ports.checksum(bytes, seed, Math.min(cut, bytes.length))).toBe(crc32(bytes))

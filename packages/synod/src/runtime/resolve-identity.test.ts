@@ -8,6 +8,7 @@ import { memberAt, reportOf } from './resolve-identity.ts'
 
 test('a joining member finds itself even if a Byzantine member has published its address', () => {
   const peerUrl = 'http://127.0.0.1:7005'
+  // The joining member is e. The Byzantine member a has published the same contact.
   const contact = writeContact({ peerUrls: [peerUrl] })
   const membership = simpleMembership(['a', 'e'], { a: contact, e: contact })
 
@@ -40,7 +41,9 @@ function conclude(...responses: Introduction[]): ReturnType<typeof reportOf> {
 }
 
 test('a joining member does not believe a survivor of the old cluster', () => {
-  // The cluster was recovered from a. Member b survives with the old cluster's ID, and a much higher commit index.
+  // The cluster was recovered from a. Member b survives with the old cluster's ID, and a much higher commit index. The
+  // old cluster is known to be outdated if it lists a as a voter, because a now responds for another cluster. The last
+  // survivor does not list a, but loses because it is not waiting for c as a learner.
   const recovered = response('new', { decided: 3, voters: 'a', learners: 'c' })
   const survivors = [
     response('old', { decided: 900, voters: 'abc' }),

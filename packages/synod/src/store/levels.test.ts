@@ -3,10 +3,11 @@ import { crc32, Incompatible, Malformed, present, Writer } from '../core/index.t
 import { Budget, encodeOperation, newestLevel, putOf, ReplicatedStore, type Operation } from './index.ts'
 import { formatWithLevel, headBytesOf } from './snapshot/snapshot.ts'
 
-// A cluster level says which operations every member can apply. Releases from before `raiseLevel` existed reach level 1
-// by a successful change to the users, and level 2 by `upgrade`.
+// A cluster level says which operations every member can apply. A new store is at level 0. It reaches level 1 by a
+// successful change to the users, and level 2 by the operation `upgrade`. Those two levels are older than the operation
+// `raiseLevel`, which is used for all later ones.
 //
-// Checks how a store reaches a cluster level, and how it treats a level that this release does not know.
+// These tests check how a store reaches a level, and how it treats a level that this release does not know.
 // packages/server/test/etcd/cluster-level.system.test.ts runs this release together with one that has a further level.
 
 const put = putOf(Uint8Array.of(1), Uint8Array.of(2))
@@ -16,6 +17,7 @@ const unknownLevel = newestLevel + 1
 /** The offsets of fields in a snapshot's header, after its eight magic bytes. */
 const offsets = { format: 8, level: 12, revision: 16 }
 
+/** Applies the operations as one log entry. */
 function apply(machine: ReplicatedStore, ...operations: Operation[]): void {
   const command = new Writer()
   for (const operation of operations) {
@@ -42,7 +44,7 @@ function restore(snapshot: Uint8Array): ReplicatedStore {
   return machine
 }
 
-/** The header of an empty store's snapshot, in the format that names the level. */
+/** The header of an empty store's snapshot, in the format for the levels above 2, which has a field for the level. */
 function headerAt(level: number): Uint8Array {
   const header = new Uint8Array(headBytesOf(formatWithLevel))
   const view = new DataView(header.buffer)
@@ -58,6 +60,7 @@ function headerAt(level: number): Uint8Array {
 
 test.each<{ history: Operation[]; level: number; format: number }>([
   { history: [put], level: 0, format: 3 },
+  // This change fails, because the role does not exist.
   { history: [{ type: 'users', change: { type: 'roleDelete', name: 'missing' } }], level: 0, format: 3 },
   { history: [addRole], level: 1, format: 4 },
   { history: [{ type: 'upgrade' }], level: 2, format: 5 },
@@ -91,11 +94,15 @@ test('`raiseLevel` cannot reach a level that earlier releases support, because t
 })
 
 test('in Byzantine mode, a raise that is not admitted has no effect, with or without a caller', () => {
+  // A store with a `Budget` is in Byzantine mode. It applies a raise only if its hook `admitsRaise` agrees, and the
+  // default hook never does.
   const machine = new ReplicatedStore(crc32, undefined, new Budget())
   const raise = { type: 'raiseLevel', level: unknownLevel } as const
 
+  // The operation `caller` wraps another one with the user who sent it.
   apply(machine, raise, { type: 'caller', user: 'root', revision: 1, operation: raise }, put)
 
+  // Only the put has taken effect.
   expect(machine.store).toMatchObject({ level: 0, revision: 2 })
 })
 
@@ -116,5 +123,7 @@ test('a header with a damaged level is malformed, not incompatible, so that peer
   header[damagedAt] = present(header[damagedAt], 'the header has a level') ^ 1
 
   expect(() => restore(header)).toThrow(Malformed)
+
+  // Level 2 has a format of its own, so it is invalid in this one, even with a correct checksum.
   expect(() => restore(headerAt(2))).toThrow('level 2 is not possible')
 })

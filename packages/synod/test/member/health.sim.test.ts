@@ -4,18 +4,26 @@ import { Member } from '../../src/member/index.ts'
 import { HealthCluster as Cluster, timeout } from '../fixtures/health-cluster.ts'
 
 // Goal: all members agree on who is healthy, and neither a membership change nor a handover relies on one that is not.
-// Method: whole members on virtual disks and links.
-// `cluster.seenBy(id)` returns the failures that this member thinks tolerable, and the members that it finds unhealthy.
+// Method: whole members on virtual disks and links. A cluster has three members, or four with PBFT. `timeout` is the
+// election timeout.
+//
+// `cluster.seenBy(id)` returns one member's view, such as `{ tolerance: 0, b: 'lagging' }`: the number of further
+// failures that the cluster can survive, and the condition of each unhealthy member. `cluster.write(id)` writes through
+// a member, and returns a number if that succeeds. `cluster.change(id, change)` asks a member for a membership change,
+// and returns the change's log `index` or an error. `cluster.cut` holds the links that are cut, such as `a>b`.
 
 type Fault = (cluster: Cluster, id: NodeId) => void
 
 const dies: Fault = (cluster, id) => cluster.kill(id)
 const hangs: Fault = (cluster, id) => cluster.isolate(id)
 const stops: Fault = (cluster, id) => cluster.act(id, () => cluster.present(id).stop(() => undefined))
+/** The member's disk gets no more space, and writes through the leader use up what is left. */
 const fills: Fault = (cluster, id) => cluster.fillDisks([id], cluster.leading)
+/** The member needs half a timeout to apply an entry, while five entries arrive in each of twelve timeouts. */
 const lags: Fault = (cluster, id) => {
   cluster.machineOf(id).stepsPerEntry = timeout / 2
-  cluster.check(12, () => cluster.puts(1, 5))
+  const writeFive = (): void => cluster.puts(1, 5)
+  cluster.check(12, writeFive)
 }
 const cannotSend: Fault = (cluster, id) => {
   for (const to of cluster.members) cluster.cut.add(`${id}>${to}`)
@@ -146,6 +154,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.cut.add(`${first}>${second}`)
     cluster.run(7 * timeout)
+    // Both followers reach the leader, which counts the first of them, and reports the other.
     expect(cluster.seenBy(cluster.leading)).toEqual({ tolerance: 0, [second]: 'partitioned' })
 
     cluster.heal()
@@ -181,6 +190,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.machineOf(leader).isBlocked = true
     cluster.write(follower)
 
+    // `check` runs for six timeouts, and returns the problems that the members report of themselves.
     expect(cluster.check(6)).toEqual({ [leader]: 'the state machine is blocked' })
     expect(cluster.followers()).toContain(leader)
   })
@@ -199,7 +209,7 @@ test.each([
   ['hangs', hangs],
   ['has a full disk', fills],
 ])('a member of an earlier release sends no reports, and counts until it %s', (_, fault) => {
-  // Members of an earlier release send no watermark in their handshakes.
+  // A member recognizes an earlier release by a handshake without the field `lastSeen`. Here, all members omit it.
   using lastSeen = vi.spyOn(Member.prototype, 'lastSeen')
   lastSeen.mockReturnValue(undefined)
   const cluster = new Cluster('raft')
@@ -208,6 +218,7 @@ test.each([
 
   cluster.run(5 * timeout)
   expect(cluster.seenBy(leader)).toEqual({ tolerance: 1, [first]: 'unknown', [second]: 'unknown' })
+  // Without reports, the leader knows only its own lag.
   const { members } = cluster.present(leader).health.view()
   expect(members.filter(({ lag }) => lag !== undefined)).toHaveLength(1)
 

@@ -7,8 +7,8 @@ import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 // Goal: a deployment that changes what a command does stops at the first member, and can be rolled back. Method: members
 // on real files add up prices. The new code rounds them differently.
 //
-// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
-// letter of `members`.
+// `cluster.options(node, members)` gives the options of member `node`, in a cluster with one member for each letter of
+// `members`.
 
 type Options = ReplicateOptions<unknown, number, unknown, unknown>
 type Round = (price: number) => number
@@ -58,6 +58,7 @@ test.each(['plain', 'collections', 'sqlite'] as const)(
     expect(await read).toContain('Rejected')
     expect((await changed.closed)?.message).toContain('start it with the previous code')
 
+    // The previous code arrives at 1 + 2, like the others.
     const rolledBack = await start('c', Math.floor)
     expect(await rolledBack.propose(0)).toBe(3)
   },

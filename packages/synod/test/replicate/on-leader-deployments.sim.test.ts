@@ -6,8 +6,12 @@ import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.t
 import type { SimulatedReplicas } from '../../src/testing/replicas/simulated-replicas.ts'
 import { elect } from '../fixtures/replicate/leadership.ts'
 
-// Goal: with `execution: 'leader'`, a rolling deployment fails no call, and loses no field. Method: callers keep every
-// running member busy, while each member in turn is closed and started with other code.
+// By default (`execution: 'all'`), every member runs each command. With `execution: 'leader'`, which the titles call
+// "the option", only the leader runs it, and the members store its writes. Their code may then differ.
+//
+// Goal: with that option, a rolling deployment fails no call, and loses no field. Method: callers keep every running
+// member busy, while each member in turn is closed and started with other code. `replicas.deploy(member, code)` starts
+// a member with that code, by default the simulation's `machine`. With `upgradeFrom`, members begin with that code.
 
 type AnyMachine = StorageMachine<unknown, never, unknown, unknown>
 type Replicas = Pick<SimulatedReplicas<unknown, never, unknown>, 'members' | 'sleep' | 'deploy' | 'heal'> & {
@@ -19,13 +23,17 @@ type Replicas = Pick<SimulatedReplicas<unknown, never, unknown>, 'members' | 'sl
   }
 }
 
+/** One run without random crashes and partitions. */
 const calm = { seeds: 1, disturbances: false }
 const schema = { sales: table<number, string>() }
 const createSales = 'CREATE TABLE sales (receipt TEXT)'
 
 let pool = ''
 
-/** Hands out random bytes that it has drawn earlier, as nanoid does, so no wrapper can make it repeatable. */
+/**
+ * Returns an ID from random bytes that were drawn earlier, as nanoid does. No replacement of the random source can make
+ * that repeatable, so a command that calls this works only if a single member runs it.
+ */
 function pooledId(): string {
   if (pool === '') pool = Buffer.from(crypto.getRandomValues(new Uint8Array(1024))).toString('hex')
 
@@ -51,7 +59,8 @@ function inTables(execution: 'leader' | 'all', receipt: () => string) {
   })
 }
 
-function declarations(receipt: (db: Database) => string) {
+/** The same command and query for a SQLite machine, which always runs them on the leader. */
+function sqliteHandlers(receipt: (db: Database) => string) {
   return {
     execution: 'leader',
     commands: {
@@ -69,7 +78,7 @@ function declarations(receipt: (db: Database) => string) {
 }
 
 function inDatabase(receipt: string) {
-  return sqlite({ migrations: [createSales], ...declarations(() => receipt) })
+  return sqlite({ migrations: [createSales], ...sqliteHandlers(() => receipt) })
 }
 
 /**
@@ -121,6 +130,7 @@ test.each([
   await simulateReplicas({ ...calm, engine, machine }, async (replicas) => {
     const words = await deployUnderLoad(replicas, [machineWith('fixed'), machine])
 
+    // The leader's code decides the word. While the members' code differs, a change of leader can bring a word back.
     expect(words.join()).toMatch(/^wrong,fixed,.*wrong$/)
   })
 })
@@ -142,7 +152,7 @@ function countingMachine(execution: 'leader' | 'all', counter: { runs: number })
   })
 }
 
-/** The simulation runs a command twice on each member, to check that it is deterministic. */
+/** The simulation runs a command twice on each of the three members, to check that it is deterministic. */
 const runsOnAll = 6
 
 test.each([
@@ -170,6 +180,9 @@ test('one member with the option is enough', async () => {
   })
 })
 
+// The option takes effect only once the cluster has raised its "level", which says which of Synod's formats are in
+// force. The members in `holding` start with `holdUpgrade`, which postpones that raise until they restart without it,
+// or until `finalizeUpgrade()` is called.
 test('a deployment that also raises the cluster level fails no call', async () => {
   const counter = { runs: 0 }
   const holding = new Set(['a', 'b', 'c'])
@@ -214,8 +227,10 @@ test.each(['a', 'c'])('in a new cluster in which a holds the upgrade, a call on 
 })
 
 const migrations = [createSales, 'ALTER TABLE sales ADD note TEXT']
+/** Lets `sell` run in the new code while the cluster still has version 1. */
 const rollout = { from: 1, to: 2, commands: { sell: true } }
-const withVersion = declarations((db) => `v${db.version}`)
+/** A receipt begins with the version of the schema, which is its number of migrations. */
+const withVersion = sqliteHandlers((db) => `v${db.version}`)
 
 test.each([
   ['rollout', sqlite({ migrations, ...withVersion, rollout })],
@@ -254,6 +269,8 @@ test('a machine with an immutable state is converted to collections that run on 
   })
 })
 
+// The newer code adds the command `refund`, and the field `note` to the input of `sell`. Its `refine` accepts
+// everything, and only makes the schema asynchronous.
 const item = z.object({ item: z.string() })
 const older = collections(schema, {
   execution: 'leader',

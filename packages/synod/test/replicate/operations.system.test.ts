@@ -8,8 +8,8 @@ import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 // Goal: the calls with which an operator watches and steers a cluster. Method: a simulation where time matters, and
 // otherwise members in this process.
 //
-// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
-// letter of `members`. Its default machine, `counter`, adds each command to a total, and rejects negative ones.
+// `cluster.options(node, members)` gives the options of member `node`, in a cluster with one member for each letter of
+// `members`. Its default machine, `counter`, adds each command to a total. A member's `changes()` yields its states.
 
 /** One run of the simulation, without injected faults. */
 const calm = { machine: counter, seed: 1, disturbances: false }
@@ -120,7 +120,8 @@ test('after a restart, `changes` skips the history and yields every new state', 
     for (let i = 0; i < 3; i++) await replicas.replica('c').propose(1)
     await replicas.sleep(100)
 
-    // The first state may be its own from before the restart.
+    // The member went down at 10, and came back at 20. The totals 11 to 19 are skipped, except that the first state may
+    // be one that it had before it caught up.
     expect(seen.length).toBeLessThanOrEqual(5)
     expect(seen[0]).toBeGreaterThanOrEqual(10)
     expect(seen.slice(-4)).toEqual([20, 21, 22, 23])
@@ -128,6 +129,7 @@ test('after a restart, `changes` skips the history and yields every new state', 
 })
 
 test('a state that is changed in place is yielded once for all changes since the last turn', async () => {
+  // A `Feed` is the stream behind `changes()`. This reader begins with the current state, and has no abort signal.
   const feed = new Feed<number[]>()
   const state = [0]
   const states = feed.from(() => [state], undefined)
@@ -149,11 +151,13 @@ test('non-voting members serve calls, do not count toward the quorum, and can be
   for (let i = 0; i < 3; i++) await a.propose(1)
   for (const name of ['b', 'c']) await a.addMember(name, cluster.addressOf(name), { votes: false })
 
+  // Neither b nor c is running yet.
   await expect(a.promoteMember('c')).rejects.toMatchObject({ name: 'Rejected', detail: { code: 'not-caught-up' } })
   await expect(a.transferLeadership('b')).rejects.toThrow('member b does not vote')
 
   const b = await cluster.start({ ...cluster.options('b', 'ab'), join: true })
   const seen = collect(b.changes())
+  // The total is 3 when b joins, and b adds 1.
   expect([await b.propose(1), await b.read()]).toEqual([4, 4])
   await expect.poll(() => [b.ready, seen]).toEqual([true, [3, 4]])
   expect(a.members.map(({ votes }) => votes)).toEqual([true, false, false])
@@ -162,6 +166,7 @@ test('non-voting members serve calls, do not count toward the quorum, and can be
   expect(a.members.filter(({ votes }) => votes).map(({ name }) => name)).toEqual(['a', 'b'])
 })
 
+// A "switch" moves the whole cluster to a new version of the state machine.
 test('a switch waits for a non-voting member, unless it stays unreachable', async () => {
   const cluster = await LocalCluster.create()
   const old = await cluster.start(cluster.options('a', 'a'))

@@ -60,6 +60,7 @@ test('a member that runs as a service reports when it is ready and when it stops
   await expect.poll(() => messages().slice(1)).toEqual(['STOPPING=1'])
 })
 
+// Started as `synod etcd`, a member reports readiness as etcd does: only once it has a leader.
 test('under the name etcd, a member without a leader is not ready', async () => {
   const { env, messages, path } = fakeSystemd()
   const port = await freePorts(3)
@@ -132,6 +133,7 @@ test('a watchdog that is meant for another process is left alone', async () => {
   await expect.poll(() => messages()).toEqual(['READY=1 STATUS=serves', 'STOPPING=1'])
 })
 
+// Half of this interval is more than a timer of Node.js can wait. Such a timer would fire every millisecond.
 test('a watchdog interval of months does not cause continuous notifications', async () => {
   const { env, messages } = fakeSystemd()
   const manager = new ServiceManager({ ...env, WATCHDOG_USEC: String(90 * 86_400_000_000) }, silent)

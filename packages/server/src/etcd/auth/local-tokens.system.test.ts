@@ -37,7 +37,7 @@ test('a local token is valid for reads at the member that issued it, and nowhere
 
   // Even with a quorum, the token allows no writes.
   node.replica.failure = undefined
-  expect(await client.call('KV/Put', { key: 'aw==' }, { token })).toMatchObject(invalidToken)
+  expect(await client.call('KV/Put', { key: btoa('k') }, { token })).toMatchObject(invalidToken)
 })
 
 test('a local token is refused if it was edited, has expired, or the password has changed', async () => {

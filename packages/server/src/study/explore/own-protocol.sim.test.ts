@@ -61,7 +61,8 @@ async function simulated(file: string): Promise<string | undefined> {
 }
 
 /**
- * The start of a comment in the example's method `request`. Code that replaces it ends in `//`, for the comment's rest.
+ * The first words of a comment in the example's method `request`. Tests insert code by replacing these words. That code
+ * must end in `//`, so that the rest of the line remains a comment.
  */
 const inRequest = '// Reads go through'
 

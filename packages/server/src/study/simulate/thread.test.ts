@@ -2,8 +2,9 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 import { Thread } from './thread.ts'
 
-// Goal: a slow worker thread of `synod simulate` is waited for, and a hung one is not. A thread shows that it is alive
-// by incrementing `beats`, a shared counter. Method: programs that do or do not increment it, and a fake clock.
+// Goal: a slow worker thread of `synod simulate` is waited for, and a hung one is not. A thread shows that it still
+// simulates events by a heartbeat: it increments `beats`, a shared counter. Method: programs that do or do not
+// increment it, and a fake clock.
 
 const timeout = 500
 const seed = 1

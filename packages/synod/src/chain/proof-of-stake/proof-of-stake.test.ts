@@ -8,11 +8,16 @@ import { evidenceAgainst, offenceOf, type Span } from './slashing.ts'
 
 // Goal: each proof-of-stake rule works in isolation. Method: small block trees and sets of votes. The published test
 // cases are in *.reference.test.ts.
+//
+// Validators vote with the weight of their stake. A "checkpoint" is an epoch and its boundary block. As in Ethereum, a
+// field named `root` holds the ID of a block. A vote is for a "link" from a source checkpoint to a later target. Links
+// with two thirds of the stake first "justify" a checkpoint and then "finalize" it, after which it is never reverted.
 
 const genesis: Checkpoint = { epoch: 0, root: 'g' }
 
 describe('the fork choice', () => {
-  // Two branches: g ← a ← b, and g ← c ← d. The validators are x and y.
+  // Two branches: g ← a ← b, and g ← c ← d. The validators are x and y, and `votes` has the head that each voted for. A
+  // block's `finalized` is the latest checkpoint that the votes in its own branch have finalized.
   const blocks: VotedBlock[] = [
     { id: 'a', parent: 'g', finalized: genesis },
     { id: 'b', parent: 'a', finalized: genesis },
@@ -44,12 +49,13 @@ describe('the fork choice', () => {
     const stakes = { x: 2, y: 2 }
     const votes = { x: { root: 'b', targetEpoch: 1 }, y: { root: 'd', targetEpoch: 1 } }
 
+    // Without the boost, the branches tie, and the larger ID wins.
     expect(heaviestHead({ ...choice, stakes, votes })).toBe('d')
     expect(heaviestHead({ ...choice, stakes, votes, boost: { root: 'b', weight: 1 } })).toBe('b')
   })
 
   test('pitfall N10: the larger ID breaks a tie between branches', () => {
-    // The branch of c comes first here, so the order of the blocks cannot be what breaks the tie.
+    // Without stakes, both branches weigh 0. The result must be the same if the branch of c is listed first.
     const reordered = [...blocks.slice(2), ...blocks.slice(0, 2)]
 
     expect(heaviestHead({ ...choice, stakes: {} })).toBe('d')
@@ -57,10 +63,11 @@ describe('the fork choice', () => {
   })
 
   test('pitfall N11: a branch that conflicts with the finalized checkpoint never wins', () => {
+    // Both validators have voted for the branch of a, but c is finalized.
     const finalized = { epoch: 1, root: 'c' }
-    const informedBlocks = blocks.map(({ id, parent }) => ({ id, parent, finalized }))
+    const blocksThatKnowIt = blocks.map(({ id, parent }) => ({ id, parent, finalized }))
 
-    expect(heaviestHead({ ...choice, blocks: informedBlocks, finalized })).toBe('d')
+    expect(heaviestHead({ ...choice, blocks: blocksThatKnowIt, finalized })).toBe('d')
   })
 
   // Excluding such a branch would also exclude its descendants, and the chain would stop growing.
@@ -78,13 +85,17 @@ describe('the fork choice', () => {
 })
 
 describe('finality', () => {
-  // A block's name begins with the names of its ancestors. The total stake is 3, so a link with 2 is a supermajority.
+  // A block's name begins with the name of its parent. So one branch is g ← g1 ← g12, and another g ← g3.
   const one = { epoch: 1, root: 'g1' }
   const two = { epoch: 2, root: 'g12' }
   const other = { epoch: 1, root: 'g3' }
+  const isAncestor = (ancestor: string, block: string): boolean => block.startsWith(ancestor)
+
+  // By default, a link has exactly two thirds of the stake, which is a supermajority.
+  const totalStake = 3
   const link = (source: Checkpoint, target: Checkpoint, stake = 2): SupportedLink => ({ source, target, stake })
   const finalityAfter = (...links: readonly SupportedLink[]): { justified: string[]; finalized: string[] } => {
-    const { justified, finalized } = finalityOf(genesis, links, 3, (a, b) => b.startsWith(a))
+    const { justified, finalized } = finalityOf(genesis, links, totalStake, isAncestor)
     return { justified: justified.map(({ root }) => root), finalized: finalized.map(({ root }) => root) }
   }
 
@@ -121,17 +132,18 @@ describe('finality', () => {
   })
 
   test('pitfall N18: finalizing a conflicting branch by skipping epochs requires a surround vote', () => {
-    const b3 = { epoch: 3, root: 'gb' }
-    const b4 = { epoch: 4, root: 'gb4' }
+    // g1 is finalized by the link from epoch 1 to 2. The fork's link from epoch 0 to 3 surrounds that one.
+    const forkAtThree = { epoch: 3, root: 'gb' }
+    const forkAtFour = { epoch: 4, root: 'gb4' }
     const inner = link(one, two)
-    const outer = link(genesis, b3)
+    const outer = link(genesis, forkAtThree)
     const spanOf = ({ source, target }: SupportedLink): Span => ({
       source: source.epoch,
       target: target.epoch,
       root: target.root,
     })
 
-    const { finalized } = finalityAfter(link(genesis, one), inner, outer, link(b3, b4))
+    const { finalized } = finalityAfter(link(genesis, one), inner, outer, link(forkAtThree, forkAtFour))
 
     expect(finalized).toEqual(['g', 'g1', 'gb'])
     expect(offenceOf(spanOf(inner), spanOf(outer))).toBe('surround')
@@ -139,6 +151,7 @@ describe('finality', () => {
 })
 
 describe('slashing', () => {
+  /** A vote, given by the epochs of its source and target, and by the target's block. */
   const span = (source: number, target: number, root = ''): Span => ({ source, target, root })
 
   test('pitfall N1: two different votes for one epoch are slashable, but a repeated vote is not', () => {
@@ -156,6 +169,7 @@ describe('slashing', () => {
     expect(offenceOf(span(0, 3), span(1, 2))).toBe('surround')
     expect(offenceOf(span(0, 3), span(0, 2))).toBe(undefined)
 
+    // A validator uses `judgeVote` to compare a new vote with its own earlier ones, before it signs.
     expect(judgeVote(span(0, 3), [span(1, 2)])).toBe('surrounds-previous')
     expect(judgeVote(span(1, 2), [span(0, 3)])).toBe('surrounded-by-previous')
     expect(judgeVote(span(0, 3), [span(0, 2)])).toBe('ok')
@@ -183,6 +197,7 @@ describe('the leader of a slot', () => {
   })
 })
 
+// After `leakAfter` epochs without finality, absent validators begin to lose stake. A larger `quotient` slows the leak.
 describe('the inactivity leak', () => {
   /** The number of leak epochs until the active validators hold two thirds of the stake. */
   const epochsUntilFinality = (absentPart: number, quotient: number): number => {

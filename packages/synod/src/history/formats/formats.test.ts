@@ -2,7 +2,11 @@ import { describe, expect, test } from 'vitest'
 import { check, MalformedHistory, modelOf, parseHistories, parseHistory } from '../index.ts'
 
 // Goal: if a history file for `synod check` is invalid, the message tells its author what is wrong, and where. Method:
-// one defect in each file, mostly made by replacing a part of these three valid lines.
+// one defect in each file, mostly made by replacing a part of the three valid lines below.
+//
+// A history lists the calls of clients and their responses. Its "model", such as `register`, says which operations
+// exist and how they behave. There are four formats: Synod's JSON lines, Jepsen's log, Porcupine's EDN (Clojure's data
+// notation), and a JSON list of "cases", in which each case is a whole history.
 
 const header = '{"synod":"history","version":1,"model":"register"}'
 const invoke = '{"type":"invoke","time":1,"client":"a","operation":{"type":"write","value":1}}'
@@ -60,6 +64,8 @@ describe("Synod's JSON lines", () => {
   })
 
   test('with numbers that would be rounded are rejected with the line and the number', () => {
+    // A number counts as exact if its 64-bit float, printed with as many digits, gives the same number again. The first
+    // one here is 2 ** 53 + 1, which would be read as 2 ** 53.
     const inexact = [
       '9007199254740993',
       '1797612183074123457',
@@ -83,6 +89,7 @@ describe("Synod's JSON lines", () => {
       '9007199254740992',
       '0.1',
       '1.10',
+      // This is how the float 0.1 is printed with 17 digits.
       '0.10000000000000001',
       '12.000000000000000000',
       '1e3',
@@ -90,6 +97,7 @@ describe("Synod's JSON lines", () => {
       '-0.0',
       '1E+2',
       '0.30000000000000004',
+      // This is above 2 ** 53, but happens to be a float.
       '1797612183074123520',
       '"9007199254740993"',
     ]
@@ -118,7 +126,7 @@ describe("Synod's JSON lines", () => {
     },
     {
       name: 'a non-numeric time',
-      lines: [header, invoke.replace('1', '"1"')],
+      lines: [header, invoke.replace('"time":1', '"time":"1"')],
       expected: /^line 2: expected \{type: "invoke", time: number/,
     },
     {
@@ -143,7 +151,7 @@ describe("Synod's JSON lines", () => {
     },
     {
       name: 'decreasing times',
-      lines: [header, invoke, ok.replace('2', '0')],
+      lines: [header, invoke, ok.replace('"time":2', '"time":0')],
       expected: /^line 3: expected a time of 1 or later/,
     },
   ]
@@ -196,18 +204,22 @@ describe('other formats are detected by their content, and errors name the line'
   })
 
   test('quoted input is truncated, and its control characters are escaped', () => {
-    // Terminal escape sequences, a change of text direction, and a long run of binary junk.
-    const message = messageOf(`\u001B[2J\u009B2J\u202E${'\u0000\uFFFD'.repeat(100)}`)
+    // Terminal escape sequences, a change of text direction, and a long run of binary junk. The replacement character
+    // is printable, so it needs no escape.
+    const replacementCharacter = '\uFFFD'
+    const junk = `\u0000${replacementCharacter}`.repeat(100)
+    const message = messageOf(`\u001B[2J\u009B2J\u202E${junk}`)
 
-    expect(message).toContain(
-      String.raw`found \u001b[2J\u009b2J\u202e\u0000\uFFFD`.replace(String.raw`\uFFFD`, '\uFFFD'),
-    )
+    expect(message).toContain(String.raw`found \u001b[2J\u009b2J\u202e\u0000` + replacementCharacter)
     expect(message).not.toMatch(/[\p{Cc}\u202E]/u)
     expect(message.length).toBeLessThan(800)
+
+    // A client's name is escaped too, when a message mentions it.
     expect(messageOf(header, ok.replace('"a"', String.raw`"\u001b"`))).toContain(String.raw`a call by \u001b`)
   })
 
   test('nemesis lines are skipped, and a failed read counts as rejected', () => {
+    // The nemesis is Jepsen's process that injects faults.
     const lines = [':nemesis\t:info\t:start\tnil', '0\t:invoke\t:read\tnil', '0\t:fail\t:read\t:timed-out']
     const { events } = parseHistory(lines.map((line) => `INFO  jepsen.util - ${line}`).join('\n'))
 
@@ -248,12 +260,16 @@ test.each([
 })
 
 test.each([
+  // A write returns a number, and a put returns the result of a get.
   [header, invoke, ok.replace('null', '5')].join('\n'),
   storeCall('{"type":"put","key":"a","value":"1"}', '{"type":"get","revision":1,"kvs":[]}'),
+  // The response has another operation, key or value than the call.
   edn(ednPut, ':type :ok, :f :append, :key "a", :value "x"'),
   edn(ednPut, ':type :ok, :f :put, :key "b", :value "x"'),
   edn(ednPut, ':type :ok, :f :put, :key "a", :value "y"'),
+  // A second call comes in place of the response.
   edn(ednPut, ednPut),
+  // The response has other arguments than the call.
   jepsenLog(':invoke :write 1', ':ok :write 2'),
   jepsenLog(':invoke :cas [1 2]', ':fail :cas [2 3]'),
   jepsenLog(':invoke :write 1', ':info :write 2'),
@@ -304,6 +320,7 @@ test('the nondeterministic register starts in its initial state, and gives up on
   }
 
   expect(outcomeOf('"op":"get-all","result":[7]')).toBe('linearizable')
+  // `put-any` stores some subset of its values, and the checker has to consider each one.
   // Thirty values have about a billion subsets.
   expect(outcomeOf(`"op":"put-any","value":[${Array.from({ length: 30 }, (_, i) => i).join()}]`)).toBe('unknown')
 })

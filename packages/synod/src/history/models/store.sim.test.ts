@@ -16,11 +16,13 @@ import type {
   StoreResult,
 } from '../index.ts'
 
-// Goal: the model agrees with Synod's store, with which it shares no code, and detects wrong responses. Method:
-// concurrent clients use the real store. Each operation takes effect at a random time between its invocation and its
-// response. Some requests and responses are lost. Further tests then tamper with the history.
+// Goal: the model `store()`, against which histories are checked, agrees with Synod's real `Store`, and detects wrong
+// responses. The two share no code. Method: concurrent clients use the real store. Each operation takes effect at a
+// random time between its invocation and its response. Some requests and responses are lost. Further tests then tamper
+// with the history.
+//
 // The recorder's methods take the client, the time, and the operation or its result. `observed(time, revision,
-// changes)` records what a watch saw.
+// changes)` records what a watch saw. An empty store is at revision 1, so the first write creates revision 2.
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
@@ -110,6 +112,7 @@ const keys = ['a', 'b', 'c', 'd', 'e', '\u{1F600}', '\uFFFD']
 function randomRequest(random: RandomState, revision: number, value: string): StoreRequest {
   const key = keys[choose(random, keys.length)] ?? 'a'
   const isRange = choose(random, 3) === 0
+  // A range with the end `\0` has no upper bound.
   const end = isRange ? ['\0', '\u{1F600}'][choose(random, 2)] : undefined
   const range = end === undefined ? { key } : { key, end }
   switch (choose(random, 9)) {
@@ -153,8 +156,8 @@ interface Workload {
   readonly operations: number
   readonly clients: number
   /** One in this many operations gets no response. Half of those never take effect. */
-  readonly lost?: number
-  /** When the history records the changes of each revision. Default: never. */
+  readonly lostOneIn?: number
+  /** When the history records the changes of each revision, as a watch would see them. Default: never. */
   readonly observe?: 'at once' | 'at the end'
 }
 
@@ -178,7 +181,7 @@ function idleClient(flights: readonly Flight[]): string {
 }
 
 /** A history of the real store under concurrent clients. */
-function record({ seed, operations, clients, lost = 0, observe }: Workload): History<StoreOperation, StoreResult> {
+function record({ seed, operations, clients, lostOneIn = 0, observe }: Workload): History<StoreOperation, StoreResult> {
   const random = seeded(seed)
   const real = new Store()
   const recorder = new Recorder<StoreOperation, StoreResult>('store')
@@ -204,7 +207,7 @@ function record({ seed, operations, clients, lost = 0, observe }: Workload): His
       const operation = randomOperation(random, real.revision, `v${i}`)
       const client = idleClient(flights)
       recorder.invoke(client, time, operation)
-      const isLost = lost > 0 && choose(random, lost) === 0
+      const isLost = lostOneIn > 0 && choose(random, lostOneIn) === 0
       flights.push({ client, operation, isLost, isDropped: isLost && choose(random, 2) === 0 })
       i++
       continue
@@ -252,19 +255,20 @@ describe("the real store's histories are linearizable", () => {
 
   test.each(seeds)('seed %i, every tenth response lost, its revisions observed', (seed) => {
     for (const observe of ['at once', 'at the end'] as const) {
-      const verdict = check(record({ seed, operations: 300, clients: 6, lost: 10, observe }), store())
+      const verdict = check(record({ seed, operations: 300, clients: 6, lostOneIn: 10, observe }), store())
       expect(verdict.outcome).toBe('linearizable')
+      // With lost responses, the search may take twice as many steps.
       expect(verdict.steps).toBeLessThan(300 * 24)
     }
   })
 
   test.each(seeds)('seed %i, every tenth response lost, nothing observed', (seed) => {
-    const verdict = check(record({ seed, operations: 200, clients: 4, lost: 10 }), store(), { steps: 1_000_000 })
+    const verdict = check(record({ seed, operations: 200, clients: 4, lostOneIn: 10 }), store(), { steps: 1_000_000 })
     expect(verdict.outcome).toBe('linearizable')
   })
 
   test('five thousand operations in at most twelve steps each', () => {
-    const history = record({ seed: 1, operations: 5000, clients: 10, lost: 50, observe: 'at the end' })
+    const history = record({ seed: 1, operations: 5000, clients: 10, lostOneIn: 50, observe: 'at the end' })
 
     const verdict = check(history, store())
     expect(verdict.outcome).toBe('linearizable')
@@ -274,7 +278,7 @@ describe("the real store's histories are linearizable", () => {
   test('the incremental checker agrees', () => {
     for (const seed of seeds.slice(0, 5)) {
       const checker = new IncrementalChecker(store())
-      for (const event of record({ seed, operations: 200, clients: 4, lost: 40, observe: 'at once' }).events)
+      for (const event of record({ seed, operations: 200, clients: 4, lostOneIn: 40, observe: 'at once' }).events)
         checker.feed(event)
 
       expect(checker.verdict, `seed ${seed}`).toBe('linearizable')
@@ -378,6 +382,7 @@ describe('a serializable read', () => {
 describe('observations', () => {
   test('with the same timestamp are checked together, at their newest revision', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
+    // Two clients each put the key of their own name, and get no response. At time 2, a watch sees both puts.
     for (const key of ['a', 'b']) {
       recorder.invoke(key, 0, { type: 'put', key, value: '1' })
       recorder.unknown(key, 0, 'timeout')
@@ -396,9 +401,11 @@ describe('observations', () => {
     recorder.ok('a', 1, { type: 'get', kvs: [], count: 0, revision: 2 })
     recorder.invoke('c', 1, { type: 'put', key: 'b', value: 'x' })
     recorder.observed(1, 3, [{ type: 'put', key: 'b', value: 'x' }])
-    // No client wrote this one.
+    // No client wrote this one, so the history is not linearizable.
     recorder.observed(1, 4, [{ type: 'put', key: 'a', value: 'x' }])
 
+    // A configuration is one way in which the calls so far may have taken effect. The checker runs out of them before
+    // it can prove the violation.
     const configurationsMax = 3
     const checker = new IncrementalChecker(store(), configurationsMax)
     for (const event of recorder.history().events) checker.feed(event)

@@ -26,6 +26,7 @@ function run(duration: number, fault: Fault, errands: Plan['errands'] = []): Out
   const times = Array.from({ length: duration / 500 }, (_, i) => 500 * i)
   const operations = times.map((at) => ({ at, client: `client ${at}`, node: 'a', operation }))
 
+  // A plan without any random faults.
   const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration, without: 'all' })
   const settings = { member: { segmentBytes: 128 * 1024 } }
   const plan = { ...quiet, settings, operations, errands, faults: [fault], patience: 0 }

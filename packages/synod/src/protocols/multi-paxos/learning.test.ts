@@ -14,9 +14,9 @@ function heartbeat(member: OneMember, { decided }: { decided: number }): void {
 /** A follower that lacks slot 1, and the timeouts of its first five requests as multiples of the election timeout. */
 function laggingFollower(): { member: OneMember; timeouts: number[] } {
   const member = new OneMember()
+  // The first heartbeat only tells the follower that the slot is missing. The first request follows the second one.
   heartbeat(member, { decided: 1 })
 
-  // The second heartbeat that reports the missing slot causes the first request.
   const timeouts: number[] = []
   for (let request = 0; request < 5; request++) {
     if (request > 0) member.timeout('learn')
@@ -28,7 +28,8 @@ function laggingFollower(): { member: OneMember; timeouts: number[] } {
 
 /** The delay of the `learn` timer, as a multiple of the election timeout. */
 function timeoutOf({ timers, options }: OneMember): number {
-  return (timers.get('learn')?.[0] ?? Number.NaN) / options.electionTimeoutMin
+  const shortestDelay = timers.get('learn')?.[0] ?? Number.NaN
+  return shortestDelay / options.electionTimeoutMin
 }
 
 test('requests for missing slots back off', () => {

@@ -91,6 +91,7 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constant('newView' as const), newView }),
 )
 
+/** An encoded message or record. `control` has its fields, and `payload` the bytes of its commands. */
 type Bytes = readonly [control: Uint8Array, payload: Uint8Array]
 
 function bytesOf(write: (out: Writer) => void): Bytes {
@@ -176,7 +177,7 @@ test('a decoded request does not retain its frame', () => {
 })
 
 test('random bytes either decode or throw Malformed', () => {
-  // PBFT's tags start at 65, so most of these inputs get past the first byte.
+  // The first byte is a tag for the type. PBFT's tags start at 65, so all of these but 64 get past that byte.
   const tags = Array.from({ length: 18 }, (_, i) => 64 + i)
 
   fc.assert(

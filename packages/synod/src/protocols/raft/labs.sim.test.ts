@@ -6,9 +6,15 @@ import type { Message } from './messages.ts'
 // Goal: Raft passes the scenarios of the MIT 6.5840 labs (3A to 3D) and of hashicorp/raft's fuzzy tests. Each title
 // begins with the original test's name. Method: simulated clusters, whose invariants are checked after every event.
 // This file has the random scenarios and those that count messages. The others are scripts in testdata/lab-*.txt.
+//
+// `world.propose(leader, sequence)` proposes a command. A member's machine lists the decided commands by proposer and
+// sequence number, such as "a17". `world.partition(group)` isolates every member outside the group, and `world.run`
+// takes milliseconds. `choose(dice, n)` draws an integer below n.
+
 const three = ['a', 'b', 'c']
 const five = ['a', 'b', 'c', 'd', 'e']
 const seven = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
+/** Of a thousand messages, 100 are lost and 50 duplicated. Each is delayed by 1 to 27 ms. */
 const unreliable = { lost: 100, duplicated: 50, delay: [1, 27] } as const
 
 function startedCluster(options: Partial<WorldOptions> & Pick<WorldOptions, 'members'>): World {
@@ -20,8 +26,8 @@ function startedCluster(options: Partial<WorldOptions> & Pick<WorldOptions, 'mem
 
 /** Proposes a command to each new leader until all members of `among` have decided it. */
 function agree(world: World, sequence: number, among: readonly NodeId[]): void {
-  const isEverywhere = (): boolean =>
-    among.every((id) => world.member(id).machine.commands.some((command) => command.slice(1) === `${sequence}`))
+  const hasSequence = (command: string): boolean => command.slice(1) === `${sequence}`
+  const isEverywhere = (): boolean => among.every((id) => world.member(id).machine.commands.some(hasSequence))
 
   let lastProposedTo = ''
   for (let tries = 0; tries < 300 && !isEverywhere(); tries++) {
@@ -40,7 +46,8 @@ function agree(world: World, sequence: number, among: readonly NodeId[]): void {
 function expectConvergence(world: World): string[] {
   world.heal()
   world.startAll()
-  agree(world, 9999, [...world.members.keys()])
+  const unusedSequence = 9999
+  agree(world, unusedSequence, [...world.members.keys()])
   world.run(1000)
 
   const [first, ...others] = [...world.members.values()].map(({ machine }) => machine.commands)
@@ -78,32 +85,36 @@ describe('3B', () => {
     const world = startedCluster({ members: three })
     const leader = present(world.leader(), 'there is a leader')
 
+    const commandBytes = 5000
     for (let i = 1; i <= 10; i++) {
-      world.propose(leader, i, 5000)
+      world.propose(leader, i, commandBytes)
       world.run(100)
     }
 
     const sent = world.sent('appendEntries').reduce((sum, message) => sum + bytesOf(message), 0)
-    expect(sent).toBe(10 * 5000 * 2)
+    const peers = 2
+    expect(sent).toBe(10 * commandBytes * peers)
   })
 
   test('Count: few messages for an election, for commands, and for a second without any', () => {
     const world = startedCluster({ members: three })
     const count = (): number => world.happenings.filter(({ type }) => type === 'sent').length
 
-    // The limit allows for one candidate that loses its pre-vote.
+    // A pre-vote and a vote each take two requests and two responses. The limit is twice that, which allows for one
+    // candidate that loses its pre-vote.
     const electionMessages = world.sent('requestVote').length + world.sent('vote').length
     expect(electionMessages).toBeLessThanOrEqual(16)
 
     const idle = count()
     const leader = present(world.leader(), 'there is a leader')
     world.run(1000)
-    // A heartbeat every 100 ms to each of two peers, and its response.
+    // A heartbeat goes out every 100 ms, so at most 11 times. Each takes a request and a response for two peers.
     expect(count() - idle).toBeLessThanOrEqual(44)
 
     const before = count()
     for (let i = 1; i <= 10; i++) world.propose(leader, i)
     world.deliver()
+    // At most three exchanges, each of a request and a response, with two peers, for ten commands.
     expect(count() - before).toBeLessThanOrEqual(3 * 2 * 2 * 10)
   })
 
@@ -136,6 +147,7 @@ describe('3B', () => {
     const before = world.sent('appended').length
     world.run(3000)
 
+    // A leader that went back by one entry for each rejection would need fifty of them.
     const rejections = world
       .sent('appended')
       .slice(before)
@@ -150,6 +162,7 @@ describe('3C', () => {
     const world = startedCluster({ members: five, ...unreliable })
 
     for (let i = 1; i <= 50; i++) {
+      // Each round also proposes four commands that it does not wait for. Their numbers are above those of the rounds.
       const leader = world.leader()
       for (let more = 1; more <= 4; more++) if (leader !== undefined) world.propose(leader, 1000 + i * 4 + more)
       agree(world, i, five)
@@ -168,8 +181,15 @@ describe('3C', () => {
     for (let i = 1; i <= 200; i++) {
       const leader = world.leader()
       if (leader !== undefined) world.propose(leader, i)
+      // Usually only a few milliseconds pass, so the command may not be replicated yet.
       world.run(choose(dice, 10) === 0 ? choose(dice, 500) : choose(dice, 13))
-      if (leader !== undefined && choose(dice, 2) === 0) world.crash(leader, choose(dice, 2))
+
+      if (leader !== undefined && choose(dice, 2) === 0) {
+        const unsyncedRecordsKept = choose(dice, 2)
+        world.crash(leader, unsyncedRecordsKept)
+      }
+
+      // Keep a majority running.
       const up = five.filter((id) => world.member(id).up)
       if (up.length < 3) world.start(five.find((id) => !up.includes(id)) ?? '')
     }
@@ -229,6 +249,7 @@ describe('3D', () => {
       agree(world, ++sequence, three)
     }
 
+    // Each of the 15 rounds has decided six commands.
     expect(expectConvergence(world).length).toBeGreaterThanOrEqual(90)
     expect(world.happenings.some(({ type }) => type === 'installed')).toBe(true)
   })
@@ -271,7 +292,8 @@ describe("hashicorp/raft's fuzzy", () => {
     for (const id of ['d', 'e']) {
       world.add(id)
       world.start(id)
-      agree(world, world.members.size, three)
+      const unusedSequence = world.members.size
+      agree(world, unusedSequence, three)
       expect(
         world.change(present(world.leader(), 'there is a leader'), { type: 'addVoter', id, contact: '' }),
       ).toHaveProperty('index')
@@ -299,6 +321,7 @@ describe("hashicorp/raft's fuzzy", () => {
     const left = five.filter((id) => id !== first && id !== isolated)
     expect(world.raft(third).status.committedMembership.voters).toEqual(left)
 
+    // The removed members can reach the others again, but must not disrupt the leader.
     world.heal()
     world.run(20_000)
     expect(world.leader()).toBe(third)

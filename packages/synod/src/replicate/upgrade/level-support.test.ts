@@ -5,19 +5,30 @@ import { writeContact } from '../../member/index.ts'
 import { commonLevelOf, consentFeaturesUpTo } from './level-support.ts'
 import { versionsFeature } from './versions.ts'
 
-// A member publishes one feature for each cluster level to which it consents. The peers here support the levels 0, 1
-// and 2, each in the form in which its release publishes that.
+// The "cluster level" says which of Synod's formats are in force. A member stops if the cluster is raised to a level
+// that it does not support. Members publish "features", which are short texts, to say which levels they support, and to
+// consent to a raise.
+//
+// A member consents only to the levels that its peers support. The exception is level 1, to which it always consents.
+
+// Old builds do not name their level. They list versions of the state machine, and `reservedVersion` means level 1.
+const featuresAtLevel0 = [versionsFeature([0])]
+const featuresAtLevel1 = [versionsFeature([0, reservedVersion])]
+const featuresAtLevel2 = ['level:2']
+
 test.each([
-  { peer: [versionsFeature([0])], consentedLevels: 1 },
-  { peer: [versionsFeature([0, reservedVersion])], consentedLevels: 1 },
-  { peer: ['level:2'], consentedLevels: 2 },
+  { peer: featuresAtLevel0, consentedLevels: 1 },
+  { peer: featuresAtLevel1, consentedLevels: 1 },
+  { peer: featuresAtLevel2, consentedLevels: 2 },
 ])(
   'a member consents to a raise at which its peer would stop only once that peer is upgraded: $peer',
   ({ peer, consentedLevels }) => {
+    // The member is a, and its peer is b.
     const membership = simpleMembership(['a', 'b'], { b: writeContact({ disk: 'd', features: peer }) })
 
-    const consent = consentFeaturesUpTo(commonLevelOf(membership, 'a'))
+    const consentFeatures = consentFeaturesUpTo(commonLevelOf(membership, 'a'))
 
-    expect(consent).toHaveLength(consentedLevels)
+    // There is one feature for each level from 1 on.
+    expect(consentFeatures).toHaveLength(consentedLevels)
   },
 )

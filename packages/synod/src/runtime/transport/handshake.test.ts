@@ -118,7 +118,7 @@ const valid = encodeGreeting({
 
 /**
  * Offsets in `valid`. Each text starts with a length of four bytes. The greeting ends with the channel (1 byte), the
- * empty contact (4) and the engine "x" (5).
+ * empty contact (4) and the `protocol` "x" (5), which error messages call the engine.
  */
 const offsets = {
   lowestVersion: 4,

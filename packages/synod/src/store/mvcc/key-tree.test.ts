@@ -165,7 +165,7 @@ test('30,000 keys are added and removed in scattered order, and leave nothing be
   const subject = new ModeledTree()
   const total = 30_000
 
-  // Multiplying by a prime visits every number once, in scattered order.
+  // Multiplying by a prime that does not divide `total`, such as 7919 or 31, visits every number once.
   for (let i = 0; i < total; i++) subject.put(`key${(i * 7919) % total}`)
   expect(subject.tree.countBetween('', undefined)).toBe(total)
   // The numbers that begin with 5 are 5, 50 to 59, 500 to 599, and 5000 to 5999.

@@ -43,7 +43,7 @@ const txn = (
   failure: readonly RequestOp[] = [],
   compare: readonly Compare[] = [],
 ): TxnRequest => ({ type: 'txn', compare, success, failure })
-const compare = (more: Partial<Compare>): Compare => ({
+const comparison = (more: Partial<Compare>): Compare => ({
   result: 0,
   target: 0,
   key: bytes('k'),
@@ -69,13 +69,14 @@ test('an unknown sort option is rejected', () => {
     expect(checkTxn(txn([], [range('k', { sortTarget: number })]))).toBe(errors.invalidSortOption)
   }
 
+  // Negative numbers in the other fields are no error.
   expect(checkRange(range('k', { limit: -5, revision: -5, minModRevision: -5 }))).toBeUndefined()
 })
 
 test('an unknown comparison is rejected instead of treated as true', () => {
   for (const number of unknownEnumValues) {
-    expect(checkTxn(txn([], [], [compare({ result: number })]))).toBe(errors.invalidCompareResult)
-    expect(checkTxn(txn([txn([], [], [compare({ target: number })])]))).toBe(errors.invalidCompareTarget)
+    expect(checkTxn(txn([], [], [comparison({ result: number })]))).toBe(errors.invalidCompareResult)
+    expect(checkTxn(txn([txn([], [], [comparison({ target: number })])]))).toBe(errors.invalidCompareTarget)
   }
 })
 
@@ -86,6 +87,8 @@ test('an empty key is rejected everywhere', () => {
     errors.emptyKey,
   )
   for (const op of [put(''), range(''), remove('')]) expect(checkTxn(txn([], [txn([op])]))).toBe(errors.emptyKey)
+
+  // For an operation that is empty altogether, etcd has another error.
   expect(checkTxn(txn([undefined]))).toBe(errors.keyNotFound)
 })
 
@@ -103,7 +106,9 @@ test('a transaction 20,000 levels deep is rejected without overflowing the stack
 
 test('a higher limit on operations allows long branches, but no deeper nesting', () => {
   const puts = Array.from({ length: 20_000 }, (_, i) => put(`k${i}`))
-  const checkWithLimit = (request: TxnRequest, operationsMax: number) => checkTxn(request, 0, operationsMax)
+  const neverCompacted = 0
+  const checkWithLimit = (request: TxnRequest, operationsMax: number) =>
+    checkTxn(request, neverCompacted, operationsMax)
 
   expect(checkWithLimit(txn(puts, puts), 20_000)).toBeUndefined()
   expect(checkWithLimit(txn(puts, puts), 19_999)).toBe(errors.tooManyOperations)
@@ -125,6 +130,7 @@ test('a put costs its key, its value and 128 bytes, and a transaction costs its 
   const quota = 1000
   const small = put('a')
   const putBytes = 129
+  // The success branch has three puts, and the failure branch only one.
   const threePuts = txn([txn([small, small]), small], [small])
 
   expect(checkQuota(small, quota - putBytes, quota)).toBeUndefined()
@@ -140,8 +146,12 @@ test('a transaction is read-only or serializable only if all its operations are'
   expect(isSerializable(txn([range('a', { serializable: true }), txn([range('b')])]))).toBe(false)
 })
 
-// A model of etcd's check for keys that are changed twice. It visits a branch's deletions, then its nested transactions
-// in order, and then its puts.
+// A model of etcd's check for keys that are changed twice. It first collects a branch's own deletions. It then visits
+// the nested transactions in order, and finally the branch's own puts. Each put is compared with the changes that were
+// collected before it. A deletion is only collected, and not compared with earlier changes.
+//
+// A deletion with the end `\0` is "unbounded": it deletes all keys from its start on. But etcd's check takes that end
+// literally, so it finds no key in such a deletion.
 
 const keys = ['a', 'b', 'c', 'd', 'e', '\0']
 
@@ -155,11 +165,12 @@ const textOf = (value: Uint8Array): string => String.fromCharCode(...value)
 /** Returns undefined if a key is changed twice. */
 function changesOf(branch: readonly RequestOp[]): Changes | undefined {
   const puts: string[] = []
-  // An end of `\0` sorts before every other key, so etcd finds no key in such a deletion.
   const deletions = branch.flatMap((op) => {
     if (op?.type !== 'deleteRange') return []
     const start = textOf(op.key)
-    return [{ start, end: op.rangeEnd.length === 0 ? `${start}\0` : textOf(op.rangeEnd) }]
+    // A deletion without an end covers one key, so it ends at the next possible key.
+    const nextKey = `${start}\0`
+    return [{ start, end: op.rangeEnd.length === 0 ? nextKey : textOf(op.rangeEnd) }]
   })
   const isFree = (key: string): boolean =>
     !puts.includes(key) && !deletions.some(({ start, end }) => key >= start && key < end)
@@ -216,19 +227,27 @@ test('changing a key twice is rejected exactly when etcd rejects it, at all leve
 test('a put and a deletion of the same key are allowed together when etcd allows them', () => {
   const unboundedDeletion = remove('a', '\0')
 
+  // etcd's check finds no key in an unbounded deletion.
   expect(checkTxn(txn([unboundedDeletion, put('k')]))).toBeUndefined()
   expect(checkTxn(txn([put('k'), unboundedDeletion]))).toBeUndefined()
+
+  // A nested deletion conflicts only with the puts that are visited after it.
   expect(checkTxn(txn([txn([put('k')]), txn([remove('k')])]))).toBeUndefined()
   expect(checkTxn(txn([txn([remove('k')]), txn([put('k')])]))).toBe(errors.duplicateKey)
+
+  // A branch's own deletions are collected first, wherever they stand.
   expect(checkTxn(txn([txn([put('k')]), remove('k')]))).toBe(errors.duplicateKey)
 })
 
 test('a put that needs its key is rejected after an unbounded deletion, where etcd would panic', () => {
   const unboundedDeletion = remove('a', '\0')
 
+  // These puts keep the key's current value or lease, so the key must exist.
   for (const needsKey of [put('k', { ignoreValue: true }), put('k', { ignoreLease: true })]) {
     expect(checkTxn(txn([unboundedDeletion, needsKey]))).toBe(errors.duplicateKey)
     expect(checkTxn(txn([txn([unboundedDeletion]), txn([needsKey])]))).toBe(errors.duplicateKey)
+
+    // The put is allowed if it comes first, or if the deletion starts after its key.
     expect(checkTxn(txn([needsKey, unboundedDeletion]))).toBeUndefined()
     expect(checkTxn(txn([remove('l', '\0'), needsKey]))).toBeUndefined()
   }
@@ -236,10 +255,10 @@ test('a put that needs its key is rejected after an unbounded deletion, where et
 
 test('a transaction cannot read at a negative revision, except -1 before the first compaction, as in etcd', () => {
   const reading = (revision: number): TxnRequest => txn([txn([], [range('k', { revision })]), put('k')])
-  const compacted = 1
+  const compactedRevision = 1
 
   expect(checkTxn(reading(-1))).toBeUndefined()
   expect(checkTxn(reading(-2))).toBe(errors.compacted)
-  expect(checkTxn(reading(-1), compacted)).toBe(errors.compacted)
-  expect(checkTxn(reading(0), compacted)).toBeUndefined()
+  expect(checkTxn(reading(-1), compactedRevision)).toBe(errors.compacted)
+  expect(checkTxn(reading(0), compactedRevision)).toBeUndefined()
 })

@@ -7,17 +7,24 @@ import type { SimulatedReplicas } from './simulated-replicas.ts'
 
 // Goal: all members switch versions at one log index, only once all voters can, and a migration that throws changes
 // nothing. Method: each version records the commands in its own way, so the state shows which version applied each one.
+//
+// `replicas.deploy(member, code)` kills a member and starts it with that code, by default the option `machine`.
+// `upgrade()` deploys `machine` on all members, and waits for the switch. `heal()` ends all faults, starts every member
+// and lets it catch up. `replica()` without a name picks any member.
 
 const raft = { engine: 'raft', seeds: 8 } as const
 const pbft = { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 } as const
 const engines = [raft, { engine: 'multi-paxos', seeds: 3 } as const, pbft]
+/** One run without random crashes and partitions. */
 const calm = { disturbances: false, seeds: 1 }
 
+// A command is a number, called an item. Each version stores the item, and replies with its own name.
 const v0 = {
   initial: (): readonly number[] => [],
   apply: (items: readonly number[], item: number) => reply([...items, item], 'v0'),
 }
 
+/** The state of version 1: the items that version 0 has stored, and the later ones with a time and a random number. */
 interface Log {
   readonly migrated: readonly number[]
   readonly added: readonly { readonly item: number; readonly at: number; readonly drawn: number }[]
@@ -47,6 +54,7 @@ type Replicas = SimulatedReplicas<Log | readonly number[], number, string>
 /** Waits until a member stops, and returns why. The simulation continues. */
 async function stopOf(replicas: Replicas, member: string): Promise<unknown> {
   const reason = await replicas.replica(member).closed
+  // The simulation records such a stop as a fault, which would fail the run.
   replicas.fault = undefined
   return reason
 }
@@ -140,6 +148,8 @@ test('events tell of the members that hold up a switch, of a failed migration, a
   })
 })
 
+// Members take a snapshot every 40 entries. So the old code meets the switch in the log, or after 45 commands in a
+// snapshot.
 test.each([0, 45])('a member that is too old stops, and runs again with new code: %i commands', async (commands) => {
   await simulateReplicas({ machine: v1, upgradeFrom: v0, ...calm }, async (replicas) => {
     await replicas.replica().propose(1)
@@ -196,11 +206,11 @@ test.each(engines)('a migration that throws changes nothing, even when a fix rep
     // The migration fails, and is not tried again.
     await expect(replicas.upgrade()).rejects.toThrow(/migration to version 1 has failed.*\nRangeError: no such column/)
     await replicas.sleep(3000)
-    const attempts = failedMigrations
+    const migrationsSoFar = failedMigrations
     await replicas.sleep(3000)
-    expect(failedMigrations).toBe(attempts)
+    expect(failedMigrations).toBe(migrationsSoFar)
     expect(await replicas.replica().propose(2)).toBe('v0')
-    const { commands } = replicas.replica().metrics()
+    const commandsSoFar = replicas.replica().metrics().commands
 
     // The old code can run again, and one member with the fix does not start another attempt.
     replicas.deploy('a', v0)
@@ -208,8 +218,10 @@ test.each(engines)('a migration that throws changes nothing, even when a fix rep
     replicas.deploy('a', v1)
     await replicas.sleep(3000)
     await expectEverywhere(replicas, 0, [1, 2])
-    expect(replicas.replica().metrics().commands).toBeLessThanOrEqual(commands + 1)
+    // Nor has the log filled up with commands in that time.
+    expect(replicas.replica().metrics().commands).toBeLessThanOrEqual(commandsSoFar + 1)
 
+    // Once all members have the fix, the migration succeeds.
     for (const member of replicas.members) replicas.deploy(member, v1)
     await replicas.sleep(5000)
     await expectEverywhere(replicas, 1, { migrated: [1, 2] })
@@ -237,6 +249,7 @@ test('versions can be skipped, and each migration runs', async () => {
   await simulateReplicas({ machine: v2, upgradeFrom: v0, ...calm }, async (replicas) => {
     await replicas.replica().propose(7)
     await replicas.upgrade()
+    // The two migrations have turned [7] into its number of items, 1.
     expect(await replicas.replica().propose(7)).toBe(8)
   })
 })

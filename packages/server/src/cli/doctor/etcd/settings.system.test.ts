@@ -36,6 +36,7 @@ test("a Pod's files are found on the host, and the default image's user is check
     return checks.filter(({ check }) => check === 'image')
   }
 
+  // The image runs as user 65532, who may not use the test's folder.
   expect(await imageChecks({})).toMatchObject([
     { found: expect.stringContaining(`65532, and would fail to open ${path}`) },
   ])
@@ -60,11 +61,11 @@ test('an import that would not fit the quota or the memory is a problem', async 
   const options = { skipHashCheck: true, bumpRevision: 0, markCompacted: false }
   const { sizeBytes } = (await readSnapshot(join(directory, 'member/snap/db'), options)).machine.store
   // The quota and the memory are given as multiples of the data's size.
-  const statusWith = (quota: number, memory: number): string | undefined =>
+  const statusWith = ({ quota, memory }: { quota: number; memory: number }): string | undefined =>
     estimateImport(directory, quota * sizeBytes, { heapBytes: Infinity, machineBytes: memory * sizeBytes })[0]?.status
 
-  expect([1, 1.1, 2].map((quota) => statusWith(quota, Infinity))).toEqual(['problem', 'warning', 'ok'])
-  expect(statusWith(2, 2)).toBe('problem')
+  expect([1, 1.1, 2].map((quota) => statusWith({ quota, memory: Infinity }))).toEqual(['problem', 'warning', 'ok'])
+  expect(statusWith({ quota: 2, memory: 2 })).toBe('problem')
 })
 
 test.each([
@@ -86,11 +87,13 @@ test("etcd's data is not a problem, and the import is printed", async () => {
   const port = await freePorts(2)
   const peer = `http://127.0.0.1:${port + 1}`
 
+  // An empty variable, such as the last one, is no problem either.
   const { checks } = await runDoctorOn(
     `ETCD_NAME=a\nETCD_DATA_DIR=${directory}\nETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:${port}\n` +
       `ETCD_LISTEN_PEER_URLS=${peer}\nETCD_INITIAL_ADVERTISE_PEER_URLS=${peer}\nETCD_CERT_FILE=\n`,
   )
 
+  // The checks of the disk are left out, because they depend on the machine that runs the test.
   expect(checks.filter(({ check, status }) => status === 'problem' && !check.startsWith('disk'))).toEqual([])
   expect(checks.find(({ check }) => check === 'data')?.advice).toMatch(
     new RegExp(`snapshot restore ${directory} .*--name=a .*--initial-cluster-token=etcd-cluster`),
@@ -106,6 +109,7 @@ test("the import names the members in etcd's data if --initial-cluster is outdat
   const [member] = readEtcdMembers(directory)
   const port = await freePorts(2)
   const peer = `http://127.0.0.1:${port + 1}`
+  // Returns the finding about the members, and then that about the data, whose advice has the command for the import.
   // `others` is appended to --initial-cluster.
   const checksWith = async (others: string): Promise<Finding[]> => {
     const { checks } = await runDoctorOn(

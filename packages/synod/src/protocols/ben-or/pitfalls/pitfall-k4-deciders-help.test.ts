@@ -4,8 +4,10 @@ import { benOrWorld, type BenOrWorld } from '../../../lab/ben-or/worst-scheduler
 // Goal: a node that has decided does not block the others. Method: p1 decides and stops voting, and p3 crashes. p2, now
 // in the next round, has only p1's decision to go on. In a second run, that message is lost and p2 requests it.
 //
-// `benOrWorld(n, options)` creates the nodes p1 to pn. In each round, a node sends a report and then a proposal, and
-// waits for n − f of each. The proposal `?` stands for no value. The `term` of a decision is its round.
+// `benOrWorld(n, options)` creates the nodes p1 to pn, of which f may fail. `propose(value)` gives a node its input. In
+// each round, a node then sends two votes, a `report` and a `proposal`, and waits for n − f of each. The proposal `?`
+// stands for no value. A node that decides announces that in a `decided` message. `world.decided` lists the decisions,
+// each with its round as `term`. When a node's `repeat` timer fires, the node asks again for the votes that it lacks.
 
 /** Delivers the votes of round 1 from these senders, in this order. */
 function deliver(world: BenOrWorld, receiver: string, type: 'report' | 'proposal', ...senders: string[]): void {
@@ -35,6 +37,7 @@ test.each([false, true])(
     if (isLost) world.fire('p2', 'repeat')
     world.deliverAll()
 
+    // p2 has adopted the decision of p1, including its round.
     expect(world.decided.at(-1)).toMatchObject({ id: 'p2', term: 1 })
   },
 )
@@ -62,14 +65,16 @@ test('with Byzantine faults, a decision message counts as a vote only in later r
   expect(world.node('p1').state).toMatchObject({ round: 2, waitsFor: 'proposal' })
 })
 
-// Goal: with two Byzantine nodes, a node that decides on reports keeps voting while others depend on it. Method: eleven
-// nodes. The faulty p10 and p11 help only p1 to decide, tell only p2 of their own decisions, and fall silent.
+// Goal: with two Byzantine nodes, a node that decides from announcements keeps voting while others depend on it.
+// Method: eleven nodes. The faulty p10 and p11 help only p1 to decide, announce their own decisions only to p2, and
+// fall silent. p2, the "early decider", then has the f + 1 announcements that it needs. But the seven nodes p3 to p9
+// each wait for nine proposals, so they need one from every honest node, including p2.
 describe('with two Byzantine nodes', () => {
   const faulty = ['p10', 'p11']
 
   /**
-   * Returns a world in which p1 and p2 are the only honest nodes that have decided, and p2 has not cast its proposal.
-   * `hasInput` is whether p2 has proposed a value at all.
+   * Returns a world in which p1 and p2 are the only honest nodes that have decided, and p2 has sent no `proposal` vote.
+   * `hasInput` is whether p2 was given an input.
    */
   function deserted({ hasInput }: { hasInput: boolean }): BenOrWorld {
     const world = benOrWorld(11, { f: 2, faults: 'byzantine' })
@@ -111,17 +116,19 @@ describe('with two Byzantine nodes', () => {
 
   test('a node votes until 2f + 1 have decided, and counts itself only once', () => {
     const world = benOrWorld(11, { f: 2, faults: 'byzantine' })
-    // The round is far ahead, so p1 has not voted in it. As long as p1 keeps voting, its `repeat` timer runs.
-    const report = (from: string): void =>
+    // The round is far ahead, so p1 has not voted in it.
+    const announce = (from: string): void =>
       world.ask('p1', (benOr) => benOr.receive({ type: 'decided', round: 1000, value: 1 }, from))
 
-    for (const id of ['p2', 'p3', 'p4']) report(id)
+    // Three announcements make p1 the fourth node to decide. It then asks all nodes for their votes, including itself.
+    for (const id of ['p2', 'p3', 'p4']) announce(id)
     world.fire('p1', 'repeat')
     world.deliverAll(({ from, to }) => from === 'p1' && to === 'p1')
     expect(world.decided).toHaveLength(1)
+    // The running timer shows that p1 still votes, so it has not counted itself as the fifth.
     expect(world.timers('p1')).toEqual(['repeat'])
 
-    report('p5')
+    announce('p5')
     expect(world.timers('p1')).toEqual([])
   })
 })

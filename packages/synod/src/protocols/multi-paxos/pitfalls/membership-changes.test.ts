@@ -85,6 +85,7 @@ describe('pitfall C9: a change takes effect α slots later', () => {
     expect(member.state.activeMembership.membership).toMatchObject({ voters: ['a'], outgoing: ['a', 'b'] })
     expect(member.state.decided).toBe(2)
 
+    // Once b has accepted those no-ops, a decides the following slots by itself.
     member.accepted('b', [3, 4, 5])
     expect(member.state.decided).toBeGreaterThan(5)
     expect(member.state.activeMembership.membership).toMatchObject({ voters: ['a'], outgoing: [] })
