@@ -13,8 +13,9 @@ export async function recordExploration(text: string): Promise<Recorded> {
   const exploration = parseExploration(text)
   const { model: name, bounds } = exploration
 
-  // The page lacks the code of a user's own model, so such a file carries a recording of its steps, called a tape. The
-  // code that reads a tape is loaded only when it is needed. The file name 'run.json' appears in its error messages.
+  // The page lacks the code of a user's own model, so such a file carries a `recording` of its steps. `stepTapeIn`
+  // parses that into a "tape", and is loaded only when it is needed. The file name 'run.json' appears in its error
+  // messages.
   if ('recording' in (JSON.parse(text) as object)) {
     const [{ stepTapeIn }, { TapedRecording }] = await Promise.all([
       import('./server.ts'),

@@ -7,7 +7,7 @@ import { CommandError, exitCodes, UsageError } from '../base/exit.ts'
 import { parseTime } from '../config/options.ts'
 import { clientTlsOf } from '../tls/client-tls.ts'
 import type { ClientTlsOptions } from '../tls/client-tls.ts'
-import { reader } from '../terminal/output.ts'
+import { reader as outputReader } from '../terminal/output.ts'
 import { withPassword } from './auth/password-input.ts'
 import type { UserOptions } from './auth/password-input.ts'
 
@@ -23,9 +23,10 @@ export interface ClientOptions extends ClientTlsOptions, UserOptions {
  * A client for the cluster that a command's flags name. Commands get one through `withClient`.
  *
  * The base class does the networking. Its `change` sends a write to any endpoint, and its `changeAt` to a given one.
- * Both are overridden here for the sake of the exit code. A command whose standard output is closed normally exits with
- * the code that means "not applied", which would be false after a successful write. Setting
- * `reader.hasWrittenToCluster` tells the output code that a write has been applied.
+ *
+ * Both are overridden here only to record a successful write, which matters for the exit code. If a command cannot
+ * print its result, as when a pipe was closed, it normally exits with the code for "not applied". After a successful
+ * write that would be false, so the handler for output errors first looks at `hasWrittenToCluster`.
  */
 export class Client extends Cluster {
   constructor(options: ClientOptions) {
@@ -54,7 +55,7 @@ export class Client extends Cluster {
     options?: ChangeOptions,
   ): Promise<Answer> {
     const answer = await super.change(path, write, read, options)
-    reader.hasWrittenToCluster = true
+    outputReader.hasWrittenToCluster = true
     return answer
   }
 
@@ -66,7 +67,7 @@ export class Client extends Cluster {
     options?: ChangeOptions,
   ): Promise<Answer> {
     const answer = await super.changeAt(endpoint, path, write, read, options)
-    reader.hasWrittenToCluster = true
+    outputReader.hasWrittenToCluster = true
     return answer
   }
 }

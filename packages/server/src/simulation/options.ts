@@ -21,7 +21,10 @@ export interface SimulateClusterOptions extends SpeedOptions {
   readonly seeds?: number
   /** The first seed. Default: 1. */
   readonly seed?: number
-  /** Replays `seed` once, with only the random faults that a failure's message lists. `seeds` then has no effect. */
+  /**
+   * Replays `seed` once, with only the random faults that have these numbers. A failure's message lists the numbers to
+   * use. `seeds` then has no effect.
+   */
   readonly onlyFaults?: readonly number[]
   /**
    * The types of random faults. With an empty list there are only scripted faults. Default: all types except

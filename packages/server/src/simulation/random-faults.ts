@@ -47,8 +47,13 @@ const numbersPerBlock = 1000
 const sequences: readonly Sequence[] = ['timed', 'aimed', 'extra']
 
 /**
- * Returns the number of the fault at this index of a sequence. A seed has three endless sequences of faults: `timed`
- * ones, those `aimed` at calls, and the `extra` types that are off by default. They take blocks of numbers in turn:
+ * Returns the number of the fault at this index of a sequence. A seed has three endless sequences of faults:
+ *
+ * - `timed` faults begin at random times.
+ * - `aimed` faults begin during a client's call.
+ * - `extra` faults also begin at random times, but have the types that are off by default.
+ *
+ * So that no two faults have the same number, the sequences take blocks of numbers in turn:
  *
  *     timed   1 to 1000,    then 3001 to 4000, ...
  *     aimed   1001 to 2000, then 4001 to 5000, ...
@@ -66,10 +71,14 @@ export function* planFaults(
   sequence: Sequence,
   allowed: readonly FaultType[],
 ): Generator<PlannedFault, never> {
-  // Each seed uses only some of the types, so that those few often occur together. It also has its own rate of faults.
+  // `draws.for` returns the random generator with this name, which is independent of all others.
   const seedRandom = draws.for(sequence === 'timed' ? 'faults' : `${sequence} faults`)
+
+  // Each seed uses only some of the types, so that those few often occur together.
   const subset = allowed.filter(() => chance(seedRandom, 0.4))
   const types = subset.length > 0 ? subset : allowed
+
+  // Each seed also has its own rate of faults. The `extra` ones tend to be further apart than the `timed` ones.
   const longestGapMs = pick(seedRandom, sequence === 'timed' ? [4000, 10_000, 25_000] : [15_000, 40_000])
 
   for (let index = 0; ; index++) {
@@ -101,7 +110,7 @@ function drawTarget(
   const candidates = affects === 'disk' ? machines.filter(({ storage }) => storage.isUsed) : machines
   if (candidates.length === 0) return undefined
 
-  // The leader gets more than its share of the faults.
+  // One fault in five goes straight to the leader, if there is one.
   const randomMachine = pick(random, candidates)
   const target = chance(random, 0.2) ? (leader ?? randomMachine) : randomMachine
 

@@ -19,8 +19,8 @@ export { ManualWorld, type Decided, type ManualWorldOptions, type UnderWay } fro
 export type { MemberWorldOptions } from '../testing/member-world.ts'
 export type { RaftWorldOptions } from '../testing/raft-world.ts'
 
-// These are not deprecated. They come from `legacy` because they also accept the engines, and provide the member names,
-// of earlier releases.
+// These are not deprecated. They come from `legacy` because they also support programs that were written for earlier
+// releases: they accept the engines of those releases, and their members still have the old property names.
 export { logEngineClaims, type LogEngineParts } from './legacy/adapters/log-engine-suite.ts'
 export { MemberWorld, RaftWorld, type EngineParts } from './legacy/adapters/worlds.ts'
 

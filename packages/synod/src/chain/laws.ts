@@ -22,8 +22,8 @@ export function doubleSpendProbability(share: number, confirmations: number, att
   assert(q >= 0 && z >= 0, 'the share and the number of confirmations must not be negative')
   if (q >= p) return 1
 
-  // The attacker mines a secret branch while the honest miners confirm the payment. It succeeds once that branch has
-  // this many blocks, plus one for each block that the honest miners add later.
+  // The attacker mines a secret branch while the honest miners add the z confirmations. To succeed, the secret branch
+  // needs `needed` blocks, and one more for each further block that the honest miners find in the meantime.
   const needed = attack === 'get-ahead' ? z + 1 : z
 
   // Suppose that the attacker has k blocks when the payment has z confirmations. The chance of that is

@@ -60,6 +60,7 @@ export function signedBlocks<Fields>(fields: FieldsCodec<Fields>): SignedBlocks<
   const idOf = (content: SlotContent & Fields): BlockId => {
     const out = new Writer(1024)
     writeContent(content, out)
+    // `control` is the writer's buffer.
     return sha256(out.control.subarray(0, out.length))
   }
 

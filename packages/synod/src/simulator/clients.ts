@@ -19,7 +19,7 @@ export interface ClientObserver {
 
 /** An operation that awaits its response. */
 interface InFlight {
-  readonly operation: ClientOperation
+  readonly planned: ClientOperation
   readonly client: string
   readonly node: NodeId
   /** Which start of the node received the operation. */
@@ -102,7 +102,7 @@ export class Clients<Simulated extends SimulatedNode, Node> {
     }
 
     const { life } = node
-    const inFlight = { operation: planned, client, node: id, life }
+    const inFlight = { planned, client, node: id, life }
     this.inFlightByClient.set(client, inFlight)
 
     let answered = false
@@ -148,7 +148,7 @@ export class Clients<Simulated extends SimulatedNode, Node> {
   private finish(client: string, outcome: Answer, response?: string): void {
     this.outcomes[outcome]++
     const inFlight = this.inFlightByClient.get(client)
-    if (inFlight !== undefined) this.observer.ended?.(inFlight.operation, outcome, response)
+    if (inFlight !== undefined) this.observer.ended?.(inFlight.planned, outcome, response)
     this.inFlightByClient.delete(client)
 
     this.sendNext(client)

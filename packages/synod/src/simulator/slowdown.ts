@@ -29,7 +29,7 @@ export interface SlowdownContext<Simulated extends SimulatedNode> {
   readonly slowdown: Slowdown
   /** The time scale, which is close to the election timeout. */
   readonly pace: Milliseconds
-  /** The time limit of the liveness check. The slowdown's limits derive from it. */
+  /** The time that the run allows a healed cluster for making progress. The time limits here derive from it. */
   readonly patience: Milliseconds
   /** Runs the world for `duration`, or until `done` returns true after an event. Returns whether `done` ended it. */
   advance(duration: Milliseconds, done: () => boolean): boolean
@@ -52,14 +52,18 @@ export function runSlowdown<Simulated extends SimulatedNode>(context: SlowdownCo
   // Members that were cut off or down reconnect first.
   context.advance(patience / 4, () => false)
 
+  // A `Service` is the cluster as its clients see it at one moment, so get a new one after each event.
   let service: Service | undefined
   const isReady = (): boolean => {
     service = subjectRun.service?.()
     return service !== undefined && isSettled(service)
   }
   const becameReady = context.advance(patience / 2, isReady)
-  // The slowdown is skipped if the cluster does not settle, or if the plan's own delays leave no time for slow disks.
-  if (!becameReady || service === undefined || service.hasTimeToSpare === false) return
+
+  // The slowdown is skipped if the cluster does not settle.
+  if (!becameReady || service === undefined) return
+  // It is also skipped if the run's other delays are already so long that they leave no time for slow disks.
+  if (service.hasTimeToSpare === false) return
 
   new SlowCluster(context, service).run()
 }
@@ -83,7 +87,7 @@ class SlowCluster<Simulated extends SimulatedNode> {
   private readonly service: Service
   /** The members at which clients write. */
   private members: readonly NodeId[]
-  /** The number of writes that each member has acknowledged in the current phase. */
+  /** The number of writes that each member has acknowledged since `awaitWrites` was last called. */
   private acknowledged = new Map<NodeId, number>()
   private isOver = false
 
@@ -174,7 +178,9 @@ class SlowCluster<Simulated extends SimulatedNode> {
   private checkSameLeader(): void {
     const { service, members } = this
     const { checks } = this.context
-    // The system under test leaves this function out if its leadership may move without a fault.
+    // `followsFirstLeader` tells whether a member still follows `service.leader`. The system under test omits it if
+    // leadership may move without a fault, for example to a member with a higher priority. Then there is nothing to
+    // check.
     if (service.followsFirstLeader === undefined) return
 
     checks.leader.markInForce()

@@ -87,11 +87,12 @@ function outageOf(cluster: Cluster): BannerText | undefined {
 
   if (spare < 0) return missingQuorum(cluster)
 
-  // If this member knows the leader, the question is whether it can reach it. If it knows none, that is usually an
-  // outage, and reads then fail too. The exception is a PBFT replica that has asked for a new view all alone: it knows
-  // no primary, but the others still order its requests. Its reads keep working, and it only gets a warning.
-  const isLeaderMissing = leader === undefined ? readsLocally : silent.includes(leader)
-  if (isLeaderMissing) {
+  // Usually a member that knows no leader can serve neither writes nor linearizable reads. The exception is a PBFT
+  // replica that has asked for a new view all alone. It knows no primary, but the others still order its requests. Its
+  // reads keep working, so it only gets a warning.
+  const isStuckWithoutLeader = leader === undefined && readsLocally
+  const isLeaderUnreachable = leader !== undefined && silent.includes(leader)
+  if (isStuckWithoutLeader || isLeaderUnreachable) {
     const change = isByzantine ? 'A view change' : 'An election'
     return {
       headline:
@@ -109,15 +110,15 @@ function outageOf(cluster: Cluster): BannerText | undefined {
 
 function missingQuorum(cluster: Cluster): BannerText {
   const headline = 'No quorum: writes fail'
-  const present = presentOf(cluster)
-  const { silent } = present
+  const now = presentOf(cluster)
+  const { silent } = now
   const missing = -cluster.spare
 
   // If fewer members are unreachable than are missing, restarting them would not be enough: some are up, but unhealthy.
   if (silent.length < missing)
     return {
       headline,
-      advice: `${memberProblemsIn(present).join('. ')}. Fix these members, and keep the others running.`,
+      advice: `${memberProblemsIn(now).join('. ')}. Fix these members, and keep the others running.`,
     }
 
   const { self } = cluster
@@ -126,7 +127,7 @@ function missingQuorum(cluster: Cluster): BannerText {
   const advice = `${unreachableText(silent)} from ${self}. Restart ${which}, or check ${self}'s network.`
 
   // The advice has already named the unreachable members, so add only the problems of the others.
-  const others = memberProblemsIn({ ...present, silent: [] }).map((reason) => `${reason}.`)
+  const others = memberProblemsIn({ ...now, silent: [] }).map((reason) => `${reason}.`)
   return { headline, advice: [advice, ...others].join(' ') }
 }
 

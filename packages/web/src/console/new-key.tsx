@@ -36,7 +36,9 @@ export function NewKey({ api, drafts, prefix, close }: NewKeyProps): JSX.Element
     const key = base64OfText(name)
     // `save` writes only if the key is at the given revision. A key that does not exist has revision 0.
     const write = async (): Promise<boolean> => save(api, key, base64OfText(value), '0')
-    const { isDone, message } = await attempt('saved', write, 'a key with this name already exists')
+    // `attempt` words the outcome for the user, as in "Not saved: …". It gives this reason if the revision differs.
+    const conflictReason = 'a key with this name already exists'
+    const { isDone, message } = await attempt('saved', write, conflictReason)
     if (isDone) return finish(key)
 
     setProblem(message)

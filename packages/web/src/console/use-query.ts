@@ -31,6 +31,15 @@ const retryMs = 2000
 /** How often to check whether another read is due. */
 const checkMs = 250
 
+/** Wraps any unexpected error, so that the views have only one type of error to show. */
+function asFailed(error: unknown): Failed {
+  if (error instanceof Failed) return error
+
+  const noHttpStatus = 0
+  const isOutcomeUnknown = false
+  return new Failed(String(error), noHttpStatus, isOutcomeUnknown)
+}
+
 /**
  * The hook with which the console's views load their data. It keeps the result of `read` up to date while the page is
  * visible: a timer checks whether the result may be stale, and reads again once the pause after the last read is over.
@@ -68,7 +77,7 @@ export function useQuery<Data>(read: (signal: AbortSignal) => Promise<Data>, opt
       inFlight++
       const outcome = await latest.current.read(lifetime.signal).then(
         (data) => ({ data }),
-        (error: unknown) => ({ error: error instanceof Failed ? error : new Failed(String(error), 0, false) }),
+        (error: unknown) => ({ error: asFailed(error) }),
       )
       inFlight--
 

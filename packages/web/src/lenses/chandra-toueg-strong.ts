@@ -12,7 +12,7 @@ import { strongConsensusSubject } from 'synod/internal/lab/chandra-toueg'
 import type { Cell, Lens } from '../recording/lens.ts'
 import type { Meaning } from '../recording/message.ts'
 import { phrase } from '../recording/phrase.ts'
-import { recorder, type Record } from '../recording/recorder.ts'
+import { recorder, type Record as RecordRun } from '../recording/recorder.ts'
 import { inputText, valueText } from './parts/json-text.ts'
 import { askColor, cell, decision } from './parts/single-decision.ts'
 import { suspicions, type SuspectingLook } from './parts/suspicions.ts'
@@ -58,7 +58,7 @@ const strongLens: Lens<ParticipantNode<StrongState>, StrongLook> = {
 }
 
 /** Simulates a run of the protocol, and records it through the lens for playback. */
-export const record: Record = recorder(strongConsensusSubject, strongLens)
+export const record: RecordRun = recorder(strongConsensusSubject, strongLens)
 
 function lookOf({ round, known, decided, detection }: StrongState, members: readonly NodeId[]): StrongLook {
   const isCollecting = round > 0 && decided === undefined
@@ -68,7 +68,7 @@ function lookOf({ round, known, decided, detection }: StrongState, members: read
   const proposalTexts = members.map((id) => valueText(known[id]))
 
   return {
-    // The member's style, and its two captions.
+    // `role` selects the style in which the member is drawn. `words` and `number` are its two captions.
     role: isCollecting ? 'asks' : 'follows',
     words: decided === undefined ? undecidedCaption : `decided ${decidedText}`,
     number: isCollecting ? `round ${round}` : '',

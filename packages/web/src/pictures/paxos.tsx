@@ -20,8 +20,9 @@ interface Quorums {
  * it the promises and acceptances that each recent ballot has collected. A ballot is named `ROUND.PROPOSER`, and an
  * empty string stands for no ballot or no value.
  *
- * A lesson can highlight the ring's parts, `ballot BALLOT`, `row NAME` and `cell NAME ID`. NAME is `input`, `promised`,
- * `accepted`, `decided`, `promises-BALLOT` or `accepts-BALLOT`.
+ * A lesson can highlight parts of the picture by name. Besides the parts of the ring of members, which `Board` draws
+ * beside the table, these are `ballot BALLOT`, `row NAME` and `cell NAME ID`. NAME is `input`, `promised`, `accepted`,
+ * `decided`, `promises-BALLOT` or `accepts-BALLOT`.
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at } = props
@@ -40,12 +41,11 @@ export function Picture(props: PictureProps): JSX.Element {
     <Value value={lookOf(id)?.accepted} note={`in ${lookOf(id)?.acceptedIn}`} />
   )
 
+  // The height of the table on a phone, in pixels.
+  const phoneHeight = 180 + 68 * Math.max(2, ballots.length)
+
   return (
-    <Board
-      {...props}
-      needs={{ promises: prepare, accepts: accept }}
-      phoneHeight={180 + 68 * Math.max(2, ballots.length)}
-    >
+    <Board {...props} needs={{ promises: prepare, accepts: accept }} phoneHeight={phoneHeight}>
       <Row {...props} name="input" label="input" cell={(id) => <Value value={inputAt(record, id, at)} />} />
       <Row {...props} name="promised" label="promised" cell={promisedCell} />
       <Row {...props} name="accepted" label="accepted" cell={acceptedCell} />
@@ -71,9 +71,9 @@ export function Picture(props: PictureProps): JSX.Element {
 /** One ballot's promises and acceptances, and whether it has won, has lost or is still open. */
 function Ballot({ ballot, ...props }: PictureProps & { readonly ballot: BallotHistory }): JSX.Element {
   const { record, at, part } = props
-  // `promised` has the acceptors that have promised, and `counted` those whose promises the proposer has counted.
+  // `promisers` has the acceptors that have promised, and `counted` those whose promises the proposer has counted.
   // `value` is empty until the ballot reaches phase 2.
-  const { name, value, promised, counted, accepted } = ballot
+  const { name, value, promised: promisers, counted, accepted } = ballot
   const quorums = quorumsOf(record)
 
   const hasPromisedHigher = (id: NodeId): boolean => {
@@ -95,10 +95,10 @@ function Ballot({ ballot, ...props }: PictureProps & { readonly ballot: BallotHi
     hasPromisedHigher(id) ? <span class="chip bare">✗</span> : undefined
 
   const promiseCell = (id: NodeId): JSX.Element | undefined => {
-    if (!promised.has(id)) return absentCell(id)
+    if (!promisers.has(id)) return absentCell(id)
 
     // A promise reports the value that the acceptor had accepted before, if any.
-    const earlierValue = promised.get(id)
+    const earlierValue = promisers.get(id)
     const text = earlierValue === '' ? '✓' : `had ${earlierValue}`
     return <span class={counted.has(id) ? 'chip' : 'chip pending'}>{text}</span>
   }

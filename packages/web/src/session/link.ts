@@ -22,7 +22,7 @@ export type Address =
   | { readonly type: 'challenge'; readonly name: string }
   /** Free play on a lesson's run. */
   | { readonly type: 'scenario'; readonly name: string; readonly variant: string | undefined; readonly at: number }
-  /** `run`: the text of a replay file. */
+  /** Free play on a run that the link contains. `run` is the text of its replay file. */
   | { readonly type: 'run'; readonly run: string; readonly at: number }
   /** The run that `synod play` was given. */
   | { readonly type: 'file' }
@@ -39,7 +39,7 @@ export function challengeLink(name: string): string {
 /**
  * The page that shows a protocol's source. For example, `raft/election.ts#campaign` becomes
  * `source/raft/election.ts.html#campaign`. The path is relative to `packages/synod/src/protocols`, and its anchor is
- * optional. For a file outside of that folder, the page's address omits the `../`.
+ * optional. A path may also lead out of that folder: `../replicate/x.ts` becomes `source/replicate/x.ts.html`.
  */
 export function sourceLink(source: string): string {
   const path = source.replace('../', '')

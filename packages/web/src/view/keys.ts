@@ -58,8 +58,8 @@ function freePlayCommand(session: Session, player: Player, { key, shiftKey }: Ke
   const member = player.record.members[Number(key) - 1]
   if (member !== undefined) return () => void (session.selected = member)
 
-  // Each action on the selected member has a letter, such as `c` for a crash. An edit is the resulting change to the
-  // run.
+  // Each action on the selected member has a letter, such as `c` for a crash. `memberEdit` turns the action into a
+  // change to the run.
   const action = actions.find((each) => each.key === key)
   const edit = action && memberEdit(player, action, session.selected)
   if (edit !== undefined) return () => session.edit(edit)
@@ -84,7 +84,7 @@ function freePlayCommand(session: Session, player: Player, { key, shiftKey }: Ke
     case '?':
       return () => void (session.isHelpOpen = true)
     case 'Escape':
-      // Closes the message that the student has opened.
+      // Closes the inspector, which shows a network message that the student has opened.
       return () => void (session.opened = undefined)
     case 'z':
       return () => session.undo()

@@ -14,7 +14,7 @@ import { nativeDigest } from 'synod/internal/runtime'
 export interface Journal {
   readonly directory: string
   readonly cluster: string
-  /** The voters of each membership that the cluster has had, by the number of that membership. */
+  /** A group is the set of voters between two membership changes. These are all groups so far, by their numbers. */
   readonly groups: ReadonlyMap<number, Group>
   /** What PBFT has stored, including the signed votes. */
   readonly records: readonly Durable[]
@@ -60,25 +60,25 @@ export function verdictOn(journals: readonly Journal[], cluster: string, keys: K
   // contradiction that is found was then signed by the key's owner.
   const allRecords = journals.flatMap(({ records }) => records)
   const liars = keys.names.toSorted().flatMap((name): FaultyMember[] => {
-    const [found] = runAudit(allRecords, (_, statement, signature) =>
-      keys.verify(name, statement, signature),
-    ).contradictions
+    const byThisKey: Verify = (_, statement, signature) => keys.verify(name, statement, signature)
+    const [found] = runAudit(allRecords, byThisKey).contradictions
     return found === undefined ? [] : [{ ...found, name }]
   })
 
-  // The audits above cannot see a voter whose key is missing from the signers file. Find out whether there are any.
-  const voters = new Set<NodeId>()
-  const withKey = new Set<NodeId>()
+  // The audits above cannot see a member whose key is missing from the signers file. To find such members, audit each
+  // journal once more, and accept a signature by any of the keys.
   const byAnyKey: Verify = (_, statement, signature) =>
     keys.names.some((name) => keys.verify(name, statement, signature))
+  const haveVoted = new Set<NodeId>()
+  const withKey = new Set<NodeId>()
   for (const { records } of journals) {
-    // `voters` says of each member that voted whether its signature is valid. It checks one vote per member, which is
-    // enough, because an honest member stores only valid votes.
+    // For each member with votes in this journal, the audit tells whether the first of them has a valid signature. One
+    // vote is enough, because an honest member stores only valid votes.
     for (const [id, isSigned] of runAudit(records, byAnyKey).voters) {
-      voters.add(id)
+      haveVoted.add(id)
       if (isSigned) withKey.add(id)
     }
   }
 
-  return { liars, withKey: [...withKey], withoutKey: [...voters].filter((id) => !withKey.has(id)) }
+  return { liars, withKey: [...withKey], withoutKey: [...haveVoted].filter((id) => !withKey.has(id)) }
 }

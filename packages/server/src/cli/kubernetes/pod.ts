@@ -26,7 +26,7 @@ export interface PodOptions
 /** A membership that a quorum has confirmed. */
 export interface PodMembership {
   readonly cluster: string
-  /** `ordinal` is undefined for a member outside the StatefulSet. */
+  /** A member's `ordinal` is that of its pod. It is undefined if the member runs outside the StatefulSet. */
   readonly members: readonly { readonly id: string; readonly ordinal: number | undefined }[]
 }
 
@@ -34,6 +34,7 @@ export interface PodMembership {
 export interface PodHealth {
   /** Whether a majority of the voters is running. They need not have a leader at the moment. */
   readonly reachesMajority: boolean
+  /** As in `PodMembership`, `ordinal` is undefined for a member outside the StatefulSet. */
   readonly voters: readonly { readonly ordinal: number | undefined; readonly isHealthy: boolean }[]
 }
 
@@ -56,8 +57,7 @@ function checkUrlTemplate(flag: string, url: string): void {
 
 /**
  * One pod of a StatefulSet, and its access to the other pods and to Kubernetes. The `synod kubernetes` commands work
- * through it. Pods are identified by their ordinals: that of `synod-2` is 2. Methods that ask the cluster take the
- * ordinals of the pods to ask.
+ * through it. Pods are identified by their ordinals: that of `synod-2` is 2.
  */
 export class Pod {
   readonly options: PodOptions
@@ -96,20 +96,20 @@ export class Pod {
   }
 
   /**
-   * The settings with which to start this pod's member. `ordinals` names its peers, and may be empty if the member has
-   * data, because the data names them too.
+   * The settings with which to start this pod's member. `peerOrdinals` may be empty if the member already has data,
+   * because the data names its peers.
    *
-   * Pass a `token` to create a new cluster of these pods: the token makes its ID differ from that of any earlier
-   * cluster. Without one, the member belongs to an existing cluster.
+   * To create a new cluster of these pods, pass a `newClusterToken`. The token goes into the cluster's ID, so that the
+   * ID differs from that of any earlier cluster. Without a token, the member belongs to an existing cluster.
    */
-  startOptions(ordinals: readonly number[], token?: string): StartOptions {
-    const all = [...new Set([...ordinals, this.ordinal])]
+  startOptions(peerOrdinals: readonly number[], newClusterToken?: string): StartOptions {
+    const all = [...new Set([...peerOrdinals, this.ordinal])]
     return {
       ...this.options,
       advertiseClientUrls: this.clientUrl(this.ordinal),
       initialCluster: all.map((ordinal) => `${this.nameOf(ordinal)}=${this.peerUrl(ordinal)}`).join(','),
-      initialClusterState: token === undefined ? 'existing' : 'new',
-      initialClusterToken: token ?? defaultClusterToken,
+      initialClusterState: newClusterToken === undefined ? 'existing' : 'new',
+      initialClusterToken: newClusterToken ?? defaultClusterToken,
     }
   }
 
@@ -117,7 +117,8 @@ export class Pod {
   async membership(ordinalsToAsk: readonly number[]): Promise<PodMembership> {
     const call = rpc('/etcdserverpb.Cluster/MemberList', { linearizable: true })
     const defaultTimeout = undefined
-    // A "local" client needs no quorum to log in. `requireLeader` makes a member without a leader fail at once.
+    // The kind of client that `withLocalClient` makes can log in at any pod, even if that pod's member has no quorum.
+    // `requireLeader` makes a member without a leader fail at once, so that the next pod is asked.
     const { header, members: listed } = await withLocalClient(this.clientOptions(ordinalsToAsk), async (client) =>
       client.firstResponse(async (endpoint) => client.askOne(endpoint, ...call, defaultTimeout, requireLeader)),
     )
@@ -170,9 +171,13 @@ export class Pod {
   }
 
   private async changeMembership(ordinalsToAsk: readonly number[], call: Rpc<unknown>): Promise<void> {
-    // The header asks for the response as soon as the change commits, without waiting until an added member votes: that
-    // member is started only after the response. `unknown` ends the error message if no response arrives.
-    const options = { metadata: { 'synod-answer': 'decided' }, unknown: 'the membership may have changed.' }
+    const options = {
+      // Ask for the response as soon as the change commits. By default it would come only once an added member votes,
+      // but that member is not started until the response has arrived.
+      metadata: { 'synod-answer': 'decided' },
+      // The end of the error message if the outcome is unknown, because no response arrived.
+      unknown: 'the membership may have changed.',
+    }
     await withClient(this.clientOptions(ordinalsToAsk), async (client) => client.change(...call, options))
   }
 

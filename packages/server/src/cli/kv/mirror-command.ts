@@ -130,7 +130,10 @@ class Mirror {
     this.printProgress()
   }
 
-  /** Watches the source. The events of one revision are written together, so that a transaction stays atomic. */
+  /**
+   * Watches the source. The events of one revision are written together, so that a transaction of the source stays
+   * atomic, unless it is too large for one transaction of the destination.
+   */
   private async copyChangesUntilStopped(): Promise<void> {
     const watched = {
       // The API has no empty key, so the lowest possible key is a single zero byte.

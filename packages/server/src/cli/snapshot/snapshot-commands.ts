@@ -69,7 +69,7 @@ async function downloadUnlessInterrupted(partFile: string, options: DownloadOpti
     process.exit(exitCodes.interrupted)
   }
 
-  // An `Interruption` catches Ctrl-C and similar signals until it is released.
+  // An `Interruption` catches Ctrl-C and similar signals until it is released. `endBy` sets the handler for them.
   const interruption = new Interruption()
   interruption.endBy(onCtrlC)
   return downloadSnapshot(partFile, options).finally(interruption.release)
@@ -259,7 +259,8 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
 
 function checkRevisionFlags(bumpRevision: number, markCompacted: boolean): void {
   const isBumped = bumpRevision > 0
-  if (isBumped === markCompacted) return
+  const hasBothOrNeither = isBumped === markCompacted
+  if (hasBothOrNeither) return
 
   throw new UsageError(
     '--bump-revision and --mark-compacted must be used together, so that watches learn that their revisions are gone',
@@ -299,15 +300,7 @@ function reportEtcdImport(etcd: EtcdData, otherNames: readonly string[], cluster
 /** Reads `path`, which is a snapshot file, etcd's data directory, or the database file inside that directory. */
 async function readSource(path: string, options: ReadOptions, etcdWalDir: string | undefined): Promise<Source> {
   const etcdFiles = findEtcdFiles(path, etcdWalDir)
-  if (etcdFiles === undefined) {
-    const snapshot = await readSnapshot(path, options)
-    if (options.skipHashCheck) {
-      printWarning(
-        `if ${path} comes from an etcd that was not stopped cleanly, it lacks the writes that were only in etcd's WAL`,
-      )
-    }
-    return { ...snapshot, bytes: statSync(path).size }
-  }
+  if (etcdFiles === undefined) return readSnapshotFile(path, options)
 
   const etcd = await readEtcdFiles(etcdFiles)
   // Keys that were written through etcd's old v2 API are not imported.
@@ -315,13 +308,13 @@ async function readSource(path: string, options: ReadOptions, etcdWalDir: string
   if (v2Warning !== undefined) printWarning(v2Warning)
   const bytes = statSync(etcdFiles.database).size
 
-  // If the user has named the database file, the other members may be restored from copies of that file, which are read
-  // as snapshots. All members must get the same digest, so read the original as a snapshot too, unless the WAL adds to
-  // it.
-  const databaseFileSuffices = etcdFiles.database === path && etcd.replayed === 0
-  if (databaseFileSuffices) return { ...(await readSnapshot(path, options)), bytes }
+  // Suppose that the user restores this member from etcd's database file, and the other members from copies of that
+  // file. The copies lie outside etcd's directory, so they are read as snapshots. All members must get the same digest,
+  // so read the original as a snapshot too. That is possible only if the WAL has no writes that the database lacks.
+  const isDatabaseNamed = etcdFiles.database === path
+  if (isDatabaseNamed && etcd.replayed === 0) return { ...(await readSnapshot(path, options)), bytes }
 
-  // `--mark-compacted` always comes with `--bump-revision`.
+  // `--bump-revision` and `--mark-compacted` are only accepted together, so testing one of them is enough.
   if (options.markCompacted) {
     throw new UsageError(
       "--bump-revision needs a snapshot file. etcd's data directory keeps its revisions: omit the flag",
@@ -332,6 +325,18 @@ async function readSource(path: string, options: ReadOptions, etcdWalDir: string
   // from the file. Each host can then import its own directory, and only members with equal data form a cluster. If
   // those are a majority of etcd's members, their data includes every write that etcd has acknowledged.
   return { machine: etcd.machine, digest: digestOf(etcd.machine), bytes, etcd }
+}
+
+async function readSnapshotFile(path: string, options: ReadOptions): Promise<Source> {
+  const snapshot = await readSnapshot(path, options)
+
+  // `--skip-hash-check` suggests that the file is a plain copy of etcd's database, taken without its WAL.
+  if (options.skipHashCheck) {
+    printWarning(
+      `if ${path} comes from an etcd that was not stopped cleanly, it lacks the writes that were only in etcd's WAL`,
+    )
+  }
+  return { ...snapshot, bytes: statSync(path).size }
 }
 
 function describeWal({ replayed, last }: EtcdData): string {

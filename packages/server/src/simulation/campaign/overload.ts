@@ -33,7 +33,7 @@ const retryPauseMs = 100
 const measuredMs = 6000
 /** The share of its capacity that the cluster must spend on writes that succeed. */
 const goodputMin = 0.8
-/** The TTL of a bystander's lease. It is so short that the lease expires if its renewals wait behind the writes. */
+/** The TTL of the bystander's lease. It is so short that the lease expires if its renewals wait behind the writes. */
 const leaseSeconds = 5
 
 /** Checks that a healthy cluster without other clients does useful work under overload, and recovers from it. */
@@ -42,6 +42,7 @@ export async function checkOverload(trial: Trial, overload: Overload): Promise<v
   await checkEveryMember(trial)
   const members = await membersFor(trial, overload)
   await using writers = new Writers(trial, members, overload)
+  // The bystander is a client that only keeps a lease alive. It must not suffer from the overload.
   await using bystander = trial.connectTo(present(members[0], 'the writers use a member'))
   const lease = await bystander.lease(leaseSeconds)
 

@@ -54,7 +54,7 @@ export async function runSeed<State, Message extends Typed>(
 
   // Shrinking repeats the run many times. That would take too long if the solution loops or floods the network.
   const isFlooding = original.finding.name === stormName
-  const isSlow = original.watchdog.hasFired || isFlooding
+  const isSlow = original.watchdog.hasFoundEndlessLoop || isFlooding
   if (isSlow) return watched(() => failureOf(attempt, original))
 
   const smallerPlan = await shrinkPlan(attempt, subject, original)

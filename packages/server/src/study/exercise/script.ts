@@ -30,8 +30,10 @@ export interface Phase<Message> {
   /** The messages that arrive. The others are lost, except for those that a node sends to itself. Default: none. */
   readonly network?: Filter<Message>
   /**
-   * Replaces each message that is sent during the phase. The result must be one that a correct node could have sent
-   * too. Messages that are already in flight have not been altered, so they are lost when such a phase begins.
+   * Rewrites each message that is sent during the phase, for example to remove its last log entries. The result must be
+   * a message that a correct node could have sent too.
+   *
+   * So that no unaltered message arrives, such a phase begins by dropping all messages that are in flight.
    */
   readonly alter?: (message: Message) => Message
   /** The phase ends once this returns true. The remaining messages stay in flight. */

@@ -30,11 +30,11 @@ export class Watchdog {
   }
 
   /** Whether an earlier repetition of the run has found an endless loop. */
-  get hasFired(): boolean {
+  get hasFoundEndlessLoop(): boolean {
     return this.endlessCall !== undefined
   }
 
-  /** Starts the numbering over, for a watchdog that serves several runs. */
+  /** Call this at the start of each run. If the watchdog has already served a run, the numbering starts over. */
   beginRun(): void {
     this.calls = 0
   }
@@ -61,8 +61,10 @@ export async function watched<Result>(run: (watchdog: Watchdog) => Result): Prom
     const finished = await within(limitMs, () => run(watchdog))
     if (finished !== undefined) return finished.result
 
+    // `stoppedCall` is undefined if the run was stopped outside of the student's code.
     const stoppedCall = watchdog.currentCall
-    if (stoppedCall === lastStoppedCall) endlessCall ??= stoppedCall
+    const isStuck = stoppedCall !== undefined && stoppedCall === lastStoppedCall
+    if (isStuck) endlessCall ??= stoppedCall
     lastStoppedCall = stoppedCall
   }
 }

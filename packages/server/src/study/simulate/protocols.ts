@@ -30,7 +30,7 @@ export type OnEntry = (entry: TimelineEntry) => void
  * The options and callbacks for one run. `beat` is called as the run goes on, which shows that it does not hang.
  * Without `onEntry`, no timeline is recorded.
  */
-export interface Listener extends Pick<RunOptions, 'beat' | 'isCheckEnabled'> {
+export interface ProtocolRunOptions extends Pick<RunOptions, 'beat' | 'isCheckEnabled'> {
   readonly onEntry?: OnEntry | undefined
 }
 
@@ -46,7 +46,7 @@ export interface Protocol {
   readonly settings: unknown
   /** Generates the plan of a seed, which describes a whole run. */
   draw(seed: number, options: SwarmOptions): Plan
-  run(plan: Plan, listener?: Listener): Played
+  run(plan: Plan, options?: ProtocolRunOptions): Played
   /** Removes events from a failing plan. Returns undefined if the plan does not violate the invariant. */
   shrink(plan: Plan, invariant: string, options: ShrinkOptions): Shrunk | undefined
   /** Only for a user's protocol: records a run for the playground. Returns null if the run is too long. */
@@ -131,15 +131,15 @@ function instrumented<Simulated extends SimulatedNode, Node>(
   return {
     ...subject,
     play(plan, stage) {
-      // The simulator calls this at the start of a run. `stage` is the simulated world, with its clock. The result,
-      // `play`, is the system under test, to which the simulator sends the requests of the plan.
-      const play = subject.play(plan, stage)
-      situations.push(...play.situations.map(({ name }) => name))
-      if (onEntry === undefined) return play
+      // The simulator calls `play` at the start of a run. `stage` is the simulated world, with its clock. The result is
+      // the system under test, to which the simulator sends the requests of the plan.
+      const system = subject.play(plan, stage)
+      situations.push(...system.situations.map(({ name }) => name))
+      if (onEntry === undefined) return system
 
       // Wrap the three methods through which requests pass. First, a client sends an operation to the node `id`.
-      const submit = play.submit.bind(play)
-      play.submit = (id, client, operation, respond) => {
+      const submit = system.submit.bind(system)
+      system.submit = (id, client, operation, respond) => {
         onEntry({ at: stage.now(), who: client, text: `asks ${id}: ${describe(operation)}` })
         submit(id, client, operation, (outcome, response) => {
           onEntry({ at: stage.now(), who: client, text: `response: ${outcome}` })
@@ -149,9 +149,9 @@ function instrumented<Simulated extends SimulatedNode, Node>(
 
       // An administrator sends an operation. The timeline takes that request from the plan, so only the response is
       // added.
-      const administer = play.administer?.bind(play)
+      const administer = system.administer?.bind(system)
       if (administer !== undefined) {
-        play.administer = (id, operation, respond) =>
+        system.administer = (id, operation, respond) =>
           administer(id, operation, (outcome) => {
             onEntry({ at: stage.now(), who: 'administrator', text: `response from ${id}: ${outcome}` })
             respond(outcome)
@@ -159,12 +159,12 @@ function instrumented<Simulated extends SimulatedNode, Node>(
       }
 
       // A client stops waiting for its response.
-      const abandoned = play.abandoned.bind(play)
-      play.abandoned = (client) => {
+      const abandoned = system.abandoned.bind(system)
+      system.abandoned = (client) => {
         onEntry({ at: stage.now(), who: client, text: 'gives up waiting' })
         abandoned(client)
       }
-      return play
+      return system
     },
   }
 }

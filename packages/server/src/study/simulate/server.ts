@@ -17,9 +17,9 @@ class Totals implements Tally<ServerRun> {
   seeds = 0
   hours = 0
   faults = 0
-  /** How often each check was made. */
+  /** For each kind of check, how often it was made in all runs together. */
   readonly checks = new Map<string, number>()
-  /** For each guarantee, the number of runs in which its precondition held, so that it could have failed. */
+  /** For each guarantee, the number of runs that put it to the test, so that a bug could have violated it. */
   readonly inForce = new CheckCounts()
   /** The last run's timeline. There is one only if a single seed was asked for. */
   timeline: string | undefined
@@ -93,6 +93,7 @@ export async function simulateServer(
 function report(options: SimulateOptions, { first }: SeedRange, totals: Totals, finding?: Finding<ServerRun>): void {
   const { seeds, hours, faults, timeline } = totals
   const checks = [...totals.checks].toSorted(([a], [b]) => (a < b ? -1 : 1))
+  // A finding has either the `result` of a run with a violation, or, in `death`, the reason why its thread crashed.
   const violation = finding && {
     seed: finding.seed,
     report: finding.result?.violation ?? `Seed ${finding.seed} crashed its thread: ${finding.death}`,

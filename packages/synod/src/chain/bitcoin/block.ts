@@ -60,10 +60,14 @@ export function checkBlock({ header, transactions }: Block): void {
     })
 }
 
-/** Throws `InvalidBlock` unless the coinbase's script starts with the block's height, where BIP 34 requires that. */
+/**
+ * `coinbase` is the input script of a block's first transaction. Throws `InvalidBlock` unless that script starts with
+ * the block's height, where BIP 34 requires that.
+ */
 export function checkHeight(coinbase: Uint8Array, height: number, network: Network): void {
-  const [requiredFromHeight] = network.versionHeights
-  if (height < requiredFromHeight) return
+  // The rule came with version 2 of blocks. `versionHeights` says from where the versions 2, 3 and 4 are required.
+  const [version2Height] = network.versionHeights
+  if (height < version2Height) return
   if (heightScript(height).every((byte, i) => byte === coinbase[i])) return
 
   throw new InvalidBlock(`its coinbase does not begin with its height ${height}`, { code: 'wrong-height' })

@@ -37,7 +37,7 @@ export interface System<P extends Participant, Env extends EnvironmentOf<P>, His
   readonly byzantine?: Readonly<Record<NodeId, readonly MessageOf<P>[]>>
   /**
    * When persisted records become durable. With `event`, a sync is a separate event that may happen late or never. With
-   * `at once`, records are durable when the handler returns.
+   * `at once`, records are durable when the handler returns. Default: `event`.
    */
   readonly sync?: 'event' | 'at once'
   /**
@@ -50,9 +50,12 @@ export interface System<P extends Participant, Env extends EnvironmentOf<P>, His
   readonly steps?: readonly StepProperty<StateOf<P>>[]
   readonly bounds?: Bounds<P>
   /**
-   * Steps with which every run begins, for reaching states that are too distant for the search alone. Each event has a
-   * text, such as "a crashes", and a list of strings takes the first possible event whose text contains them all. These
-   * events count toward the bounds, but they may lose messages even if `bounds.losses` is 0.
+   * Steps with which every run begins, for reaching states that are too distant for the search alone.
+   *
+   * Each event has a text, such as "a crashes". A step is a list of strings, and takes the first possible event whose
+   * text contains them all. For example, `[['a crashes']]` begins every run with that crash.
+   *
+   * These events count toward the bounds, but they may lose messages even if `bounds.losses` is 0.
    */
   readonly before?: readonly (readonly string[] | RepeatedEvents)[]
   /**
@@ -71,8 +74,9 @@ export interface System<P extends Participant, Env extends EnvironmentOf<P>, His
    */
   readonly symmetric?: boolean
   /**
-   * What happens if a node ignores a message. If true, the delivery is still a transition, and removes the message. By
-   * default the search skips that delivery and the message stays in flight, unless there is an `eventually` property.
+   * Normally the search skips a delivery that would have no effect on the node, and the message stays in flight. Set
+   * this to make such a delivery a transition like any other. On an `ordered` network, or with an `eventually`
+   * property, it always is one. Default: false.
    */
   readonly everyDelivery?: boolean
   /**
@@ -150,7 +154,10 @@ export interface Bounds<P extends Participant> {
  */
 export interface Damage<P> {
   readonly node: NodeId
-  /** Tells the node that records are missing. It is called in their place, between the calls of `restore`. */
+  /**
+   * Tells the restarting node that records are missing. The checker passes each surviving record to `restore`, and
+   * calls this function at the point where the lost records would have come.
+   */
   readonly report: (node: P) => void
   /** If true, the node may instead lose consecutive records in the middle, and keep the later ones. Default: false. */
   readonly gaps?: boolean

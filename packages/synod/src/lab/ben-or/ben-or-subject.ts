@@ -59,7 +59,8 @@ const description: ProtocolDescription<BenOr, Message, Durable> = {
   inputs: { propose: (stream) => (choose(stream, 2) === 0 ? 0 : 1) },
   settings: drawSettings,
   invariants: [...consensusInvariants, ...benOrInvariants],
-  quorum: (nodes, settings) => nodes - optionsOf(settings, nodes).f,
+  // How many healthy nodes must be enough for progress: n − f.
+  quorum: (nodeCount, settings) => nodeCount - optionsOf(settings, nodeCount).f,
   liars: (settings) => settingsOf(settings).liars,
   // Each condition gets the node that has just handled an event, and the list of all nodes.
   situations: [
@@ -105,11 +106,11 @@ function settingsOf(settings: Json): BenOrSettings {
   return { benOr: {}, liars: [], ...(settings as Partial<BenOrSettings> | null) }
 }
 
-function optionsOf(settings: Json, nodes: number): BenOrOptions {
+function optionsOf(settings: Json, nodeCount: number): BenOrOptions {
   const { benOr } = settingsOf(settings)
 
   // The highest f that the algorithm allows: n > 5f with Byzantine faults, and n > 2f with crashes.
-  const f = Math.floor((nodes - 1) / (benOr.faults === 'byzantine' ? 5 : 2))
+  const f = Math.floor((nodeCount - 1) / (benOr.faults === 'byzantine' ? 5 : 2))
   return { ...defaultBenOrOptions, f, ...benOr }
 }
 
@@ -136,7 +137,8 @@ function drawCrashSettings(stream: RandomState, nodes: readonly NodeId[]): Json 
   // With the highest f, the thresholds n − f, f + 1 and "a majority" are almost the same number, so code that confuses
   // them would pass. Some runs therefore use a lower f.
   const lowerF = Math.floor((nodes.length - 1) / 4)
-  // By default each node tosses its own coin. A common coin shows all nodes the same result.
+  // By default each node tosses its own coin. A common coin shows all nodes the same result. With `confirmed`, each
+  // round has a third exchange of votes before the toss.
   const commonCoin = { type: 'common', seed: choose(stream, 1_000_000), confirmed: chance(stream, 0.5) }
 
   const benOr: Record<string, Json> = {}
@@ -145,9 +147,7 @@ function drawCrashSettings(stream: RandomState, nodes: readonly NodeId[]): Json 
   return { benOr }
 }
 
-/**
- * Whether the nodes are spread over three or more rounds, so that the first is at least two rounds ahead of the last.
- */
+/** Whether the nodes are spread over three or more rounds, so that some node is at least two rounds behind another. */
 function areInMoreThanTwoRounds(nodes: readonly ParticipantNode<BenOrState>[]): boolean {
   return new Set(nodes.map(({ state }) => state.round)).size > 2
 }

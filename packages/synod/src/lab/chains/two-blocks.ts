@@ -82,6 +82,7 @@ function spendInTwoBlocks<
   function signNextPayment(to: NodeId): Payment {
     const { ledger } = merchantChain
     const sequence = ledger.account(attacker).sequence + 1
+    // `expiry` is the last height at which a block may include the payment.
     const order = { chain: ledger.chain, from: attacker, to, amount: 1, sequence, expiry: ledger.height + 2 }
     return signPayment(order, world.signatures.port(attacker))
   }

@@ -40,11 +40,11 @@ export interface ChandraTouegBounds {
   readonly lateDisk: boolean
 }
 
-/** What the model remembers of a run's decisions. */
+/** The model's history: what it remembers of a run's decisions. */
 export interface ChandraTouegPast {
   /** The number of the first value that any node has decided. */
   readonly decided?: number
-  /** A description of the first decision that differed from it. */
+  /** If agreement is broken, a description of the first decision that differed from `decided`. */
   readonly broken?: string
 }
 
@@ -103,8 +103,8 @@ class ArbitraryDetector extends Subprotocol<DetectorState> implements FailureDet
 }
 
 /**
- * Builds the model. Pass a subclass as `make` to check a variant of the protocol. An `always` property must hold in
- * every state, and a `sometimes` property in at least one.
+ * Builds the model. Pass a subclass as `make` to check a variant of the protocol. An `always` property must hold
+ * in every state, and a `sometimes` property in at least one.
  */
 export function chandraTouegModel(
   bounds: ChandraTouegBounds,
@@ -114,6 +114,7 @@ export function chandraTouegModel(
     options: ChandraTouegOptions,
   ) => ChandraToueg = ChandraToueg,
 ): System<ChandraToueg, ChandraTouegEnvironment, ChandraTouegPast> {
+  const NodeClass = make
   const nodes = nodeNames(bounds.servers)
   const coordinatorOf = (round: number): NodeId => present(nodes[round % nodes.length], 'each round has a coordinator')
   const { rounds, proposals, crashes, suspicions, lateDisk } = bounds
@@ -122,9 +123,9 @@ export function chandraTouegModel(
   return {
     nodes,
     make: (env) => {
-      const node: ChandraToueg = new make(env, nodes, {
-        detector: (detectorEnv, _, detectorStates) => {
-          // `output` is the state of the detector that the node consults.
+      const node: ChandraToueg = new NodeClass(env, nodes, {
+        detector: (detectorEnv, _nodes, detectorStates) => {
+          // A node has room for the states of two detectors, one of which may wrap the other. It consults `output`.
           const place = (): DetectorState => detectorStates().output
           const currentCoordinator = (): NodeId => coordinatorOf(node.state.round)
           return new ArbitraryDetector(detectorEnv, place, currentCoordinator)
@@ -155,6 +156,7 @@ export function chandraTouegModel(
       {
         kind: 'sometimes',
         name: 'decided in a later round',
+        // Only the coordinator of a round has a `proposal`, so this is a decision at a coordinator after round 1.
         seen: ({ nodes: all }) =>
           all.some(({ state }) => state.decided !== undefined && state.proposal !== undefined && state.round > 1),
       },

@@ -25,7 +25,7 @@ interface TurnBlock {
   readonly parent: number
   readonly agreement: Agreement
   /** The last irreversible block, for a node whose head is this block. */
-  readonly final: number
+  readonly lastIrreversible: number
 }
 
 const names: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e']
@@ -36,15 +36,13 @@ function producerAt(turn: number, { producers }: RotationBounds): NodeId {
 
 /** The blocks of one run, rebuilt from the list of their parents. */
 class Run {
-  readonly blocks: readonly TurnBlock[]
+  /** The blocks, indexed by turn. The first is the genesis block. */
+  readonly blocks: TurnBlock[] = [{ parent: 0, agreement: firstAgreement, lastIrreversible: 0 }]
   private readonly bounds: RotationBounds
 
   constructor(parents: readonly number[], bounds: RotationBounds) {
     this.bounds = bounds
-    const blocks: TurnBlock[] = [{ parent: 0, agreement: firstAgreement, final: 0 }]
-    this.blocks = blocks
-    // `blockAfter` reads the blocks so far from `this.blocks`.
-    for (const parent of parents) blocks.push(this.blockAfter(parent))
+    for (const parent of parents) this.blocks.push(this.blockAfter(parent))
   }
 
   at(turn: number): TurnBlock {
@@ -62,7 +60,7 @@ class Run {
     // `confirmsAgain`, it considers only this branch.
     const highestOnBranch = before.last[producer]?.height ?? 0
     const highestAnywhere = Math.max(
-      ...this.earlierTurnsOfProducer(turn).map((earlier) => this.at(earlier).agreement.height),
+      ...this.earlierBlocksOfProducer(turn).map((earlier) => this.at(earlier).agreement.height),
     )
     const confirmsFrom = confirmableFrom(confirmsAgain === true ? highestOnBranch : highestAnywhere)
     const agreement = present(
@@ -71,17 +69,20 @@ class Run {
     )
 
     // With the flaw `oneStage`, a proposed block already counts as irreversible.
-    const finalHeight = oneStage === true ? agreement.proposed : agreement.irreversible
-    const final = finalHeight === agreement.height ? turn : this.ancestorAt(parent, finalHeight)
-    return { parent, agreement, final }
+    const irreversibleHeight = oneStage === true ? agreement.proposed : agreement.irreversible
+    // The new block is not in `blocks` yet, so `ancestorAt` cannot find it if it is irreversible itself.
+    const lastIrreversible =
+      irreversibleHeight === agreement.height ? turn : this.ancestorAt(parent, irreversibleHeight)
+    return { parent, agreement, lastIrreversible }
   }
 
-  /** Returns the turns that this turn's producer has had so far. The list always includes 0, so it is never empty. */
-  private earlierTurnsOfProducer(turn: number): number[] {
+  /**
+   * Returns the blocks that this turn's producer has made so far. The genesis block counts as everyone's, so the list
+   * is never empty.
+   */
+  private earlierBlocksOfProducer(turn: number): number[] {
     const producer = producerAt(turn, this.bounds)
-    return [0, ...this.blocks.keys()].filter(
-      (earlier) => earlier === 0 || producerAt(earlier, this.bounds) === producer,
-    )
+    return [...this.blocks.keys()].filter((earlier) => earlier === 0 || producerAt(earlier, this.bounds) === producer)
   }
 
   /** Returns the block at this height on the branch that ends with the block `turn`. */
@@ -104,13 +105,13 @@ class Run {
    */
   possibleParents(): number[] {
     const nextTurn = this.blocks.length
-    const lastOwnTurn = Math.max(...this.earlierTurnsOfProducer(nextTurn))
-    const { agreement, final } = this.at(lastOwnTurn)
-    const finalHeight = this.at(final).agreement.height
+    const lastOwnTurn = Math.max(...this.earlierBlocksOfProducer(nextTurn))
+    const { agreement, lastIrreversible } = this.at(lastOwnTurn)
+    const irreversibleHeight = this.at(lastIrreversible).agreement.height
 
     return [...this.blocks.keys()].filter((turn) => {
       const isBetter = compareBranches(this.at(turn).agreement, agreement) > 0
-      return turn === lastOwnTurn || (isBetter && this.ancestorAt(turn, finalHeight) === final)
+      return turn === lastOwnTurn || (isBetter && this.ancestorAt(turn, irreversibleHeight) === lastIrreversible)
     })
   }
 }
@@ -137,15 +138,15 @@ export function rotationModel(bounds: RotationBounds): Model<null, readonly numb
         broken: ({ shared }) => {
           // Only the newest block needs to be compared with the others. The rest were compared in earlier states.
           const run = new Run(shared, bounds)
-          const last = run.at(shared.length).final
-          const other = run.blocks.find(({ final }) => !run.areOnOneBranch(last, final))
-          return other && `blocks ${other.final} and ${last} are irreversible, on two branches`
+          const last = run.at(shared.length).lastIrreversible
+          const other = run.blocks.find(({ lastIrreversible }) => !run.areOnOneBranch(last, lastIrreversible))
+          return other && `blocks ${other.lastIrreversible} and ${last} are irreversible, on two branches`
         },
       },
       {
         kind: 'sometimes',
         name: 'a block is irreversible',
-        seen: ({ shared }) => new Run(shared, bounds).at(shared.length).final > 0,
+        seen: ({ shared }) => new Run(shared, bounds).at(shared.length).lastIrreversible > 0,
       },
     ],
   }

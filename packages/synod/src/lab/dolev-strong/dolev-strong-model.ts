@@ -62,6 +62,7 @@ export function dolevStrongModel(bounds: DolevStrongBounds): LockStepModel<Dolev
     nodes,
     sender,
     make,
+    // The model checker tries each of these sets of traitors.
     traitors: traitors === 0 ? [[]] : [withSender, withoutSender],
     values,
     late,

@@ -1,6 +1,13 @@
 import { type Milliseconds, type NodeId } from '../../core/index.ts'
 import { promises, type DetectorOptions } from '../../protocols/failure-detectors/index.ts'
-import { declareCheck, pick, within, type Check, type RunContext, type SimulatedNode } from '../../simulator/index.ts'
+import {
+  declareCheck,
+  pick,
+  within as randomInteger,
+  type Check,
+  type RunContext,
+  type SimulatedNode,
+} from '../../simulator/index.ts'
 
 /** What the probe needs to know about the detectors. */
 export interface Detectors {
@@ -46,23 +53,23 @@ export class CrashProbe<Simulated extends SimulatedNode> {
     const stream = world.draws.for('crash probe')
     const victim = pick(stream, candidates)
 
-    // The accrual (φ) detector judges by its last `samples` heartbeats. It needs time for that many healthy ones, so
-    // that it forgets the run's other faults.
-    const cutAt = options.kind === 'accrual' ? options.samples * options.intervalMax : recoveryTime
+    // Before the partition, the detectors must recover from the run's other faults. The accrual (φ) detector judges by
+    // its last `samples` heartbeats, so it has recovered only after that many healthy ones.
+    const partitionAt = options.kind === 'accrual' ? options.samples * options.intervalMax : recoveryTime
     // The perfect detector assumes that links never fail for long, so it gets no partition.
-    const partitionTime = options.kind === 'perfect' ? 0 : within(stream, partitionMin, partitionMax)
-    if (partitionTime > 0) world.schedule.after(cutAt, () => this.isolate(victim, partitionTime))
+    const partitionTime = options.kind === 'perfect' ? 0 : randomInteger(stream, partitionMin, partitionMax)
+    if (partitionTime > 0) world.schedule.after(partitionAt, () => this.isolate(victim, partitionTime))
 
-    const crashAt = cutAt + partitionTime + recoveryTime
+    const crashAt = partitionAt + partitionTime + recoveryTime
     world.schedule.after(crashAt, () => this.crash(victim))
 
-    // The bound is computed again at the crash, and false suspicions may have raised it by then. So allow twice as
-    // much.
+    // `crash` computes the time limit again, and false suspicions may have raised it by then. So allow twice as much.
     return crashAt + 2 * this.detectionTimeMax(victim)
   }
 
   private isolate(victim: NodeId, duration: Milliseconds): void {
     const { world } = this.stage
+    // This fault lasts on a link from `impair` until the same object is passed to `restore`.
     const cut = { cut: true }
     const others = [...world.nodes.keys()].filter((id) => id !== victim)
 
@@ -118,8 +125,10 @@ export class CrashProbe<Simulated extends SimulatedNode> {
  * Returns an upper bound for the silence after which the accrual detector suspects a process.
  *
  * That detector fits a distribution to the last `samples` intervals between heartbeats. It suspects a process once the
- * probability of so long a silence falls to 10^(−threshold). The bound assumes that all intervals are healthy, except
- * for the partition, which may count as at most ten intervals.
+ * probability of so long a silence falls to 10^(−threshold).
+ *
+ * The bound assumes that all of those intervals are healthy, except for the one that spans the partition. The detector
+ * records such a long interval as at most ten times the usual one.
  */
 function accrualTimeout(options: Extract<DetectorOptions, { kind: 'accrual' }>): Milliseconds {
   const { intervalMax, samples, threshold, distribution } = options

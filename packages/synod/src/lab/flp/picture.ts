@@ -18,9 +18,11 @@ const legendY = 24
 const legendSpacing = 140
 
 /**
- * Draws one stage of the run as SVG. The stage begins after `depth` steps, and ends with the event `waiting`. The
- * configurations that the run passes through go down the left side. From each, a branch leads to the right for every
- * possible event, and the branch that the run takes is bold.
+ * Draws one stage of the run as SVG. The run consists of stages, each of which ends with the event that has waited
+ * longest. Here that event is `waiting`, and the stage begins after `depth` steps.
+ *
+ * The configurations that the run passes through go down the left side. From each, a branch leads to the right for
+ * every possible event, and the branch that the run takes is bold.
  */
 export function pictureOf({ depth, waiting, steps }: ValenceTree): string {
   const shapes: string[] = []

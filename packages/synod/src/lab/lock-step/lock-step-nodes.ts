@@ -19,13 +19,13 @@ export interface LockStepRunParts<State, Message> {
   /** The algorithm under test. */
   readonly description: LockStepDescription<State, Message>
   readonly nodes: readonly NodeId[]
-  /** The run's settings. `liars` lists the Byzantine nodes, and `attack` names their strategy. */
+  /** The run's settings. `liars` lists the traitors (the Byzantine nodes), and `attack` names their strategy. */
   readonly settings: LockStepSettings
   /** Checks each round of the honest nodes. */
   readonly checks: RoundChecks<State, Message>
-  /** Remembers which of the Byzantine nodes' messages are invalid, for the checks. */
+  /** Remembers which of the traitors' messages are invalid, for the checks. */
   readonly forgeries: Forgeries<Message>
-  /** The random numbers for the Byzantine nodes' strategy. */
+  /** The random numbers for the traitors' strategy. */
   readonly stream: RandomState
 }
 
@@ -34,22 +34,22 @@ export interface LockStepRunParts<State, Message> {
  * Each node runs it inside `LockStep`, which begins and ends the rounds by a timer. `LockStep` sends two types of
  * message: `begin` announces the broadcast, and `said` carries one of the algorithm's messages for a round.
  *
- * A Byzantine node (a traitor) runs the same code, but its outgoing messages are changed. `overlay(env, methods)`
- * returns an environment in which these methods are replaced.
+ * A traitor runs the same code, but its outgoing messages are changed. `overlay(env, methods)` returns an environment
+ * in which these methods are replaced.
  */
 export class LockStepNodes<State, Message> {
-  private readonly run: LockStepRunParts<State, Message>
+  private readonly parts: LockStepRunParts<State, Message>
   private readonly signatures = new VirtualSignatures()
   /** The traitors' shared strategy, which is prepared when the first of them is created. */
   private strategy: Strategy<Message> | undefined
 
-  constructor(run: LockStepRunParts<State, Message>) {
-    this.run = run
+  constructor(parts: LockStepRunParts<State, Message>) {
+    this.parts = parts
   }
 
   /** Creates the process of the node `env.self`. */
   make(env: LockStepEnvironment<Message>): LockStep<State, Message> {
-    const { description, nodes, settings } = this.run
+    const { description, nodes, settings } = this.parts
     const signing = { self: env.self, ...this.signatures.port(env.self) }
     const algorithm = description.make(signing, nodes, settings)
 
@@ -68,19 +68,23 @@ export class LockStepNodes<State, Message> {
         env.decide(index, term, asJson)
       },
     } satisfies Partial<typeof env>)
-    return this.inLockStep(honestEnv, this.run.checks.checked(env.self, algorithm))
+    return this.inLockStep(honestEnv, this.parts.checks.checked(env.self, algorithm))
   }
 
   /**
-   * In the `random` attack, each traitor corrupts its own messages as it sends them. In any other attack, a strategy
-   * that all traitors share decides what the algorithm sends in the first place.
+   * A traitor lies in one of two ways:
+   *
+   * - In the `random` attack, it runs the correct algorithm, and its environment corrupts the messages as they are
+   *   sent.
+   * - In any other attack, `treacherous` wraps the algorithm, and lets a strategy that all traitors share choose the
+   *   messages. The environment sends those unchanged.
    */
   private makeTraitor(
     env: LockStepEnvironment<Message>,
     signing: SigningEnvironment,
     algorithm: Synchronous<State, Message>,
   ): LockStep<State, Message> {
-    const { description, settings, forgeries } = this.run
+    const { description, settings, forgeries } = this.parts
     const { attack = 'random' } = settings
 
     const traitorEnv = overlay(env, {
@@ -106,7 +110,7 @@ export class LockStepNodes<State, Message> {
   }
 
   private prepareStrategy(attack: string): Strategy<Message> {
-    const { description, nodes, settings, stream } = this.run
+    const { description, nodes, settings, stream } = this.parts
     const { sender, liars } = settings
     const strategies = description.attacks?.strategies ?? {}
     const known = ['random', ...Object.keys(strategies)].join(', ')
@@ -126,7 +130,7 @@ export class LockStepNodes<State, Message> {
     env: LockStepEnvironment<Message>,
     algorithm: Synchronous<State, Message>,
   ): LockStep<State, Message> {
-    const { nodes, settings } = this.run
+    const { nodes, settings } = this.parts
     const { delayMax, driftMax } = settings
     return new LockStep(env, nodes, algorithm, { instance, delayMax, driftMax })
   }

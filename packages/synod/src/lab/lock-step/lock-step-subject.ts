@@ -46,7 +46,7 @@ import { RoundChecks } from './round-checks.ts'
 import { senderDecidesItsInput } from './sender-validity.ts'
 import { Forgeries } from './traitors.ts'
 
-/** A sample of each setting, from which a plan's settings are validated. */
+/** A sample value for each setting. Tools validate a user's settings against these. */
 export const lockStepDetails: SubjectDetails = {
   settings: { sender: 'a', faults: 1, liars: ['a'], attack: 'random', delayMax: 200, driftMax: 0 },
 }
@@ -68,8 +68,9 @@ export function lockStepSubject<State, Message>(
     sizes,
     pace,
     faults: faultTypes,
-    // The nodes write to disk, and the number of `frail` nodes, whose disk may lose data, is zero.
+    // The nodes write to disk.
     durable: true,
+    // The number of nodes whose disk may lose data.
     frail: () => 0,
     settings: (stream, nodes) => drawSettings(description, stream, nodes),
     operation: (stream) => ({ propose: pick(stream, values) }),
@@ -101,18 +102,20 @@ function play<State, Message>(
       codec,
       make: (env) => nodeFactory.make(env),
       inputs: { propose: (random) => pick(random, values) },
+      // The nodes that must make progress after the faults have ended: all honest ones that are running.
       quorum: 'all that work',
       liars: () => settings.liars,
       invariants: invariantsOf(description, settings, interruptions),
       situations: lockStepSituations(description, settings, forgeries),
-      // The run is complete once every node has decided, or was interrupted.
-      settled: (core) => core.every(({ id, decided }) => decided.length > 0 || interruptions.nodes.has(id)),
+      // Those nodes have made progress once each of them has decided, or was interrupted.
+      settled: (working) => working.every(({ id, decided }) => decided.length > 0 || interruptions.nodes.has(id)),
     },
     prepareReferees(nodes, settings, stage),
   )
   const run = describeProtocol(protocol).play(plan, stage)
 
-  // Replace two methods of the general run. The second says whether a fault overlapped with the protocol's work.
+  // Replace two methods of the general run: `submit`, and `faultsOverlapped`, which tells the simulator whether any
+  // fault happened while the protocol was at work.
   const originalFaultsOverlapped = run.faultsOverlapped?.bind(run)
   return Object.assign(run, {
     submit: timelySubmit(run, plan, stage, settings, interruptions),
@@ -147,12 +150,13 @@ function invariantsOf<State, Message>(
   const isTolerated = (): boolean =>
     interruptions.nodes.size === 0 || new Set([...liars, ...interruptions.nodes]).size <= f
 
-  // Restricts an invariant to correct nodes and tolerated runs. `precondition` says when a run has really put the
-  // invariant to the test, and `watch` returns the function that checks a node after each event.
+  // Restricts an invariant to correct nodes and tolerated runs.
   const whileTolerated = ({ name, watch }: Invariant<Node<State, Message>>): Invariant<Node<State, Message>> => ({
     name,
+    // A run has really put the invariant to the test once at least two correct nodes have decided.
     precondition: (_, nodes) =>
       isTolerated() && nodes.filter(({ id, decided }) => isCorrect(id) && decided.length > 0).length > 1,
+    // Returns the function that checks a node after each event.
     watch: () => {
       const check = watch()
       return (node, nodes) => {
@@ -174,8 +178,9 @@ function invariantsOf<State, Message>(
  * Wraps a run's `submit`, through which a client asks a node to begin the broadcast. The wrapper lets the broadcast
  * begin only if the delay bound will hold until its end.
  *
- * A run has two phases. Until `plan.duration`, the simulator injects faults. It then cuts all links for a while, and
- * afterwards checks liveness, by asking each node once more.
+ * Until `plan.duration`, the simulator injects faults. Then comes the liveness check: the simulator cuts all links
+ * while it chooses the nodes that must make progress, reconnects those, and sends each of them one more request. The
+ * cut would break the delay bound of a broadcast that is still in progress.
  */
 function timelySubmit<State, Message>(
   run: Run<State, Message>,
@@ -190,9 +195,9 @@ function timelySubmit<State, Message>(
 
   return (id, client, operation, answer) => {
     const haveFaultsEnded = stage.now() >= plan.duration
-    // The rounds must not overlap with the cutting of the links: they must end before it, or begin after it.
+    // The rounds must end before the links are cut, or begin afterwards.
     const isInTime = haveFaultsEnded || stage.now() + longestRun(settings) < plan.duration
-    // Give the sender a chance to start the broadcast before any other node does.
+    // During the faults, only the sender may begin the broadcast, unless it is down.
     const isItsTurn = haveFaultsEnded || id === sender || !world.isUp(sender)
     if (!isInTime || !isItsTurn) return answer('rejected')
 

@@ -85,8 +85,10 @@ export interface DecidedValues {
 }
 
 /**
- * Tells the model checker to keep the decided values with each state. It calls `record` for each "output", which is a
- * call that a node makes to its environment. The model's only output must be `decide`. `textOf` names a command.
+ * Tells the model checker to keep the decided values with each state, each as the text that `textOf` gives it.
+ *
+ * The checker calls `record` for each "output", which is a call that a node makes to its environment. `record` takes
+ * every output for a call of `decide`, so the model must have no others.
  */
 export function decidedValues(textOf: (value: Command) => string): HistoryFold<DecidedValues> {
   return {

@@ -17,8 +17,10 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
     // `known` is true once the peers' reports have told the member what it may have promised.
     return repair.known ? 'fetching' : 'asking'
   },
+  // The peers that have responded to the member's questions.
   reporters: ({ reports = {} }) => Object.keys(reports),
-  // The servers to which this member may have made a promise: the voters of every membership that may be in force.
+  // The servers to which this member may have made a promise. A leader may propose in the next `alpha` slots, whose
+  // memberships can differ, so these are the voters of all those slots.
   candidates: ({ state, alpha }) => electorsOf(openElectorates(state, alpha)),
   term: ({ promised }) => promised.round,
   decided: ({ decided }) => decided,
@@ -30,9 +32,15 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
     const value = acceptedAt(state, slot)?.value
     return value && `${value.term} ${value.command?.origin} ${value.command?.sequence}`
   },
-  // A forgotten promise is harmless once some `latestDecided` is beyond every member's `latest`. Both are pairs of a
-  // round and an index. A Multi-Paxos candidate can win with a short log, so only the round counts, and the index is 0.
-  // A ballot with an empty ID belongs to no candidate, so it counts as round 0.
-  latest: ({ promised }) => [promised.id === '' ? 0 : promised.round, 0],
+  // The invariants need to know when a forgotten promise can no longer elect anyone. That is so once the cluster has
+  // decided something (`latestDecided`) beyond the point that every member had reached (`latest`).
+  //
+  // Both points are pairs of a round and a log index, as Raft needs them. A Multi-Paxos candidate can win with a short
+  // log, so here only the round counts, and the index is always 0.
+  latest: ({ promised }) => {
+    // A ballot with an empty ID belongs to no candidate.
+    const round = promised.id === '' ? 0 : promised.round
+    return [round, 0]
+  },
   latestDecided: ({ decidedTerm }) => [decidedTerm, 0],
 }

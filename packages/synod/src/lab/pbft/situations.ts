@@ -12,17 +12,20 @@ type Node = PbftNode & { readonly incarnation: number }
 export const pbftSituations: readonly Situation<Node>[] = [
   // `newView` is the message with which the replica's current view began. The first view has none.
   whenever('a view after the first', ({ state }) => state.newView !== undefined),
-  // `failedViews` counts the view changes since the replica last made progress.
+  // `failedViews` counts the view changes since the replica last made progress. More than one means that a view came
+  // and went without any.
   whenever('a view that was skipped', ({ state }) => (state.newView?.view ?? 0) > 1 && state.failedViews > 1),
   whenever('a new view with requests of the old one', ({ state }) => (state.newView?.prePrepares.length ?? 0) > 0),
   whenever(
     'a gap filled with a null request',
     ({ state }) => state.newView?.prePrepares.some(({ digest }) => digest === nullRequest) === true,
   ),
+  // `stable` is the latest checkpoint on which a quorum has agreed. Its `sequence` is its position in the log.
   whenever('a stable checkpoint', ({ state }) => state.stable.sequence > 0),
   whenever('behind the stable checkpoint', ({ state }) => decidedOf(state) < state.stable.sequence),
   whenever('a snapshot of others replaced the log', ({ state }) => hasInstalledSnapshot(state)),
   whenever('a request ordered twice is executed once', ({ state }) => endsWithSkippedRequest(state)),
+  // `changing` is set while the replica waits for a new view to start.
   whenever(
     'a view change goes on after a restart',
     ({ state, incarnation }) => incarnation > 1 && state.changing !== undefined,

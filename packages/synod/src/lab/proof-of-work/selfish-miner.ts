@@ -47,17 +47,20 @@ export function selfishRound({ share, followed }: SelfishMining, stream: RandomS
       continue
     }
 
-    // If the attacker's last public block competes with the head, some honest miners build on it.
+    // An honest miner has found the block. The head is the first block that arrived at the greatest height. If the
+    // attacker has published a different block of that height, the two compete, and some honest miners build on it.
     const headId = publicTree.head.block.id
     const rival = attackerBlocks[published - 1]
     const followsAttacker = rival !== undefined && rival.id !== headId && random(stream) < followed
     publicTree.add({ id: `honest ${found}`, parent: followsAttacker ? rival.id : headId, miner: 'honest' })
 
-    // With a negative lead, the attacker has lost the round. With a lead of one, it can just still win, by publishing
-    // all of its blocks after the loop.
+    // The attacker's response depends on the lead that it has left:
+    // - Below 0, it has lost the round.
+    // - At 1, it publishes all of its blocks (after the loop), and so wins before the others can catch up.
+    // - At 0, it publishes all of its blocks too, but only ties with the public chain. The round goes on.
+    // - At 2 or more, it publishes just enough blocks to match the public chain, and keeps the rest secret.
     const lead = attackerBlocks.length - publicTree.head.height
     if (lead < 0 || lead === 1) break
-    // Otherwise the attacker publishes just enough blocks to match the public chain.
     publish(publicTree.head.height)
   }
 

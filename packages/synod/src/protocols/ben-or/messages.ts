@@ -6,8 +6,9 @@ export type Bit = 0 | 1
 export type Choice = Bit | '?'
 
 /**
- * A round consists of these exchanges of votes, in order. The third is not in Ben-Or's paper. It is used only with a
- * common coin, to keep a scheduler that sees the coin from preventing a decision.
+ * A round consists of these exchanges of votes, in order. The third is not in Ben-Or's paper, and is used only with a
+ * common coin, which shows all nodes the same result. Without that exchange, an adversary that sees the coin could
+ * order the messages so that no decision is ever reached.
  */
 export const exchanges = ['report', 'proposal', 'confirmation'] as const
 export type Exchange = (typeof exchanges)[number]

@@ -9,7 +9,7 @@ export interface Estimate {
   readonly timestamp: Round
 }
 
-/** The state of a `ChandraToueg` node. */
+/** The state of a `ChandraToueg` node. In each round of that algorithm, one node coordinates the others. */
 export interface ChandraTouegState {
   // On disk
   /** Distinguishes this run of the node from those before a restart. */
@@ -34,6 +34,7 @@ export interface ChandraTouegState {
 
   // The states of the subprotocols
   broadcast: BroadcastState
+  /** The state of the failure detector. */
   detection: Detection
 }
 
@@ -53,7 +54,10 @@ export function initialChandraTouegState(): ChandraTouegState {
   }
 }
 
-/** The state of a `StrongConsensus` node. */
+/**
+ * The state of a `StrongConsensus` node. That is Chandra and Toueg's other algorithm (figure 5 of their paper). It has
+ * no coordinator, and needs a strong failure detector.
+ */
 export interface StrongState {
   /** The current round: 0 before the start, 1 to n − 1 in phase 1, and n in phase 2. */
   round: Round

@@ -53,7 +53,8 @@ export class DelegatedProofOfStake
     this.options = options
     this.state = initialState(options)
 
-    // The tree calls this for each new block, to compute the state of its branch. Undefined marks it as invalid.
+    // The tree of blocks calls this for each new block. It returns the state of the block's branch, or undefined if the
+    // block is invalid.
     const derive = (block: Block, parent: Entry): Branch | undefined =>
       this.isValid(block, parent) ? extendBranch(this, parent, block) : undefined
     this.chain = new Chain(() => this.state, { ...options, derive })
@@ -79,7 +80,8 @@ export class DelegatedProofOfStake
   }
 
   start(): void {
-    // A chain from an earlier release changes its election rules at an agreed slot. Settle that slot (`activation.ts`).
+    // A chain that an earlier release has started switches to the current election rules at an agreed slot. Determine
+    // that slot (`activation.ts`).
     activate(this)
 
     // `followBestBranch` chooses the head, and reports the blocks that it newly decides. The host has forgotten those

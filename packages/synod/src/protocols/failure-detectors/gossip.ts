@@ -93,11 +93,14 @@ export class GossipDetector extends Subprotocol<DetectorState> implements Failur
     else this.inner.timeout(timer)
   }
 
-  /** Adds the sender's suspects to ours, except for this process. The sender itself is evidently alive. */
+  /**
+   * Adds the sender's suspects to ours, except for this process. The sender itself is evidently alive. For the suspects
+   * of our own inner detector, the sender is this process.
+   */
   private mergeSuspicions(suspected: readonly NodeId[], sender: NodeId): void {
-    let output = this.state.suspected
-    for (const id of suspected) if (id !== this.env.self) output = including(output, id)
-    Object.assign(this.state, { suspected: without(output, sender) })
+    let merged = this.state.suspected
+    for (const id of suspected) if (id !== this.env.self) merged = including(merged, id)
+    Object.assign(this.state, { suspected: without(merged, sender) })
   }
 
   /** Sends the inner detector's suspects to all others, and adds them to this detector's own. */

@@ -68,12 +68,12 @@ export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> impleme
 
   receive(message: DetectorMessage, from: NodeId): void {
     // Each heartbeat is numbered, and is 'stale' if a later one has already arrived.
-    const fresh = this.recordStamp(message, from)
-    if (fresh === 'stale') return
+    const freshness = this.recordStamp(message, from)
+    if (freshness === 'stale') return
 
     // 'newer' means that the sender has not restarted since its last message, so a suspicion of it was wrong. A process
     // that was down and has restarted was rightly suspected.
-    if (fresh === 'newer' && this.suspects(from)) this.increaseTimeout(from)
+    if (freshness === 'newer' && this.suspects(from)) this.increaseTimeout(from)
 
     // Stop suspecting the sender (`become` updates the state in place), and start its timeout again.
     this.become({ suspected: without(this.state.suspected, from) })

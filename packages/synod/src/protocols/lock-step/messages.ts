@@ -1,6 +1,9 @@
 import type { Value } from './synchronous.ts'
 
-/** A message between `LockStep` nodes. Messages for a different instance are dropped. */
+/**
+ * A message between `LockStep` nodes, which run an algorithm in synchronous rounds. Each execution of the algorithm is
+ * an "instance", and has a name. A node drops messages for any instance other than its own.
+ */
 export type LockStepMessage<Message> = Begin | Said<Message>
 
 /** The instance has begun. Each node sends this to all others when it begins. */
@@ -21,6 +24,9 @@ export interface Said<Message> {
 export interface Joined {
   readonly type: 'joined'
   readonly instance: string
-  /** The decided value, or null for the default. Missing in the record that is written at the beginning. */
+  /**
+   * The decided value, or null if the algorithm fell back to its default outcome. Missing in the record that is written
+   * at the beginning.
+   */
   readonly decision?: Value | null
 }

@@ -19,9 +19,10 @@ import { isOffence, type Vote } from './vote.ts'
  * Time is divided into slots, with at most one block each, and slots are grouped into epochs. An epoch's _checkpoint_
  * is the block at which it begins, whose ID is the checkpoint's `root`.
  *
- * A vote _links_ a justified checkpoint (its source) to a later one (its target). The target becomes _justified_ once
- * two thirds of the stake have voted for that link. A justified checkpoint becomes _finalized_ once it has justified
- * one of the next checkpoints in turn (Casper §2, Gasper §4.5). The genesis block is both from the start.
+ * A vote _links_ a justified checkpoint (its source) to a later one (its target). Once two thirds of the stake have
+ * voted for that link, the target becomes _justified_. The source then becomes _finalized_ if the target is in the next
+ * epoch, or two epochs later with a justified checkpoint in between (Casper §2, Gasper §4.5). The genesis block is both
+ * from the start.
  */
 export interface Branch {
   /** The remaining stakes. They change at epoch boundaries, and when a validator is slashed. */
@@ -53,7 +54,7 @@ export function firstBranch(genesis: BlockId, { genesis: { stakes } }: ProofOfSt
 
 /**
  * Advances the branch to this epoch as if no further block were produced. `last` is the ID of its last block, which
- * becomes the checkpoint of each epoch on the way.
+ * therefore becomes the checkpoint of each epoch on the way.
  */
 export function branchIn(epoch: number, branch: Branch, last: BlockId, options: ProofOfStakeOptions): Branch {
   let advanced = branch
@@ -72,18 +73,19 @@ export function branchAtSlot(
   options: ProofOfStakeOptions,
 ): Branch {
   const epoch = epochOf(slot, options)
+  // An entry of the tree has the fields of its `Branch`, and others besides. Copy only those of the `Branch`.
   const branch = branchIn(epoch, parent, parent.block.id, options)
   const { stakes, justified, justifiedEarlier, finalized, checkpoints, votes } = branch
 
   // `branchIn` has assumed that the epoch's first slot is empty, and made an earlier block the checkpoint. If this
   // block is in the first slot, it is the checkpoint itself.
-  const isFirst = slot % options.slotsPerEpoch === 0
+  const isFirstSlot = slot % options.slotsPerEpoch === 0
   return {
     stakes,
     justified,
     justifiedEarlier,
     finalized,
-    checkpoints: isFirst ? [checkpoints[0], { epoch, root: id }] : checkpoints,
+    checkpoints: isFirstSlot ? [checkpoints[0], { epoch, root: id }] : checkpoints,
     votes,
   }
 }
@@ -190,9 +192,11 @@ function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStake
 function countVotes(branch: Branch): Pick<Branch, 'justified' | 'justifiedEarlier' | 'finalized'> {
   const links = linksOf(branch)
 
-  // `finalityAfter` applies Casper's rules. It counts a link only if the source is in the list of justified checkpoints
-  // that it is given, and it appends the newly justified ones to that list. Some sources may have moved on to
-  // `justifiedEarlier`, so put all justified sources at the front of the list, and cut them off the result again.
+  // `finalityAfter` applies Casper's rules. It takes the lists of justified and finalized checkpoints, and returns them
+  // with the new ones appended. It ignores a link whose source is not in the justified list.
+  //
+  // A source may be missing from `branch.justified` only because it has moved to `justifiedEarlier`. So put all
+  // justified sources at the front of the list for this call, and cut them off the result again.
   const sources = links.map(({ source }) => source).filter((source) => isJustified(branch, source))
   const before = { justified: [...sources, ...branch.justified], finalized: [branch.finalized] }
 

@@ -40,12 +40,13 @@ function statementOf(chain: BlockId, { source, target, head }: Omit<Vote, 'signa
   writeCheckpoint(source, out)
   writeCheckpoint(target, out)
   writeId(head, out)
+  // `control` is the writer's buffer.
   return out.control.subarray(0, out.length)
 }
 
 /**
- * Reduces a vote to what `offenceOf` compares: its two epochs, and a string that tells votes apart. The string names
- * all three blocks, so two votes for the same epochs are distinct if any block differs.
+ * Reduces a vote to what `offenceOf` compares: its two epochs, and a string, `root`, that tells votes apart. The string
+ * names all three blocks, so two votes for the same epochs are distinct if any block differs.
  */
 export function spanOf({ source, target, head }: Omit<Vote, 'signature' | 'validator'>): Span {
   return { source: source.epoch, target: target.epoch, root: `${source.root} ${target.root} ${head}` }

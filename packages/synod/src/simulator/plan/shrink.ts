@@ -37,15 +37,21 @@ export function sizeOf(plan: Plan): number {
  * Makes a failing plan as small as it can while the same invariant still fails. Returns undefined if the original plan
  * does not violate `invariant`.
  *
- * It removes, in this order:
+ * A plan lists what happens in a run:
+ *
+ * - `operations` are the clients' requests, and `errands` are the admin operations.
+ * - `faults` happen at fixed times. `strikes` are faults that wait for a trigger, as in "crash the next leader".
+ * - `deviations` are single messages that are lost, duplicated or corrupted.
+ * - `bottlenecks` are links, disks and state machines that are slower than the rest.
+ *
+ * Shrinking removes, in this order:
  *
  * - everything after the failure;
  * - whole types of faults and bottlenecks, clients and nodes;
- * - single events and bottlenecks, by delta debugging (Zeller and Hildebrandt 2002). The schedule is derived again for
+ * - single items of those lists, by delta debugging (Zeller and Hildebrandt 2002). The schedule is derived again for
  *   each attempt, as in DEMi (NSDI 2016).
  *
- * It also replaces random message faults with a short list of deviations (the loss, duplication or corruption of single
- * messages), and rounds times. In a plan, `errands` are the admin operations, and `strikes` are scripted faults.
+ * It also replaces random message faults with a short list of deviations, and rounds times.
  */
 export function shrink<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
@@ -61,6 +67,9 @@ const lists = ['operations', 'faults', 'strikes', 'errands', 'deviations', 'bott
 /** The lists whose events have a time. */
 const timedLists = ['operations', 'faults', 'strikes', 'errands'] as const
 type Timed = Pick<Plan, (typeof timedLists)[number]>
+
+/** The most gaps between planned events that one call of `shortenGaps` tries to shorten. */
+const gapsTriedMax = 20
 
 /** The distance between the seeds with which one plan is tried. */
 const seedStride = 1_000_003
@@ -104,13 +113,14 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
       this.removeClients()
       this.removeNodes()
 
-      // Try to remove halves, then quarters, and so on, until the parts are single events. Each size is tried on all
-      // lists before the next, because the large removals make every later run cheaper.
+      // Try to remove halves, then quarters, and so on. Each size is tried on all lists before the next, because the
+      // large removals make every later run cheaper. The loop ends once the previous division, into `parts / 2`, was
+      // already fine enough to remove single events.
       for (let parts = 2; parts / 2 < this.size && !this.shouldStop(); parts *= 2) {
         this.removeTimeRanges(parts)
         for (const name of lists) this.removeListParts(name, parts)
-        // Once the largest removals are done, turn the random faults into a list that the smaller removals can thin
-        // out.
+        // After the eighths, the largest removals are done. Turn the random message faults into a list of deviations
+        // now, so that the smaller removals can thin it out.
         if (parts === 8) this.replaceRandomFaults()
       }
 
@@ -148,6 +158,8 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     // bug, so a change must not turn a survivable plan into one that is not.
     if (this.best !== undefined && !this.isSurvivable(plan) && this.isSurvivable(this.plan)) return false
 
+    // `trace.count` is the length of the best run, in simulated steps. The original plan is tried only with its own
+    // seed.
     const seeds = seedsToTry(this.best?.outcome.trace.count ?? Infinity)
     for (let attempt = 0; attempt < seeds; attempt++) {
       if (this.best !== undefined && this.shouldStop()) return false
@@ -194,23 +206,26 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
       return
     }
 
-    // The failure came after the planned events. Unless the liveness check found it, try without that check.
+    // The failure came after the planned events, in the liveness check or in a final check. The liveness check reports
+    // the invariant `progress`. For any other invariant, try to skip that check, which `patience: 0` does.
     if (this.invariant === 'progress') return
     this.tryChange({ patience: 0 })
 
-    // A final check, such as linearizability, does not say when the run went wrong. Halve the run while it still fails.
+    // A final check, such as linearizability, does not say when the run went wrong. So as long as the run gets as far
+    // as the final checks (it is `judged`), halve it, down to the subject's time scale, `pace`.
     while (this.best?.outcome.judged === true && this.plan.duration > this.subject.pace)
       if (!this.tryEndingAt(this.plan.duration / 2)) return
   }
 
-  /**
-   * Tries to end the plan at this time, and to skip the liveness check (`patience: 0`). Returns whether it still fails.
-   */
+  /** Tries to end the plan at this time, and to skip the liveness check. Returns whether the plan still fails. */
   private tryEndingAt(end: Milliseconds): boolean {
     return this.tryChange({ duration: Math.ceil(end), patience: 0, ...selectEvents(this.plan, ({ at }) => at <= end) })
   }
 
-  /** Removes all bottlenecks, faults or admin operations of one type at a time, and the slowdown and the outage. */
+  /**
+   * Removes all bottlenecks, faults or admin operations of one type at a time. It also tries without the two phases
+   * that may end a run: the `slowdown` of all disks, and each lasting fault of the `outage`.
+   */
   private removeWholeTypes(): void {
     for (const kind of new Set(this.plan.bottlenecks?.map(({ type }) => type))) {
       this.tryChange({ bottlenecks: (this.plan.bottlenecks ?? []).filter(({ type }) => type !== kind) })
@@ -284,8 +299,9 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
    */
   private shortenGaps(): void {
     const { pace } = this.subject
-    // Each round takes the gap of the next rank, so that a gap which cannot be shortened is not tried again.
-    for (let rank = 0; rank < 20 && !this.shouldStop(); rank++) {
+    // Try the longest gap first, then the second longest of the resulting plan, and so on. This way, a gap that cannot
+    // be shortened is not tried again.
+    for (let rank = 0; rank < gapsTriedMax && !this.shouldStop(); rank++) {
       const { operations, faults, strikes, errands } = this.plan
       const gap = gapsLongestFirst([...operations, ...faults, ...(strikes ?? []), ...errands])[rank]
       if (gap === undefined || gap.length < 4 * pace) return
@@ -343,10 +359,10 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
   }
 }
 
-/** The fewer events a run has, the more seeds it is tried with. */
-function seedsToTry(events: number): number {
-  if (events < 3000) return 8
-  return events < 16_000 ? 4 : 1
+/** The fewer steps a run takes to simulate, the more seeds it is tried with. */
+function seedsToTry(steps: number): number {
+  if (steps < 3000) return 8
+  return steps < 16_000 ? 4 : 1
 }
 
 /** Returns the intervals between consecutive events, including the one from time 0 to the first. */

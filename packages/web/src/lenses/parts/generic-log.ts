@@ -39,8 +39,8 @@ export function logIn(state: unknown): FoundLog | undefined {
 
   // Log indexes start at 1, and an array's positions at 0. Some protocols align the two by keeping a placeholder of
   // term 0 at position 0. In any other array, an entry's index is its position plus one.
-  const needsShift = Array.isArray(log) && numberIn(log[0], termNames) !== 0
-  const indexOffset = needsShift ? 1 : 0
+  const startsWithPlaceholder = Array.isArray(log) && numberIn(log[0], termNames) === 0
+  const indexOffset = Array.isArray(log) && !startsWithPlaceholder ? 1 : 0
 
   const entries = new Map<number, LogEntry>()
   for (const [key, item] of items) if (item !== null) entries.set(Number(key) + indexOffset, entryOf(item))

@@ -101,7 +101,8 @@ export function heightsToShow(tree: Tree, count: number): readonly number[] {
     .slice(0, 3)
 
   const firm = inChains.filter(({ status, height }) => status === 'firm' && height > 0)
-  const lastFirmOfEachBranch = firm.filter(({ key }) => !firm.some(({ parent }) => parent === key))
+  const hasFirmChild = ({ key }: TreeBlock): boolean => firm.some(({ parent }) => parent === key)
+  const lastFirmOfEachBranch = firm.filter((block) => !hasFirmChild(block))
 
   const marked = inChains.filter(({ mark }) => mark !== undefined)
 

@@ -1,8 +1,12 @@
 // A card is a small note beside a member on the playground's ring. It shows either a client's request to that member,
 // or the member's tally: the votes that it has counted so far.
 //
-// `record` is the recorded run, `at` is the moment that is drawn, and `scene` is the lesson's current step, if any. A
-// look is a member's visible state. `part` returns the CSS class of a card that the lesson highlights.
+// The functions here share these props:
+// - `record` is the recorded run, and `at` is the moment that is drawn.
+// - `scene` is the current step of a lesson. It is undefined in free play, where there is no lesson.
+// - `part` returns the CSS class of a card that the lesson highlights.
+//
+// `lookAt` returns a member's visible state. `lastLookAt` also does so for a member that is down, with its last state.
 
 import type { NodeId } from 'synod/internal/core'
 import type { JSX } from 'preact'
@@ -46,7 +50,7 @@ interface Draft extends Omit<Card, 'box'> {
 
 /** Makes the cards for the current moment, and reserves a place in `space` for each. */
 export function placeCards(props: CardsProps, seating: Seating, space: Space): readonly Card[] {
-  const traffic = trafficOf(props, seating)
+  const messageBoxes = messageBoxesOf(props, seating)
 
   // Earlier cards get better places. The members at the bottom have the least space around them, so they go first.
   const lowestFirst = (a: NodeId, b: NodeId): number => seating.place(b).y - seating.place(a).y
@@ -61,7 +65,7 @@ export function placeCards(props: CardsProps, seating: Seating, space: Space): r
     // The empty first line leaves space for the head.
     const { width, height } = space.sizeOf(['', ...card.lines])
     const size = { width: Math.max(width, headWidth) + 10, height: height + 10 }
-    return { ...card, box: space.takeBest(seating.place(card.owner), size, seating.costNear(card.owner), traffic) }
+    return { ...card, box: space.takeBest(seating.place(card.owner), size, seating.costNear(card.owner), messageBoxes) }
   }
   return [...tallyCards, ...clientCards].map(place)
 }
@@ -89,9 +93,8 @@ function tallyCard({ record, at, part, needs }: CardsProps, owner: NodeId, fontS
 
 /** A client's request (a call), and its outcome so far. */
 function clientCard({ record, at, part }: CardsProps, call: Call, fontSize: number): Draft {
-  // Some protocols decide a single value. A request is then only a wish, and the client is told the decision. `tells`
-  // is that decision, or empty until the member has decided. In all other protocols, it is undefined.
-  const decision = lastLookAt(record, call.node, at)?.tells
+  const decision = decisionToTell(record, call.node, at)
+  // Where only one value is decided, a request is just a wish, because another client's value may win.
   const request = decision === undefined ? call.text : `wants ${call.text}`
   const [status, outcome] = outcomeOf(call, at, decision)
 
@@ -106,10 +109,18 @@ function clientCard({ record, at, part }: CardsProps, call: Call, fontSize: numb
 }
 
 /**
+ * Some protocols decide a single value, and tell that decision to every client. Returns the member's decision, or '' if
+ * it has not decided yet. For all other protocols, returns undefined.
+ */
+function decisionToTell(record: PictureProps['record'], member: NodeId, at: number): string | undefined {
+  return lastLookAt(record, member, at)?.tells
+}
+
+/**
  * The boxes that messages and their trails will cover when a lesson's step has finished its animation. Cards avoid
  * these instead of the current positions, so that they stay still during the animation.
  */
-function trafficOf(props: PictureProps, seating: Seating): readonly Box[] {
+function messageBoxesOf(props: PictureProps, seating: Seating): readonly Box[] {
   if (props.scene === undefined) return []
 
   return dotsOf({ ...props, at: props.scene.at }, seating).flatMap(({ start, place, shape }) => {
@@ -129,19 +140,21 @@ function shownCalls({ record, at, since: previousStepAt, scene }: PictureProps):
   const picked = scene?.clients?.flatMap((index) => calls[index] ?? [])
   if (picked !== undefined) return picked.filter((call) => call.at <= at)
 
-  // Otherwise a request is shown if it still waits, or has ended since the previous step. The exception is a request
-  // that only gives a member its input, which is acknowledged at once and without a result.
-  const isCurrent = ({ at: startedAt, ended }: Call): boolean => {
-    if (ended === undefined) return true
-    const isMereInput = ended.at <= startedAt && ended.how === 'ok' && ended.told === undefined
-    return ended.at > previousStepAt && !isMereInput
-  }
+  // Otherwise a request is shown if it still waits, or has ended since the previous step.
+  const isCurrent = (call: Call): boolean =>
+    call.ended === undefined || (call.ended.at > previousStepAt && !isMereInput(call))
 
-  // In free play, such an input is shown too if the protocol will tell the client a decision.
+  // In free play, any request to a protocol that decides a single value is shown, so that its card can tell the
+  // decision.
   const isFreePlay = scene === undefined
-  const getsDecision = ({ node }: Call): boolean => isFreePlay && lastLookAt(record, node, at)?.tells !== undefined
+  const getsDecision = ({ node }: Call): boolean => isFreePlay && decisionToTell(record, node, at) !== undefined
 
   return calls.filter((call) => call.at <= at && (isCurrent(call) || getsDecision(call))).slice(-clientsMax)
+}
+
+/** Whether a request only gave a member its input. Such a request is acknowledged at once, and has no result. */
+function isMereInput({ at: startedAt, ended }: Call): boolean {
+  return ended !== undefined && ended.at <= startedAt && ended.how === 'ok' && ended.told === undefined
 }
 
 /** The CSS class and the last line of a client's card. */

@@ -37,7 +37,9 @@ export function isSettingVariable(name: string): boolean {
 
 /** Reads a text file of at most 2 MB, and converts its line ends to `\n`. Throws a `UsageError` if it cannot. */
 export function readDeploymentFile(file: string): string {
-  return decodeText(readBytes(file, file, { bytes: 2_000_000 }), file).replaceAll(/\r\n?/g, '\n')
+  const nameInErrors = file
+  const bytes = readBytes(file, nameInErrors, { bytes: 2_000_000 })
+  return decodeText(bytes, nameInErrors).replaceAll(/\r\n?/g, '\n')
 }
 
 /** Groups each flag with its separate value: `--name a --debug` becomes `[['--name', 'a'], ['--debug']]`. */

@@ -131,10 +131,10 @@ function acceptorsByBallot(value: unknown, history: readonly PaxosStep[]): Map<n
 }
 
 /**
- * If this step sends a prepare, finds the first step in which any node received a prepare with the same ballot. Such a
- * step shows that the ballot has been used before. An earlier prepare that nobody received does not count as a use.
+ * If this step sends a prepare, finds an earlier use of its ballot: the first step in which any node received a prepare
+ * with that ballot. An earlier prepare that nobody received does not count as a use.
  */
-function firstDeliveryOfPrepare(step: PaxosStep, history: readonly PaxosStep[]): PaxosStep | undefined {
+function earlierUseOfBallot(step: PaxosStep, history: readonly PaxosStep[]): PaxosStep | undefined {
   const ballot = firstSent(step, 'prepare')?.ballot
   if (ballot === undefined) return undefined
   return history.find(({ received }) => received?.type === 'prepare' && received.ballot === ballot)
@@ -144,7 +144,7 @@ const uniqueBallots: PaxosRule = {
   source: '§2.2 and §2.5',
   text: 'No two proposers use the same ballot. For example, use round * nodes.length + nodes.indexOf(env.self).',
   check(step, history) {
-    const earlierProposer = firstDeliveryOfPrepare(step, history)?.from
+    const earlierProposer = earlierUseOfBallot(step, history)?.from
     if (earlierProposer === undefined || earlierProposer === step.id) return undefined
 
     return `${earlierProposer} and ${step.id} both used ballot ${firstSent(step, 'prepare')?.ballot}.`
@@ -231,17 +231,17 @@ const freshBallots: PaxosRule = {
   source: '§2.5',
   text: 'A proposer persists its ballot before it sends prepare, and uses a higher one after a restart. Otherwise old promises could let it propose a second value in the same ballot.',
   check(step, history) {
-    const delivery = firstDeliveryOfPrepare(step, history)
-    if (delivery === undefined) return undefined
+    const earlierUse = earlierUseOfBallot(step, history)
+    if (earlierUse === undefined) return undefined
 
     // Sending a prepare again is fine, as long as the node has not restarted since the ballot was first used.
-    const isSinceRestart = history.indexOf(delivery) > lastStartIndex(step, history)
+    const isSinceRestart = history.indexOf(earlierUse) > lastStartIndex(step, history)
     if (isSinceRestart) return undefined
     return `${step.id} used ballot ${firstSent(step, 'prepare')?.ballot} again after a restart.`
   },
 }
 
-// The rules that each of the exercise's three stages adds.
+// The exercise has three stages: the two phases, competing proposers, and crashes. Each stage adds one list of rules.
 export const phaseRules: readonly PaxosRule[] = [acceptorState, majorityOfPromises, decideWhatIsChosen]
 export const competitionRules: readonly PaxosRule[] = [
   uniqueBallots,

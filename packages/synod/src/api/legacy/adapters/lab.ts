@@ -35,7 +35,10 @@ type ReleasedSubject<Current> =
 type ReleasedModel<Current, Engine extends Raft | MultiPaxos> =
   Current extends System<infer _, infer Env, infer Past> ? System<Engine, Env, Past> : never
 
-/** Adds the released names to an engine in place. Each `instanceof` here also accepts the current base class. */
+/**
+ * Adds the released names to an engine in place. The engine is an instance of a current class, and the classes here are
+ * its exported subclasses. `instanceof` still matches, because they override `Symbol.hasInstance` for that purpose.
+ */
 function addEngineNames(engine: object): void {
   if (engine instanceof Raft) releasedRaft(engine)
   else if (engine instanceof MultiPaxos) releasedMultiPaxos(engine)

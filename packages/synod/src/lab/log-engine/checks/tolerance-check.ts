@@ -20,22 +20,23 @@ const timeoutsToNotice = { silence: 6, other: 12 }
 const transitMax: Milliseconds = 4000
 
 /**
- * Each member reports a "tolerance": the number of further failures that the cluster can survive. This class checks
- * those reports against what the simulated machines really do, once per election timeout:
+ * Each member reports a "tolerance": the number of further failures that the cluster can survive. This class compares
+ * those reports with what the simulated machines really do, in one "inspection" per election timeout:
  *
  * - The tolerance must not be too high. A member must not count a voter that has, for a long time, exchanged no
  *   messages with it, stored no entries or applied no entries.
  * - It must not be too low. Once all voters have been healthy for a long time, a member must count them all.
  *
- * To measure "a long time", the check describes what it sees as facts, such as "b has synced 17 times". If the same
- * fact is seen at many checks in a row, then b has synced nothing for that many election timeouts. `Facts` counts
- * those.
+ * To measure "a long time", an inspection describes what it sees as facts, such as "b has synced 17 times". If ten
+ * inspections in a row see that same fact, then b has synced nothing for about ten election timeouts. `Facts` does this
+ * counting, and calls the count the fact's "age".
  */
 export class ToleranceCheck<Simulated extends Checked> {
-  private readonly toleranceCheck: Check
+  /** Receives the violations. */
+  private readonly check: Check
   private readonly world: World<Simulated>
   private readonly cluster: Cluster
-  /** For each member, the facts that held at its latest check. */
+  /** For each member, the facts that held at its latest inspection. */
   private readonly facts = new Map<NodeId, Facts>()
   /** For each machine, its number of disk syncs, and the highest log index that those can have stored. */
   private readonly stored = new Map<NodeId, { readonly syncs: number; readonly index: Index }>()
@@ -45,12 +46,12 @@ export class ToleranceCheck<Simulated extends Checked> {
   private committed: Index = 0
 
   constructor(stage: RunContext<Simulated>, cluster: Cluster) {
-    this.toleranceCheck = declareCheck(stage, checkNames.tolerance)
+    this.check = declareCheck(stage, checkNames.tolerance)
     this.world = stage.world
     this.cluster = cluster
   }
 
-  /** Checks all members now, and then once per election timeout. */
+  /** Inspects all members now, and then once per election timeout. */
   run(): void {
     const { world, cluster } = this
     const honest = [...world.nodes.values()].filter(({ id }) => world.isUp(id) && !cluster.liars.has(id))
@@ -60,14 +61,14 @@ export class ToleranceCheck<Simulated extends Checked> {
       this.committed = Math.max(this.committed, member?.applied ?? 0)
     }
 
-    // A sync since the last check can have stored at most what has been appended by now.
+    // A sync since the last inspection can have stored at most what has been appended by now.
     for (const { id, syncs } of honest) {
       const hasSynced = this.stored.get(id)?.syncs !== syncs
       if (hasSynced) this.stored.set(id, { syncs, index: this.appended })
     }
 
     for (const { id, member } of honest) {
-      if (member?.phase === 'running' && this.isIdle(id)) this.check(id, member)
+      if (member?.phase === 'running' && this.isIdle(id)) this.inspect(id, member)
     }
 
     world.schedule.after(cluster.electionTimeout, () => this.run())
@@ -81,29 +82,30 @@ export class ToleranceCheck<Simulated extends Checked> {
     return !stalled && waiting.length === 0
   }
 
-  private check(id: NodeId, member: Simulated): void {
+  private inspect(id: NodeId, member: Simulated): void {
     // During a change of voters, the old ones (`outgoing`) count too. Only a voter's report is checked.
     const { membership } = member.status
     const voters = [...new Set([...membership.voters, ...membership.outgoing])]
     if (!voters.includes(id)) return
 
     const { tolerance, members } = member.health.view()
-    // All facts start again at age 0 when the member restarts (which changes `life`), or its voters or its report
-    // change. The report is included because a member counts a recovered voter again before that voter has caught up.
-    // Old facts about the voter would then make the new report look wrong at once.
-    const facts = new Facts(`${this.world.node(id).life} ${tolerance} ${voters.join()}`, this.facts.get(id))
+    // All facts start again at age 0 if any part of this context changes:
+    // - `life`, which changes when the member restarts.
+    // - The reported tolerance. A member counts a recovered voter again before that voter has caught up, and old facts
+    //   about the voter would make the new report look wrong at once.
+    // - The voters.
+    const context = `${this.world.node(id).life} ${tolerance} ${voters.join()}`
+    const facts = new Facts(context, this.facts.get(id))
     this.facts.set(id, facts)
 
     // Compute the actual tolerance, from the failures that the member has had time to notice.
     const failures = new Map(voters.map((voter) => [voter, this.failureOf(voter, id, facts)]))
     const actual = this.spareVoters(membership, (voter) => failures.get(voter) === undefined)
     const fail = (reasons: readonly string[]): void =>
-      this.toleranceCheck.fail(
-        `${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`,
-      )
+      this.check.fail(`${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`)
 
     // Tell the simulator if the check is put to the test. That needs a failed voter, or no report could be too high.
-    if (actual < this.spareVoters(membership, () => true)) this.toleranceCheck.markInForce()
+    if (actual < this.spareVoters(membership, () => true)) this.check.markInForce()
     if (tolerance > Math.max(0, actual)) {
       const reasons = [...failures].flatMap(([voter, failure]) => (failure === undefined ? [] : `${voter} ${failure}`))
       fail(reasons)
@@ -111,12 +113,12 @@ export class ToleranceCheck<Simulated extends Checked> {
 
     // A report that is too low is a violation only if it stays so for long.
     const isTooLow = tolerance < actual && this.areHealthy(voters)
-    if (isTooLow && facts.noteAndAge('too low') > this.checksToNotice)
+    if (isTooLow && facts.noteAndAge('too low') > this.inspectionsToNotice)
       fail(members.map((peer) => `it regards ${peer.id} as ${peer.condition}`))
   }
 
-  /** The number of checks within which a member must notice a change other than silence. */
-  private get checksToNotice(): number {
+  /** The number of inspections within which a member must notice a change other than silence. */
+  private get inspectionsToNotice(): number {
     return timeoutsToNotice.other + transitMax / this.cluster.electionTimeout
   }
 
@@ -131,11 +133,12 @@ export class ToleranceCheck<Simulated extends Checked> {
 
     // These facts age only while the voter is able to notice and report them.
     const hasLongBeenTrue = (fact: string): boolean =>
-      facts.noteAndAge(`${id} ${life} ${fact}`, this.isIdle(id)) > this.checksToNotice
+      facts.noteAndAge(`${id} ${life} ${fact}`, this.isIdle(id)) > this.inspectionsToNotice
     if (id !== observer && hasLongBeenTrue(`received ${received.get(observer)}`))
       return `receives nothing from ${observer}`
-    if ((this.stored.get(id)?.index ?? 0) < this.committed && hasLongBeenTrue(`synced ${syncs}`))
-      return 'stores no entries'
+
+    const lacksCommittedEntries = (this.stored.get(id)?.index ?? 0) < this.committed
+    if (lacksCommittedEntries && hasLongBeenTrue(`synced ${syncs}`)) return 'stores no entries'
 
     // If all disks are slow, an election takes many timeouts. Even a healthy voter applies nothing during that time.
     if (this.areAllDisksSlow()) return undefined
@@ -187,22 +190,22 @@ export function hasFault<Simulated extends SimulatedNode>(
   return hasDiskFault || peers.some((peer) => links.get(peer)?.isImpaired === true)
 }
 
-/** The facts that hold at one check, each with the number of consecutive checks at which it has held. */
+/** The facts that hold at one inspection, each with the number of consecutive inspections at which it has held. */
 class Facts {
   private readonly context: string
   private readonly ages = new Map<string, number>()
-  /** The ages at the previous check, or undefined if all facts start again. */
+  /** The ages at the previous inspection, or undefined if all facts start again. */
   private readonly earlier: ReadonlyMap<string, number> | undefined
 
-  /** The facts carry on from the `previous` check only if the text `context` is the same as it was then. */
+  /** The facts carry on from the `previous` inspection only if the text `context` is the same as it was then. */
   constructor(context: string, previous: Facts | undefined) {
     this.context = context
     this.earlier = previous?.context === context ? previous.ages : undefined
   }
 
   /**
-   * Records that a fact holds, and returns its age: the number of consecutive checks at which it has held. If `isAging`
-   * is false, this check is not counted.
+   * Records that a fact holds, and returns its age: the number of consecutive inspections at which it has held. If
+   * `isAging` is false, this inspection is not counted.
    */
   noteAndAge(fact: string, isAging = true): number {
     const age = (this.earlier?.get(fact) ?? 0) + (isAging ? 1 : 0)

@@ -48,11 +48,12 @@ export type EngineAdminOperation =
       readonly promoted: readonly NodeId[]
       readonly added: readonly NodeId[]
     }
-  /** Updates a member's metadata. */
+  /** Updates a member's metadata, which is called its `contact`. */
   | { readonly type: 'update'; readonly of: readonly NodeId[]; readonly contact: string }
   /** Transfers leadership to another voter. With an empty list, it goes to the most up-to-date one. */
   | { readonly type: 'transfer'; readonly of: readonly NodeId[] }
 
+/** The kind of an operation, which is in its field `type`. */
 type Kind = EngineAdminOperation['type']
 
 /** The kinds for runs without strikes. A kind that is listed more often is drawn more often. */
@@ -95,7 +96,7 @@ const addedNodesMax = 12
 /** A cluster of this size skips `addVoter` and `addLearner` operations. */
 const membersMax = 8
 /** An operation lists up to this many nodes to which it may be sent. */
-const contactedMax = 4
+const recipientsMax = 4
 /** The typical time for which a change is still in progress, in milliseconds. */
 const changeDuration = 50
 /** The metadata of an added member: only a format version, and no addresses. */
@@ -120,7 +121,7 @@ class OperationGenerator {
   private addedNodes = 0
   /** The time of the latest `replace` operation. */
   private replacedAt = -Infinity
-  /** The size of the cluster if all operations so far have taken effect. Used only in runs with strikes. */
+  /** An estimate of the cluster's size after the operations so far. Used only in runs with strikes. */
   private readonly expected: { voters: number; learners: number }
 
   constructor(stream: RandomState, context: AdministrationContext) {
@@ -134,8 +135,9 @@ class OperationGenerator {
   adminOperation(at: number): AdminOperation {
     const hasStrikes = this.context.hasStrikes === true
     const type = hasStrikes ? this.drawKindWithStrikes() : this.drawKindWithoutStrikes(at)
-    // An added node may not have joined yet, and would reject the operation. With strikes, only initial nodes are used.
-    const nodes = this.shuffled(hasStrikes ? this.context.nodes : this.known).slice(0, contactedMax)
+    // The operation may be sent to any of a few nodes. An added node may not have joined yet, and would reject it. A
+    // strike needs the change to happen, so runs with strikes send only to initial nodes.
+    const nodes = this.shuffled(hasStrikes ? this.context.nodes : this.known).slice(0, recipientsMax)
 
     // Drawing an operation adds the nodes that it creates to `known`.
     const knownBefore = new Set(this.known)
@@ -154,6 +156,7 @@ class OperationGenerator {
     return pick(stream, expected.voters > 3 ? kindsWithStrikes.many : kindsWithStrikes.few)
   }
 
+  /** Assumes that the operation takes effect. `removeLeader` and `removeDown` are not counted. */
   private updateExpectedSize(operation: EngineAdminOperation): void {
     const { expected } = this
     const { type } = operation
@@ -195,7 +198,8 @@ class OperationGenerator {
 
   private drawOperation(type: Kind): EngineAdminOperation {
     const { stream, known, context } = this
-    // The plan lets some nodes lose their disks. To keep those few enough, the `lasting` nodes must not be removed.
+    // The plan lets some nodes lose their disks, and nodes with reliable disks must always outnumber those. So the plan
+    // names reliable nodes that must never be removed: the `lasting` ones.
     const removable = (): NodeId[] => this.shuffled(known.filter((id) => !context.lasting.includes(id)))
 
     switch (type) {
@@ -212,6 +216,7 @@ class OperationGenerator {
         return { type, of: removable() }
       case 'replace': {
         const of = removable()
+        // Nobody knows yet which nodes will be learners. To promote all of those, list every node.
         const promoted = random(stream) < 0.6 ? [...known] : []
         const count = 1 + choose(stream, 3)
         const addedCount = Math.min(choose(stream, count + 1), addedNodesMax - this.addedNodes)
@@ -248,8 +253,8 @@ class OperationGenerator {
   }
 }
 
-/** The receiving member's view of the cluster, and which nodes are down. */
-export interface AdminContext {
+/** The cluster when an operation arrives: the receiving member's view of it, and which nodes are down. */
+export interface ClusterView {
   readonly membership: Membership
   readonly leader: NodeId | undefined
   readonly isDown: (id: NodeId) => boolean
@@ -258,7 +263,7 @@ export interface AdminContext {
 /** Returns the membership changes for an operation, or an empty list if no candidate is valid. */
 export function changesOf(
   adminOperation: Exclude<EngineAdminOperation, { type: 'transfer' }>,
-  { membership, leader, isDown }: AdminContext,
+  { membership, leader, isDown }: ClusterView,
 ): readonly MembershipChange[] {
   const { voters, learners } = membership
   const members = membersOf(membership)

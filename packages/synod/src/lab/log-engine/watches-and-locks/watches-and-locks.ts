@@ -36,7 +36,7 @@ interface Incarnation {
   readonly member: LeasingMember
   /** The member's store. */
   readonly machine: ReplicatedStore
-  /** The part of the member that renews and expires leases. */
+  /** Runs the member's "lessor", the part that renews and expires leases. That part itself is `leasing.lessor`. */
   readonly leasing: SimulatedLessor
 }
 
@@ -51,16 +51,19 @@ interface Incarnation {
 export class WatchesAndLocks {
   private readonly watching: WatchingClients
   private readonly leaseHolders: LeaseHolders
-  /** Undefined in Byzantine mode, where this check does not apply. */
+  /** Undefined if the engine is a Byzantine one, to which this check does not apply. */
   private readonly abandoned: AbandonedLeases | undefined
-  /** The time from which a leader upgrades the store, so that it keeps checkpoints of the lease time. */
+  /**
+   * A store begins like one of an old release, which does not record in the log how much time its leases have used up
+   * ("lease checkpoints"). From this time on, a leader proposes the upgrade that turns the checkpoints on.
+   */
   private readonly upgradeAt: Milliseconds
   private readonly stage: ClientContext
   /** The Byzantine members, which the clients avoid. Undefined unless the engine is one that tolerates such members. */
   private readonly liars: readonly NodeId[] | undefined
   private readonly random: RandomState
   private readonly incarnations = new Map<NodeId, Incarnation>()
-  /** The last ID that was given to a member's request to its leader about a lease. */
+  /** A member may send its leader a "question" about a lease, such as a renewal. This is the ID of the last one. */
   private lastQuestionId = 0n
 
   constructor(plan: Plan, stage: ClientContext, clients: StoreClients, liars: readonly NodeId[] | undefined) {
@@ -84,7 +87,7 @@ export class WatchesAndLocks {
 
     this.random = draws.for('lock holders')
     const common = { random: this.random, now, after, isOver: () => now() >= plan.duration }
-    // One run in four begins without lease checkpoints, like a cluster from before they existed, and upgrades later.
+    // One run in four upgrades only after a third of its time. The others do so at once.
     this.upgradeAt = choose(this.random, 4) === 0 ? plan.duration / 3 : 0
 
     // The check of timely expiry does not apply to the Byzantine engine. There each member counts a lease's time by its
@@ -92,14 +95,19 @@ export class WatchesAndLocks {
     if (liars === undefined) this.abandoned = new AbandonedLeases(declareCheck(stage, checkNames.leaseExpiry))
     this.leaseHolders = new LeaseHolders(holders, {
       ...common,
+      // A holder has stopped renewing the lease `id`, which is promised for `seconds`. The current leader may already
+      // have renewed it, so the check counts only the time of leaders in later terms.
       abandoned: (id, seconds) => {
         const newestTerm = Math.max(...[...this.incarnations.values()].map(({ member }) => member.status.term))
-        this.abandoned?.add(id, newestTerm, seconds * 1000 + gracePeriod)
+        const expiryLimitMs = seconds * 1000 + gracePeriod
+        this.abandoned?.add(id, newestTerm, expiryLimitMs)
       },
       check: declareCheck(stage, checkNames.leaseEnd),
-      grant: (id, ttl, promised: Promised) =>
-        this.ask(({ leasing }, respond) => leasing.grant(id, ttl, respond), promised),
-      renew: (id, promised: Promised) => this.ask(({ leasing }, respond) => leasing.renew(id, respond), promised),
+      // `onTtl` receives the number of seconds for which the cluster has promised to keep the lease.
+      grant: (id, ttl, onTtl: Promised) =>
+        this.callRandomMember(({ leasing }, respond) => leasing.grant(id, ttl, respond), onTtl),
+      renew: (id, onTtl: Promised) =>
+        this.callRandomMember(({ leasing }, respond) => leasing.renew(id, respond), onTtl),
     })
 
     const locks = new LockHolders(holders, {
@@ -124,7 +132,7 @@ export class WatchesAndLocks {
     lease: bigint,
     answer: (outcome: Answer, response: string) => void,
   ): void {
-    this.ask<{ readonly outcome: Answer; readonly response: string }>(
+    this.callRandomMember<{ readonly outcome: Answer; readonly response: string }>(
       ({ member, machine }, respond) => {
         clients.submit(member, machine, client, operation, (outcome, response) => respond({ outcome, response }), lease)
       },
@@ -146,33 +154,33 @@ export class WatchesAndLocks {
   }
 
   /**
-   * Chooses a random running member, and calls `request` there. `request` passes its result to `respond`. `answer` is
+   * Chooses a random running member, and calls `request` there. `request` passes its result to `respond`. `onResult` is
    * called exactly once: with that result, or with undefined if no member is running or the request times out.
    */
-  private ask<Result>(
+  private callRandomMember<Result>(
     request: (incarnation: Incarnation, respond: (result: Result | undefined) => void) => void,
-    answer: (result: Result | undefined) => void,
+    onResult: (result: Result | undefined) => void,
   ): void {
     const { world } = this.stage
     const running = this.runningMembers()
     // `choose` needs at least one alternative. If no member is running, `id` is undefined.
     const id = running[choose(this.random, Math.max(1, running.length))]
     if (id === undefined) {
-      answer(undefined)
+      onResult(undefined)
       return
     }
 
-    let isAnswered = false
-    const answerOnce = (result: Result | undefined): void => {
-      if (!isAnswered) answer(result)
-      isAnswered = true
+    let isFinished = false
+    const finishOnce = (result: Result | undefined): void => {
+      if (!isFinished) onResult(result)
+      isFinished = true
     }
 
     world.act(id, () => {
       // A paused member may get to the request only after the client has given up.
-      if (!isAnswered) request(present(this.incarnations.get(id), 'a running member must be registered'), answerOnce)
+      if (!isFinished) request(present(this.incarnations.get(id), 'a running member must be registered'), finishOnce)
     })
-    world.schedule.after(clientTimeout, () => answerOnce(undefined))
+    world.schedule.after(clientTimeout, () => finishOnce(undefined))
   }
 
   /** Called when a member starts. Returns the observers that must be told of the changes in its store. */
@@ -193,6 +201,7 @@ export class WatchesAndLocks {
     })
     this.incarnations.set(id, { member, machine, leasing })
 
+    // The check of abandoned leases counts only the time in which a leader works. It measures that with regular probes.
     const { abandoned } = this
     if (abandoned !== undefined) leasing.every(probeInterval, () => abandoned.probe(leasing.member))
 

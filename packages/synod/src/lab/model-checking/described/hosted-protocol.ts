@@ -34,7 +34,7 @@ export class NotExplorable extends Error {
  */
 export const choicesMax = 8
 
-/** The number of messages that a node may send to itself in one event. */
+/** A node that sends itself more messages than this in one event is taken to be in an endless loop. */
 const ownMessagesMax = 10_000
 
 interface HostParts {
