@@ -121,7 +121,9 @@ test('a lease of another type is rejected', async () => {
 })
 
 test('no range reaches outside its namespace', async () => {
+  // These keys sort just before and after those of the namespace. `ns/` itself would be its empty key.
   const outside = ['a', 'ns', 'ns/', 'ns0', 'z']
+  // An end of '\0' means that the range has no end.
   const ranges: Keys[] = [{ prefix: '' }, { from: '' }, { from: 'a', to: '\0' }, { from: '', to: 'zz' }]
 
   for (const keys of ranges) {
@@ -138,7 +140,7 @@ test('no range reaches outside its namespace', async () => {
     expect(await kv.delete(keys)).toMatchObject({ deleted: 0 })
   }
 
-  // Only keys outside the namespace are left.
+  // The prefix 0xff has no upper end either. The keys `ns0` and `z` still exist, and must not be counted.
   expect(await kv.count({ prefix: Uint8Array.of(0xff) })).toBe(0)
 })
 
@@ -168,6 +170,7 @@ test('locks, elections and registrations stay in their namespace', async () => {
   expect((await kv.transaction({ if: [{ key: leader.key, exists: true }] })).succeeded).toBe(true)
   expect((await kv.leaders('E').next()).value).toBe('inside')
   expect((await root.leaders('E', { vacancies: true }).next()).value).toBeUndefined()
+  // The election's leader holds the lock of the same name.
   expect(await kv.tryLock('E')).toBeUndefined()
 })
 

@@ -173,9 +173,9 @@ describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
 test('only a new member refuses to start without its mount, and one with data uses it once it is back', async () => {
   const single = await SingleMember.create()
   const mount = join(single.folder, 'mount')
-  const exported = join(single.folder, 'exported')
-  // The link leads nowhere until its target is created below.
-  symlinkSync(exported, mount)
+  const mountTarget = join(single.folder, 'exported')
+  // The mount is a link, which leads nowhere until its target is created below.
+  symlinkSync(mountTarget, mount)
   expect(await single.start(sideJobFlags(mount)).ended()).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('cannot be opened'),
@@ -186,7 +186,7 @@ test('only a new member refuses to start without its mount, and one with data us
   await single.expectWrite()
   await member.said(/the backup failed/)
   await member.said(/a\.log cannot be written \(ENOENT.*serves clients/)
-  mkdirSync(exported)
+  mkdirSync(mountTarget)
 
   await member.said(/saved backup/)
   await expect.poll(() => readFileSync(join(mount, 'a.log'), 'utf8'), longTimeout).toContain('serves clients')

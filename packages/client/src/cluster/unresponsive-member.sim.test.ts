@@ -13,6 +13,7 @@ import type { Client } from '../api/index.ts'
 
 /** A client that has used its first member, which is now frozen. */
 async function afterFreeze(world: World): Promise<{ kv: Client; second: OneNode }> {
+  // The first member runs on a simulated host of its own, so that it can be frozen alone.
   const first = await world.process('first', async () => new OneNode().start('0.0.0.0'))
   const second = await new OneNode().start()
   const kv = connect([`first:${first.port}`, second.url])

@@ -14,8 +14,12 @@ import { Web } from './web.ts'
 
 // Goal: every HTTP/1.1 request on the client port is served or refused in order, next to gRPC, and none crashes the
 // member. Method: real connections, some of which break the protocol, and small limits.
+//
+// `startedNode` gives a server with the real API, but with a fake replica in place of a cluster. Its arguments override
+// the server's settings, its HTTP limits and its memory budget. If `replica.failure` is set, every operation fails with
+// that error. `say(port, text)` sends raw text, and returns what the server has sent back.
 
-const put = '{"key":"Zm9v","value":"YmFy"}'
+const put = JSON.stringify({ key: btoa('foo'), value: btoa('bar') })
 
 function countOccurrences(text: string, part: string): number {
   return text.split(part).length - 1
@@ -28,7 +32,7 @@ describe('the gateway', () => {
 
     await askHttp(node.port, 'POST', '/v3/kv/put', put)
 
-    expect(await client.call('KV/Range', { key: 'Zm9v' })).toMatchObject({ kvs: [{ value: 'YmFy' }] })
+    expect(await client.call('KV/Range', { key: btoa('foo') })).toMatchObject({ kvs: [{ value: btoa('bar') }] })
     client.close()
   })
 
@@ -56,9 +60,9 @@ describe('the gateway', () => {
     }
     const routes = new Map([['/etcdserverpb.KV/Put', { unary }]])
 
-    const web = new Web({ etcd: node.etcd, routes, messageBytesMax: 1e6, budget: node.budget, log: silent }, async () =>
-      Promise.reject(new Error('no client asks')),
-    )
+    const options = { etcd: node.etcd, routes, messageBytesMax: 1e6, budget: node.budget, log: silent }
+    const noMetrics = async (): Promise<never> => Promise.reject(new Error('no client asks'))
+    const web = new Web(options, noMetrics)
     const server = createServer((socket) => web.take(socket, new Uint8Array())).listen(0, '127.0.0.1')
     await once(server, 'listening')
     const { port } = Object(server.address()) as { port: number }
@@ -90,6 +94,7 @@ describe('the gateway', () => {
   })
 
   test('every gRPC code maps to the same HTTP status as in etcd', () => {
+    // gRPC has the codes 0 to 16, so the last one is unknown.
     expect(Array.from({ length: 18 }, (_, code) => statusOf(code))).toEqual([
       200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401, 500,
     ])
@@ -237,8 +242,9 @@ describe('limits', () => {
   test('a message that exceeds the gRPC limit is refused with the gRPC error', async () => {
     const node = await startedNode({ maxRequestBytes: 1024 })
     const value = (bytes: number): string =>
-      JSON.stringify({ key: 'eg==', value: Buffer.alloc(bytes).toString('base64') })
+      JSON.stringify({ key: btoa('z'), value: Buffer.alloc(bytes).toString('base64') })
 
+    // The gRPC limit is 512 KiB above the request limit.
     const overGrpcLimit = await askHttp(node.port, 'POST', '/v3/kv/put', value(530 * 1024))
     expect(overGrpcLimit).toMatchObject({
       status: 429,
@@ -254,7 +260,7 @@ describe('limits', () => {
 
   test('large bodies wait for memory instead of being refused', async () => {
     const node = await startedNode({}, {}, { totalBytesMax: 800_000 })
-    const large = JSON.stringify({ key: 'eg==', value: Buffer.alloc(300_000).toString('base64') })
+    const large = JSON.stringify({ key: btoa('z'), value: Buffer.alloc(300_000).toString('base64') })
 
     const answers = await Promise.all(Array.from({ length: 8 }, () => askHttp(node.port, 'POST', '/v3/kv/put', large)))
 
@@ -300,9 +306,11 @@ test('a gateway call that its client abandons gets no response, and is counted a
   putRequest.end(put)
   const held = await submitted.promise
   putRequest.destroy()
+  // `called` has the counters of each method that was called, and `handled` is indexed by gRPC's status code.
   const cancelled = 1
   await expect.poll(() => node.web.gateway.called[0]?.handled[cancelled]).toBe(1)
 
+  // The put goes on, and will fail for lack of a leader when its client is already gone.
   submit(...held)
   expect(node.web.gateway.called).toMatchObject([{ path: '/etcdserverpb.KV/Put', started: 1 }])
 })

@@ -30,6 +30,7 @@ function duringImport(act: () => void): void {
   onTestFinished(() => spy.mockRestore())
 }
 
+// The directory is either one that the import has to create, or the existing parent itself.
 test.each(['new', '.'])('Ctrl-C undoes an import into the directory %j', async (name) => {
   const parent = folderWith({})
   const directory = join(parent, name)
@@ -82,7 +83,8 @@ test("start and doctor report that etcd has run in a member's directory", async 
 
   expect(await logOfOneRun()).not.toMatch(warning)
 
-  // Leave the directory that etcd would have created. etcd can start where an older Synod wrote no file `member`.
+  // Synod's file `member` keeps etcd from creating its directory of that name, but older releases wrote no such file.
+  // Replace the file with the directory that etcd would then have left.
   unlinkSync(join(directory, 'member'))
   mkdirSync(join(directory, 'member/wal'), { recursive: true })
   expect(await logOfOneRun()).toMatch(warning)

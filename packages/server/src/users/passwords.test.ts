@@ -65,7 +65,7 @@ test('thousands of logins may wait, and those with the same name and password sh
   expect(checks).toHaveBeenCalledTimes(3)
 })
 
-test('after it is closed, no login waits and no thread starts', async () => {
+test('after it is closed, both waiting and new calls fail', async () => {
   const passwords = started()
   const before = passwords.hash('a', activeCall).catch((error: unknown) => error)
 

@@ -9,8 +9,10 @@ import { simulate } from './simulate.ts'
 
 // Goal: deadlines and grace periods end the library's gRPC calls, but not early. Method: its client and its server, in
 // simulated time.
-// The sample routes `Echo` and `Unary` respond at once, whereas `Keep` and `Hold` never do. `handlers` records the
-// streams that the server has received (`calls`), and how they ended (`seen`).
+//
+// There are two sample services. `start` serves `/t.T/`, whose `Echo` responds at once, and whose `Keep` never does.
+// `startStreaming` serves `/t.S/`: its `Unary` and its stream `Echo` respond at once, and its stream `Hold` never does.
+// `handlers.calls` has the calls of `Hold`, and `handlers.seen` says how each stream has ended.
 
 const deadlineExceeded = 4
 const unavailable = 14
@@ -55,6 +57,7 @@ test('a drain lets streams run for the grace period, and then ends them with cod
     call.stream.send(new Uint8Array(1))
     await call.until(() => call.messages.length === 1)
 
+    // The stream still echoes a message during the grace period of 100 ms.
     const drained = server.drain(100)
     call.stream.send(new Uint8Array(2))
     await call.until(() => call.messages.length === 2)

@@ -81,10 +81,10 @@ async function start(changes: Partial<ServerTls> = {}, serveOptions: Partial<Ser
  */
 async function callEcho(
   port: number,
-  tls: Parameters<typeof connect>[2] = { tls: { ca: authority.pem, ...clientPem } },
+  options: Parameters<typeof connect>[2] = { tls: { ca: authority.pem, ...clientPem } },
   host = '127.0.0.1',
 ): Promise<unknown> {
-  const channel = connect(host, port, tls)
+  const channel = connect(host, port, options)
   try {
     const response = await channel.unary(path, Uint8Array.of(1, 2), { timeout: 5000 })
     return [...response]
@@ -105,25 +105,27 @@ async function handshake(port: number, options: object): Promise<TLSSocket | Err
   })
 }
 
+/** A handler that responds with the common name of the client's certificate, or with the text "undefined". */
+const tellName = { unary: (call: Unary) => call.respond(Buffer.from(String(call.certificateName))) }
+
 test("a handler gets the common name of the client's certificate", async () => {
-  const name = { unary: (call: Unary) => call.respond(Buffer.from(String(call.certificateName))) }
   const tls = { ca: authority.pem, ...clientPem }
 
   for (const requiresCertificate of [true, false]) {
-    const { port } = await start({ requiresCertificate }, { routes: new Map([[path, name]]) })
+    const { port } = await start({ requiresCertificate }, { routes: new Map([[path, tellName]]) })
     const channel = connect('127.0.0.1', port, { tls })
     cleanups.push(() => channel.close())
 
     const response = Buffer.from(await channel.unary(path, Buffer.from('?'))).toString()
 
+    // Unless certificates are required, the handler gets no name, even from a client that has one.
     expect(response).toBe(requiresCertificate ? 'client' : 'undefined')
   }
 })
 
 test('the last of several common names identifies the user, as in etcd', async () => {
-  const name = { unary: (call: Unary) => call.respond(Buffer.from(String(call.certificateName))) }
-  const { port, renew } = await start({}, { routes: new Map([[path, name]]) })
-  // A CA below a new root.
+  const { port, renew } = await start({}, { routes: new Map([[path, tellName]]) })
+  // Make the server trust a new CA, which a new root has issued.
   const intermediate = ca(ca())
   renew({ ca: intermediate.pem })
   const { pem: cert, key } = new Certificate({ commonNames: ['Users', 'alice'] }, intermediate)
@@ -272,10 +274,12 @@ describe('a refused client is not served, and knows that nothing was applied', (
       // With TLS 1.3, the session arrives after the handshake.
       const session = maxVersion === 'TLSv1.2' ? first.getSession() : ((await once(first, 'session')) as [Buffer])[0]
 
+      // The client offers that session, but no certificate. The server must not resume the session.
       const again = await handshake(port, { maxVersion, session })
       expect(again instanceof Error || !again.isSessionReused()).toBe(true)
     }
 
+    // Without the session, both of those handshakes lack a certificate, so the server refuses them.
     await until(() => server.counters.handshakesFailed === 2)
   })
 
@@ -395,9 +399,10 @@ describe('a TLS port', () => {
     expect(
       await callEcho(port, { tls: { ca: next.pem, cert: nextClientPair.certificate, key: nextClientPair.key } }),
     ).toEqual([1, 2])
+    // The old client certificate is no longer trusted.
     expect(await callEcho(port, { tls: { ca: next.pem, ...clientPem } })).toMatchObject({ code: 14 })
 
-    // Resuming an earlier session does not bring the old certificate back either.
+    // Nor can a client get in by resuming a session that it began with that certificate.
     const resumed = await handshake(port, { ca: [authority.pem, next.pem], maxVersion: 'TLSv1.2', session })
     expect(resumed).toBeInstanceOf(Error)
   })

@@ -16,9 +16,18 @@ import { canUse } from '../../../../scripts/programs.ts'
 // background.
 
 const names = ['a', 'b', 'c'] as const
+/** The members after d has been added. */
+const grownNames = [...names, 'd']
 type Name = string
 
+/** The value of every put, which must appear in no log. */
+const secret = 'marker-4f1c9e'
+
 interface Cluster {
+  /**
+   * The cluster's folder. In it, `made` has the files that `synod certificates create` has written, `certs/NAME` the
+   * copies that a member uses, and `data/NAME` that member's data.
+   */
   readonly path: string
   readonly members: Map<Name, Running>
   readonly endpoints: string
@@ -107,13 +116,15 @@ async function etcdctl(args: readonly string[]): Promise<{ readonly failed: bool
   })
 }
 
-test('three members over TLS: writes, a new member, renewal and CA rotation, with no secret in a log', async () => {
-  const { path, members, endpoints, client, port, reload } = await startCluster()
-  const secret = 'marker-4f1c9e'
-  const put = async (key: string, flags: readonly string[] = client, endpoint = endpoints): Promise<number | null> =>
-    (await runHere(['put', key, secret, `--endpoints=${endpoint}`, ...flags])).code
+/** Writes the secret to a key, by default as the cluster's first client. Returns the exit code. */
+async function put(cluster: Cluster, key: string, clientFlags = cluster.client): Promise<number | null> {
+  return (await runHere(['put', key, secret, `--endpoints=${cluster.endpoints}`, ...clientFlags])).code
+}
 
-  expect(await put('first')).toBe(0)
+async function expectClientsServed(cluster: Cluster): Promise<void> {
+  const { endpoints, client, port } = cluster
+  expect(await put(cluster, 'first')).toBe(0)
+
   // Repeat until each member has published its client URLs.
   let status = { code: 1 as number | null, stdout: '' }
   while (status.code !== 0) status = await runHere(['status', '--cluster', `--endpoints=${endpoints}`, ...client])
@@ -130,12 +141,10 @@ test('three members over TLS: writes, a new member, renewal and CA rotation, wit
     // With only --cacert, and no client certificate, it is refused.
     expect(await etcdctl([endpoint, ...client.slice(0, 1), ...short, 'get', 'first'])).toMatchObject({ failed: true })
   }
+}
 
-  // A member's data directory is private, and it has logged no warning (level 40) about a flag.
-  expect(statSync(`${path}/data/a`).mode & 0o777).toBe(0o700)
-  expect(members.get('a')?.stderr).not.toContain('"level":40,"msg":"--')
-
-  // Add a fourth member with the printed commands.
+/** Adds the member d, and starts it with the command that `synod member add` prints. */
+async function addFourthMember({ path, members, endpoints, client, port }: Cluster): Promise<void> {
   await runHere(['certificates', 'create', `--directory=${path}/made`, '--members=d=127.0.0.1'])
   cpSync(`${path}/made/members/d`, `${path}/certs/d`, { recursive: true })
   const peer = `https://127.0.0.1:${port('d') + 1}`
@@ -144,7 +153,7 @@ test('three members over TLS: writes, a new member, renewal and CA rotation, wit
   expect(command).not.toContain('insecure')
   const flags = command.replaceAll("'", '').split(' ')
 
-  // The certificate of another member is not enough, and the message says what is missing.
+  // The command finds the certificates in its working directory. Those of another member are refused.
   const wrong = await run([...flags, `--data-dir=${path}/data/d`], { directory: `${path}/certs/c` })
   expect(wrong).toMatchObject({
     code: 1,
@@ -155,38 +164,67 @@ test('three members over TLS: writes, a new member, renewal and CA rotation, wit
   onTestFinished(() => fourth.kill())
   members.set('d', fourth)
   await fourth.said(/serves clients on/)
+}
 
-  // Renewed certificates are copied over the old files: new connections get them, and old ones are not interrupted.
+/** Copies renewed certificates over the old files, and checks that new connections get them. */
+async function renewCertificates(cluster: Cluster): Promise<void> {
+  const { path, port, reload } = cluster
   const before = await certificateAt(port('b'))
+
   await runHere(['certificates', 'create', `--directory=${path}/made`, '--renew'])
-  for (const name of [...names, 'd'])
-    cpSync(`${path}/made/members/${name}`, `${path}/certs/${name}`, { recursive: true })
+  for (const name of grownNames) cpSync(`${path}/made/members/${name}`, `${path}/certs/${name}`, { recursive: true })
   await reload()
+
   expect((await certificateAt(port('b'))).serialNumber).not.toBe(before.serialNumber)
-  expect(await put('renewed')).toBe(0)
+  expect(await put(cluster, 'renewed')).toBe(0)
+}
 
-  // Rotate the CA: trust the new one, then use it, then drop the old one.
-  const list = [...names, 'd'].map((name) => `${name}=127.0.0.1`).join(',')
+/** Replaces the CA in three steps, after each of which the cluster must still accept a write. */
+async function rotateCa(cluster: Cluster): Promise<void> {
+  const { path, client, reload } = cluster
+
+  // The folder `next` gets a new CA, with certificates for all members and for a client.
+  const list = grownNames.map((name) => `${name}=127.0.0.1`).join(',')
   await runHere(['certificates', 'create', `--directory=${path}/next`, `--members=${list}`])
-  const both = readFileSync(`${path}/made/ca.crt`, 'utf8') + readFileSync(`${path}/next/ca.crt`, 'utf8')
-  for (const name of [...names, 'd']) writeFileSync(`${path}/certs/${name}/ca.crt`, both)
-  await reload()
-  expect(await put('both are believed')).toBe(0)
-
   const next = `${path}/next/clients/client`
   const nextClient = [`--cacert=${next}/ca.crt`, `--cert=${next}/client.crt`, `--key=${next}/client.key`]
-  for (const name of [...names, 'd']) {
+
+  // 1. The members trust both CAs.
+  const both = readFileSync(`${path}/made/ca.crt`, 'utf8') + readFileSync(`${path}/next/ca.crt`, 'utf8')
+  for (const name of grownNames) writeFileSync(`${path}/certs/${name}/ca.crt`, both)
+  await reload()
+  expect(await put(cluster, 'both are believed')).toBe(0)
+
+  // 2. They present certificates of the new CA.
+  for (const name of grownNames) {
     for (const file of ['server.crt', 'server.key', 'peer.crt', 'peer.key'])
       copyFileSync(`${path}/next/members/${name}/${file}`, `${path}/certs/${name}/${file}`)
   }
   await reload()
-  expect(await put('certificates of the next one', nextClient)).toBe(0)
+  expect(await put(cluster, 'certificates of the next one', nextClient)).toBe(0)
 
-  for (const name of [...names, 'd']) copyFileSync(`${path}/next/ca.crt`, `${path}/certs/${name}/ca.crt`)
+  // 3. They trust only the new CA.
+  for (const name of grownNames) copyFileSync(`${path}/next/ca.crt`, `${path}/certs/${name}/ca.crt`)
   await reload()
-  expect(await put('the next one alone', nextClient)).toBe(0)
-  const old = [`--cacert=${next}/ca.crt`, ...client.slice(1)]
-  expect(await put('by a certificate of the old one', old)).not.toBe(0)
+  expect(await put(cluster, 'the next one alone', nextClient)).toBe(0)
+
+  // A client that trusts the new CA, but still has its old --cert and --key, is refused.
+  const withOldCertificate = [`--cacert=${next}/ca.crt`, ...client.slice(1)]
+  expect(await put(cluster, 'by a certificate of the old one', withOldCertificate)).not.toBe(0)
+}
+
+test('three members over TLS: writes, a new member, renewal and CA rotation, with no secret in a log', async () => {
+  const cluster = await startCluster()
+  const { path, members } = cluster
+  await expectClientsServed(cluster)
+
+  // A member's data directory is private, and it has logged no warning (level 40) about a flag.
+  expect(statSync(`${path}/data/a`).mode & 0o777).toBe(0o700)
+  expect(members.get('a')?.stderr).not.toContain('"level":40,"msg":"--')
+
+  await addFourthMember(cluster)
+  await renewCertificates(cluster)
+  await rotateCa(cluster)
 
   // Stop the members, and search their debug logs for secrets.
   members.get('a')?.signal('SIGTERM')
@@ -254,10 +292,10 @@ test('cluster dev --tls creates its certificates, and the commands that it print
     name,
     value,
   ])
-  const [, put = ''] = /npx synod (put .*)/.exec(cluster.stdout) ?? []
+  const [, putCommand = ''] = /npx synod (put .*)/.exec(cluster.stdout) ?? []
   const env = Object.fromEntries(exported) as Record<string, string>
 
-  expect(await run(put.split(' '), { env })).toMatchObject({ code: 0, stdout: 'OK\n' })
+  expect(await run(putCommand.split(' '), { env })).toMatchObject({ code: 0, stdout: 'OK\n' })
 
   cluster.signal('SIGTERM')
   await cluster.ended()

@@ -30,6 +30,10 @@ async function startMember(name: string, options: Partial<StartOptions>): Promis
   return server
 }
 
+async function startAlone(options: Partial<StartOptions>): Promise<RunningServer> {
+  return startMember('a', { initialCluster: `a=http://127.0.0.1:${await freePorts(1)}`, ...options })
+}
+
 /** Starts two members with TLS between them, and waits until they are ready. That shows that they have connected. */
 async function startPair(options: Partial<StartOptions>): Promise<readonly [RunningServer, RunningServer]> {
   const port = await freePorts(2)
@@ -91,10 +95,6 @@ test('--listen-client-http-urls separates HTTP from gRPC', async () => {
   expect(await clientAt(port).call('KV/Range', { key: 'aw==' })).toMatchObject({ error: { code: 12 } })
 })
 
-async function startAlone(options: Partial<StartOptions>): Promise<RunningServer> {
-  return startMember('a', { initialCluster: `a=http://127.0.0.1:${await freePorts(1)}`, ...options })
-}
-
 test('peers may have separate certificates for each direction, unless clients could then pass for them', async () => {
   const authority = new TestAuthority()
   const folder = folderOfTest()
@@ -131,7 +131,7 @@ test('a member may have several peer URLs, in any order, and is reached at the o
   const port = await freePorts(5)
   const [a1, a2, b1, b2, unlisted] = [0, 1, 2, 3, 4].map((i) => `http://127.0.0.1:${port + i}`)
 
-  // Member a advertises two URLs, but listens on only the second of them.
+  // Member a advertises a1 and a2. It listens on a2 and on a URL that it does not advertise, so a1 does not work.
   const [a, b] = await Promise.all([
     startMember('a', {
       initialCluster: `a=${a1},a=${a2},b=${b1},b=${b2}`,

@@ -13,10 +13,12 @@ import { paymentOperation, ReplicatedLedger, type LedgerContext } from './replic
 const signatures = new VirtualSignatures()
 const nodes = ['a', 'b', 'c']
 
-function pays(from: NodeId, to: NodeId, amount: number, sequence = 1, signer = from): Payment {
+/** `sequence` counts the payments of the account `from`. */
+function pays(from: NodeId, to: NodeId, amount: number, { sequence = 1, signer = from } = {}): Payment {
   return signPayment({ chain: 'x', from, to, amount, sequence, expiry: 1000 }, signatures.port(signer))
 }
 
+/** A ledger in which alice has 10 coins. */
 function ledger(): ReplicatedLedger {
   return new ReplicatedLedger('x', { alice: 10 }, signatures.port(''))
 }
@@ -29,6 +31,18 @@ function recording(results: Record<string, unknown>, name: string): LedgerContex
     readable: (account) => (results[name] = account('alice')),
     failed: (error) => (results[name] = error),
   }
+}
+
+/** Reads the balances of alice, bob and carol. */
+function balancesOf(machine: ReplicatedLedger): Record<string, number> {
+  let account: ((id: NodeId) => Account) | undefined
+  machine.read({ ...recording({}, ''), readable: (found) => (account = found) })
+  return Object.fromEntries(['alice', 'bob', 'carol'].map((id) => [id, account?.(id).balance ?? -1]))
+}
+
+/** Concatenates length-prefixed operations, as a member does. */
+function commandOf(...operations: readonly Uint8Array[]): Uint8Array {
+  return joinBytes(operations.flatMap((bytes) => [Uint8Array.of(bytes.length, 0, 0, 0), bytes]))
 }
 
 test('only one of two conflicting payments submitted to different Raft members is applied', () => {
@@ -50,31 +64,26 @@ test('only one of two conflicting payments submitted to different Raft members i
   expect(new Set(Object.values(results))).toEqual(new Set(['paid', 'wrong-sequence']))
 
   // All members converge on the payment that was applied.
-  const accountsAt = (id: NodeId): Record<string, number> =>
-    accountsOf(present(machines.get(id), 'the member has started'))
-  const haveConverged = (): boolean => new Set(nodes.map((id) => JSON.stringify(accountsAt(id)))).size === 1
+  const balancesAt = (id: NodeId): Record<string, number> =>
+    balancesOf(present(machines.get(id), 'the member has started'))
+  const haveConverged = (): boolean => new Set(nodes.map((id) => JSON.stringify(balancesAt(id)))).size === 1
   expect(world.run(10_000, haveConverged)).toBe(true)
   const receiver = results['bob'] === 'paid' ? 'bob' : 'carol'
-  expect(accountsAt('a')).toMatchObject({ alice: 0, [receiver]: 10 })
+  expect(balancesAt('a')).toMatchObject({ alice: 0, [receiver]: 10 })
 })
-
-function accountsOf(machine: ReplicatedLedger): Record<string, number> {
-  let account: ((id: NodeId) => Account) | undefined
-  machine.read({ ...recording({}, ''), readable: (found) => (account = found) })
-  return Object.fromEntries(['alice', 'bob', 'carol'].map((id) => [id, account?.(id).balance ?? -1]))
-}
 
 test('a snapshot restores all accounts, and a malformed snapshot changes nothing', () => {
   const machine = ledger()
   const results: Record<string, unknown> = {}
-  const operations = [pays('alice', 'bob', 4), pays('alice', 'bob', 4, 2, 'bob'), pays('bob', 'carol', 1)]
+  const forged = pays('alice', 'bob', 4, { sequence: 2, signer: 'bob' })
+  const payments = [pays('alice', 'bob', 4), forged, pays('bob', 'carol', 1)]
+  const garbage = Uint8Array.of(1)
 
-  machine.apply(
-    1,
-    commandOf(...operations.map(paymentOperation), Uint8Array.of(1)),
-    ['one', 'forged', 'two', 'bytes'].map((name) => recording(results, name)),
-  )
-  expect(results).toEqual({ one: 'paid', forged: 'malformed', two: 'paid', bytes: 'malformed' })
+  // One log entry, at index 1, has all four operations. Each operation gets a context for its result.
+  const command = commandOf(...payments.map(paymentOperation), garbage)
+  const contexts = ['toBob', 'forged', 'toCarol', 'garbage'].map((name) => recording(results, name))
+  machine.apply(1, command, contexts)
+  expect(results).toEqual({ toBob: 'paid', forged: 'malformed', toCarol: 'paid', garbage: 'malformed' })
 
   // Copy the state to another machine.
   const copy = ledger()
@@ -82,16 +91,11 @@ test('a snapshot restores all accounts, and a malformed snapshot changes nothing
   const source = machine.snapshot()
   for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece)
   sink.finish()
-  expect(accountsOf(copy)).toEqual({ alice: 6, bob: 3, carol: 1 })
+  expect(balancesOf(copy)).toEqual({ alice: 6, bob: 3, carol: 1 })
 
-  // This snapshot ends after its version.
+  // This snapshot has its format version, 1, in four bytes, and then breaks off after one more byte.
   const truncated = copy.install()
   truncated.write(Uint8Array.of(1, 0, 0, 0, 9))
   expect(() => truncated.finish()).toThrow('bytes expected')
-  expect(accountsOf(copy)).toEqual({ alice: 6, bob: 3, carol: 1 })
+  expect(balancesOf(copy)).toEqual({ alice: 6, bob: 3, carol: 1 })
 })
-
-/** Concatenates length-prefixed operations, as a member does. */
-function commandOf(...operations: readonly Uint8Array[]): Uint8Array {
-  return joinBytes(operations.flatMap((bytes) => [Uint8Array.of(bytes.length, 0, 0, 0), bytes]))
-}

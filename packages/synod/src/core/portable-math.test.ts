@@ -8,7 +8,7 @@ import { exp, ln, lnErfc } from './portable-math.ts'
 const spread = Array.from({ length: 400 }, (_, i) => (i - 200) / 7.3)
 
 describe('elementary functions', () => {
-  test('agree with Math within a few ulp', () => {
+  test('agree with Math to 13 decimal places', () => {
     for (const x of spread) {
       expect(exp(x) / Math.exp(x)).toBeCloseTo(1, 13)
       if (x > 0) expect(ln(x)).toBeCloseTo(Math.log(x), 13)

@@ -14,8 +14,11 @@ import {
 } from './index.ts'
 
 // Goal: the simulator reports exactly the protocols that make no progress. Method: protocols that need a response from
-// all nodes or from a majority, in runs where one node is down until the core is chosen. The core is the quorum that
-// the liveness check heals, and that must then make progress.
+// all nodes or from a majority, in runs where one node is down.
+//
+// The liveness check begins when a run's planned faults have ended. It chooses a quorum of nodes, the _core_, and gives
+// the other nodes lasting faults. The core must then make progress within the plan's `patience`. That is 40 times the
+// protocol's time scale (`pace`), so here it is 8,000 ms.
 
 interface Message {
   readonly type: 'ask' | 'yes' | 'done'
@@ -98,7 +101,7 @@ function described(Protocol: typeof Asker): Described {
   })
 }
 
-/** Three nodes, of which one is down until the end of the faults. */
+/** A run of 5,000 ms with three nodes. Its only planned fault keeps c down until the liveness check begins. */
 function planOf(subject: Described, seed: number, rest: Partial<Plan> = {}): Plan {
   const faults: Fault[] = [{ type: 'crash', at: 1, for: 4999, node: 'c' }]
   return { ...drawPlan(subject, seed, { nodes: 3, duration: 5000, without: 'all', load: 2 }), faults, ...rest }
@@ -112,8 +115,7 @@ test('a protocol that any one node can block fails, even if all nodes were brief
   const violations = seeds.map((seed) => simulate(subject, planOf(subject, seed)).violation)
   const found = violations.filter((violation) => violation !== undefined)
 
-  // A run fails if c is outside the core, and its lasting fault lets none of its messages arrive. The time limit is 40
-  // times the protocol's `pace`.
+  // Not every run fails: only those in which c is outside the core, and its lasting fault blocks all of its messages.
   expect(found.length).toBeGreaterThan(3)
   for (const { invariant, message } of found) {
     expect(invariant).toBe('progress')
@@ -139,6 +141,7 @@ test('having no working node is a violation, unless the plan removed too many', 
       Object.assign(subject.play(plan, stage), { takesPart: () => false, mayBeMissing: () => mayBeMissing }),
   })
 
+  // Nodes get a tenth of the patience to start working.
   expect(simulate(withoutWorkingNodes(false), planOf(subject, 1)).violation).toMatchObject({
     invariant: 'progress',
     message: expect.stringMatching(
@@ -187,6 +190,7 @@ test("a client's next operation does not wait for a node that is down", () => {
   // While the paused node a holds up the first operation, the other two queue behind it. The one for c is never sent.
   const operations = [ask('a'), ask('c'), ask('b')]
 
+  // A patience of 0 turns the liveness check off.
   const { answers } = simulate(subject, planOf(subject, 1, { operations, faults, patience: 0 }))
 
   expect(answers).toEqual({ ok: 2, rejected: 0, unknown: 0, unsent: 1 })

@@ -20,6 +20,12 @@ function reclaimAll(store: ReplicatedStore['store']): void {
   while (hasMore) hasMore = store.reclaim(9)
 }
 
+/** Whether a snapshot is due after the log has grown by this many entries and bytes since the last one. */
+function isDue({ taker }: LoneSnapshots, { entries = 0, journalBytes = 0 }): boolean {
+  const shareOfLimits = 1
+  return taker.due(entries, journalBytes, shareOfLimits)
+}
+
 /** A store and its snapshot files. By default, a snapshot is due after every entry. */
 class Bench {
   readonly schedule = new Schedule()
@@ -45,9 +51,7 @@ class Bench {
 
   /** Takes a snapshot, and returns the names of all files. */
   take(index: number): string[] {
-    // The arguments of `due` are the entries and the journal bytes since the last snapshot, and the share of the
-    // limits.
-    if (!this.snapshots.taker.due(1, 0, 1)) throw new Error('no snapshot is due')
+    if (!isDue(this.snapshots, { entries: 1 })) throw new Error('no snapshot is due')
     this.snapshots.taker.take(snapshotAt(index))
     this.run()
     return [...this.disk.files.keys()].toSorted()
@@ -102,11 +106,12 @@ test('a peer that requests an incremental snapshot gets a full one', () => {
   bench.put('key1', 'changed')
   bench.take(2)
   const { snapshots } = bench
-  expect(snapshots.taker.due(0, 0, 1)).toBe(false)
+  expect(isDue(snapshots, { entries: 0 })).toBe(false)
 
+  // The peer is told that the snapshot is gone, and a full one becomes due although there are no new entries.
   snapshots.server.serve('b', { type: 'fetch', index: 2, term: 1, offset: 0 })
   expect(snapshots.sent.splice(0)).toEqual([{ type: 'gone', index: 2, term: 1 }])
-  expect(snapshots.taker.due(0, 0, 1)).toBe(true)
+  expect(isDue(snapshots, { entries: 0 })).toBe(true)
 
   expect(bench.take(2)).toEqual(['snapshot-2-1'])
   snapshots.server.serve('b', { type: 'fetch', index: 2, term: 1, offset: 0 })
@@ -119,6 +124,8 @@ test('the base of an incremental snapshot is kept when the engine relies on a ne
   for (let i = 0; i < 100; i++) bench.put(`key${i}`, 'x')
   bench.take(1)
 
+  // A peer's snapshot has arrived, but is not loaded. `clear` deletes the files that are obsolete once the engine
+  // relies on that snapshot.
   bench.snapshots.store.files.add(['snapshot-2-1'])
   bench.snapshots.store.clear(snapshotAt(2))
 
@@ -145,6 +152,7 @@ test('a store that is out of space keeps no tombstones for incremental snapshots
   for (let i = 0; i < 100; i++) bench.put(`key${i}`, '')
   bench.take(1)
 
+  // All keys are deleted. The store keeps a tombstone for each, because the next increment must list the deletions.
   const { store } = bench.machine
   store.apply({ type: 'deleteRange', key: bytes('key'), rangeEnd: bytes('l'), prevKv: false })
   store.apply({ type: 'compact', revision: store.revision, physical: true })
@@ -203,22 +211,27 @@ test('incremental snapshots continue if there is no space for a full one', () =>
   for (let i = 0; i < 300; i++) bench.put('key1', 'y'.repeat(100))
   bench.take(2)
 
-  // After a compaction a full snapshot is due, but the disk has only 5,000 bytes left.
+  // After a compaction the next snapshot should be a full one, but the disk has only 5,000 bytes left.
   const { store } = bench.machine
   store.apply({ type: 'compact', revision: store.revision, physical: true })
   reclaimAll(store)
   bench.put('key1', 'changed')
   const usedBytes = [...bench.disk.files.values()].reduce((sum, file) => sum + file.bytes.length, 0)
   faults.capacity = usedBytes + 5000
+
+  // The attempt fails, and leaves no new file. After a pause of ten seconds, the member writes an increment instead.
   expect(bench.take(3)).toEqual(['increment-2-1-1-1', 'snapshot-1-1'])
   bench.run(10_000)
   expect(bench.take(3)).toEqual(['increment-2-1-1-1', 'increment-3-1-2-1', 'snapshot-1-1'])
 
+  // It tries a full snapshot again after ten minutes.
   faults.capacity = undefined
   bench.run(600_000)
   expect(bench.take(4)).toEqual(['snapshot-4-1'])
 })
 
+// A snapshot is due when the journal has grown by 1/32 of the state's size. That amount is at most the limit `bytes`,
+// here 4,000, and at least 1/16 of the limit.
 test.for([
   { state: 10, journal: 250 },
   { state: 64_000, journal: 2000 },
@@ -229,12 +242,13 @@ test.for([
 
   bench.put('key', 'v'.repeat(state))
 
-  expect(snapshots.taker.due(1, journal - 100, 1)).toBe(false)
-  expect(snapshots.taker.due(1, journal + 100, 1)).toBe(true)
+  expect(isDue(snapshots, { entries: 1, journalBytes: journal - 100 })).toBe(false)
+  expect(isDue(snapshots, { entries: 1, journalBytes: journal + 100 })).toBe(true)
 })
 
 test('while a peer may need full snapshots, each waits until the journal has grown by half its size', () => {
   const bench = new Bench()
+  // With a limit of two entries, a single entry makes a snapshot due only by its size.
   bench.snapshots = bench.start({ entries: 2, bytes: 4000 })
   const { snapshots } = bench
   const take = (index: number): void => {
@@ -242,13 +256,15 @@ test('while a peer may need full snapshots, each waits until the journal has gro
     bench.run()
   }
 
+  // The state has 6,000 bytes. The first snapshot is a full one, and the second an increment.
   bench.put('key', 'v'.repeat(6000))
   take(1)
   take(2)
 
+  // A peer asks for the increment, so the member writes it again as a full snapshot.
   snapshots.server.serve('b', { type: 'fetch', index: 2, term: 1, offset: 0 })
   take(2)
 
-  expect(snapshots.taker.due(1, 2900, 1)).toBe(false)
-  expect(snapshots.taker.due(1, 3100, 1)).toBe(true)
+  expect(isDue(snapshots, { entries: 1, journalBytes: 2900 })).toBe(false)
+  expect(isDue(snapshots, { entries: 1, journalBytes: 3100 })).toBe(true)
 })

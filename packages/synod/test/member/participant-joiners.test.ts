@@ -14,8 +14,9 @@ const contacts = { a: '', b: '' }
 /** The members a and b, each of which admits at most one joiner. */
 class Members {
   readonly world: World<Participant<Paxos, Message, Durable>>
-  /** The list of nodes and the joiners of member a. */
+  /** The protocol's list of nodes. A joiner is in it while it is connected. */
   readonly nodes = ['a', 'b']
+  /** The part of member a that keeps track of its joiners. */
   joiners: Joiners | undefined
 
   constructor(started: readonly NodeId[] = ['a', 'b']) {
@@ -55,7 +56,10 @@ class Members {
     return present(this.world.node('a').member, 'a is running')
   }
 
-  /** Returns a's response to a handshake. Undefined means that it is accepted. */
+  /**
+   * Returns a's response to a handshake from the ID `from`. Undefined means that it is accepted. `name` is the name in
+   * the joiner's contact details, which a real transport checks against the joiner's certificate.
+   */
   greet(from: NodeId, { name = from, features = [] as string[] } = {}): Refusal | undefined | 'no response' {
     const contact = writeContact({ name, peerUrls: ['http://127.0.0.1:7005'], features })
     const hello = { cluster: 'participants', from, to: 'a', diskId: 'disk', protocol: paxosCodec.protocol, contact }
@@ -74,6 +78,7 @@ test('a joiner cannot use an ID other than the name that its certificate is chec
 })
 
 test('a member that is not admitted itself admits no joiner', () => {
+  // A member is admitted once it has met all other members, and b is never started.
   const members = new Members(['a'])
 
   expect(members.greet('e')).toMatchObject({ code: 'busy' })
@@ -106,10 +111,11 @@ test('a joiner stays while bytes arrive from it, and loses its place once it is 
   const members = new Members()
   members.greet('e')
 
-  // The callback returns the total bytes received from the joiner. It grows at first, and then stays at 20.
+  // The callback returns the total bytes received from the joiner. That total grows at each of the first 20 ticks.
   for (let tick = 1; tick <= 20; tick++) members.joiners?.tick(() => tick)
   expect(members.nodes).toEqual(['a', 'b', 'e'])
 
+  // Now the total stays the same. A joiner is removed after ten silent ticks.
   for (let tick = 1; tick <= 10; tick++) members.joiners?.tick(() => 20)
   expect(members.nodes).toEqual(['a', 'b'])
 })

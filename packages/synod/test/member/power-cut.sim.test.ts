@@ -30,10 +30,10 @@ describe('power cuts', () => {
     expect(synced.filter((name) => name.startsWith('snapshot')).length).toBeGreaterThan(3)
   })
 
-  for (const [node, operations] of Object.entries(uncut.operations)) {
+  for (const [node, operationCount] of Object.entries(uncut.operations)) {
     it(`pitfalls A1, A2, A4, A7, A12: ${node} survives a power cut after any of its disk operations`, () => {
       const broken: unknown[] = []
-      for (let after = 1; after <= operations; after++) {
+      for (let after = 1; after <= operationCount; after++) {
         const outcome = playPowerCut({ ...script, cut: { node, after } })
         // `happened` says that the script got as far as the cut.
         if (outcome.violations.length > 0 || !outcome.happened) broken.push({ after, ...outcome })

@@ -100,6 +100,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     cluster.start(id)
     cluster.run(1000)
 
+    // The crash came right after the last write, whose commit may not be recorded yet.
     expect(cluster.machines.get(id)?.operations.length).toBeGreaterThanOrEqual(14)
   })
 
@@ -130,8 +131,10 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
 
     const { disk } = cluster.node('a')
     const journal = present(disk.files.get('journal-0000000001'), 'a journal').bytes
-    // The fourth write is stored as its length, 4, followed by its value.
-    const fourthWrite = Buffer.from(journal).indexOf(Buffer.of(4, 0, 0, 0, 4, 0, 0, 0, 0), 4096)
+    // The fourth write is stored as its length and its value. Both are 4, and take four bytes each. The search begins
+    // after the head of the journal's file.
+    const headBytes = 4096
+    const fourthWrite = Buffer.from(journal).indexOf(Buffer.of(4, 0, 0, 0, 4, 0, 0, 0, 0), headBytes)
     disk.corrupt('journal-0000000001', fourthWrite, 8)
 
     const { damage, all } = salvage(cluster, 'a', engine)
@@ -151,6 +154,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
 
     const { damage, all } = salvage(cluster, 'a', engine)
     expect(damage).toEqual(['no segment of the journal has a readable head'])
+    // The snapshot has the first numbers without a gap. How many depends on when it was taken.
     expect(all.length).toBeGreaterThan(20)
     expect(all).toEqual(numbers(all.length))
   })
@@ -169,6 +173,7 @@ test('a PBFT member that is under repair, but whose journal has no hole, is salv
   cluster.run(50, () => salvage(cluster, 'a', 'pbft').all.includes(4))
   cluster.kill('a')
 
+  // The salvage restores an engine from the journal. Make that engine report that it is under repair.
   const parts = engineParts({ engine: 'pbft' })
   const engine: typeof parts.engine = (env) =>
     Object.defineProperty(parts.engine(env), 'status', { value: { repairing: true } })

@@ -11,6 +11,10 @@ import { snapshotOf } from '../fixtures/store/snapshot-pieces.ts'
 // Goal: whenever the power fails, the snapshot that the engine durably relies on can be loaded and has the right state.
 // Method: one member's snapshots on a virtual disk, with a single record in place of the engine. Each loaded state is
 // compared with a store that applied the same log.
+//
+// The engine is the consensus protocol. It _relies on_ a snapshot as soon as one has been taken or installed, and
+// writes a journal record that says so. Until that record is durable, a power loss takes the engine back to the
+// previous snapshot, whose files must therefore still exist.
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const silent = (): void => undefined
@@ -34,6 +38,7 @@ const anOperation: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 1, arbitrary: fc.constant<Operation>({ type: 'leaseRevoke', id: 1n }) },
   { weight: 3, arbitrary: fc.nat(30).map((revision): Operation => ({ type: 'compact', revision, physical: true })) },
 )
+
 /** The steps of a run. Each calls the method of `Bench` with that name, and `powerFails` calls `restart`. */
 const aStep = fc.oneof(
   { weight: 8, arbitrary: fc.record({ apply: fc.integer({ min: 1, max: 5 }) }) },
@@ -44,6 +49,15 @@ const aStep = fc.oneof(
   { weight: 1, arbitrary: fc.constant('ask' as const) },
   { weight: 3, arbitrary: fc.record({ powerFails: fc.boolean() }) },
 )
+
+/** Encodes a log entry with this one operation. A writer's `control` is its buffer. */
+function commandOf(operation: Operation): Uint8Array {
+  const encoded = new Writer()
+  const command = new Writer()
+  encodeOperation(encoded, operation)
+  appendOperation(command, encoded.control.subarray(0, encoded.length))
+  return command.control.slice(0, command.length)
+}
 
 /** One member's store and snapshots. The log is given, and `apply` works through it. */
 class Bench {
@@ -94,8 +108,12 @@ class Bench {
     }
   }
 
+  /** Begins a snapshot if one is due. It is written during later calls of `run`. */
   take(): void {
-    if (this.snapshots.taker.due(this.applied - this.relied, 0, 1) && this.applied > 0)
+    const newEntries = this.applied - this.relied
+    const journalBytes = 0
+    const shareOfLimits = 1
+    if (this.snapshots.taker.due(newEntries, journalBytes, shareOfLimits) && this.applied > 0)
       this.snapshots.taker.take(snapshotAt(this.applied))
   }
 
@@ -104,7 +122,7 @@ class Bench {
     this.snapshots.server.serve('b', { type: 'fetch', index: this.relied, term: 1, offset: 0 })
   }
 
-  /** The engine's record is durable now, so older files can go. */
+  /** Makes the engine's record of its snapshot durable, and deletes the files that this snapshot does not need. */
   record(): void {
     if (this.relied === this.durable) return
     this.durable = this.relied
@@ -155,6 +173,7 @@ class Bench {
   restart(powerFails: boolean, seed: number): void {
     this.life++
     this.snapshots.isAlive = false
+    // If only the process ends, the engine's latest record survives, even if it was not synced.
     if (powerFails) this.disk.loseData()
     else this.durable = this.relied
     this.disk.world = this.world(seed)
@@ -164,6 +183,8 @@ class Bench {
     this.machine = new ReplicatedStore(crc32)
     this.snapshots = this.start()
 
+    // Start as a member does: delete the file of an unfinished snapshot, load the snapshot that the engine relies on,
+    // and delete the other files.
     this.disk.remove('snapshot-aside', silent)
     this.run(1000)
     this.snapshots.store.files.add([...this.disk.files.keys()])
@@ -173,6 +194,7 @@ class Bench {
     if (this.durable > 0) this.snapshots.store.clear(snapshotAt(this.durable))
   }
 
+  /** Runs at most this many of the scheduled disk operations and timers. */
   run(steps: number): void {
     const until = this.schedule.now + 100
     for (let i = 0; i < steps; i++) {
@@ -188,15 +210,7 @@ test('the snapshot that the engine relies on survives any power loss, and has th
       fc.array(aStep, { minLength: 20, maxLength: 80, size: 'max' }),
       fc.nat(),
       (operations, steps, seed) => {
-        const log = operations.map((operation) => {
-          const encoded = new Writer()
-          const command = new Writer()
-          encodeOperation(encoded, operation)
-          appendOperation(command, encoded.control.subarray(0, encoded.length))
-          return command.control.slice(0, command.length)
-        })
-
-        const bench = new Bench(log, seed)
+        const bench = new Bench(operations.map(commandOf), seed)
         for (const [i, step] of steps.entries()) {
           if (step === 'take') bench.take()
           else if (step === 'record') bench.record()

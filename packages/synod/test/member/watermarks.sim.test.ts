@@ -3,9 +3,12 @@ import type { EngineName } from '../../src/assembly/names/index.ts'
 import { present, type NodeId } from '../../src/core/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// Goal: a member whose directory has gone back in time knows it before it votes or acknowledges a write. It learns that
-// from a watermark: how far its journal once reached, as remembered by itself or by a peer.
+// Goal: a member whose directory was _reverted_ to an older copy knows it before it votes or acknowledges a write.
 // Method: whole members in the simulator, whose disks are reverted or lose files.
+//
+// A member notices a revert by its _watermark_, which says how far its journal once reached. Each member reports its
+// watermark to its peers, which repeat it when the member connects again. Members also save their own and their peers'
+// watermarks in a file. A watermark names its _run_, the life of one process, by an _epoch_ that counts the starts.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
 // its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
@@ -13,6 +16,10 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 const timing = { electionTimeoutMin: 300, heartbeatInterval: 50, maxMessageBytes: 2048 }
 
+/** Members save the watermarks every five seconds, so they have done that after this long. */
+const untilWatermarksAreSaved = 6000
+
+/** A cluster that has applied the numbers 1 to 3. */
 function started(engine: EngineName, nodes?: readonly NodeId[]): TallyCluster {
   const options = { watermarks: true, fastFailover: true }
   const cluster = new TallyCluster({ engine, nodes, options, raft: timing, multiPaxos: timing })
@@ -41,7 +48,10 @@ function copyFollowerDisk(cluster: TallyCluster): { id: NodeId; revert: () => vo
   return { id, revert: () => disk.revert(copy) }
 }
 
-/** Checks that the member has halted for a revert, that its next start repairs it, and that it then serves. */
+/**
+ * Checks that the member has halted for a revert, that its next start repairs it, and that it then serves. The cluster
+ * must have applied the numbers 1 to 4.
+ */
 function expectRepair(cluster: TallyCluster, id: NodeId): void {
   expect(cluster.node(id).halted?.code).toBe('reverted')
 
@@ -94,10 +104,11 @@ test('a revert is noticed after the member has restarted alone, and its peers ha
   const cluster = raft()
   const { id, revert } = copyFollowerDisk(cluster)
   cluster.puts(4, 4)
-  cluster.run(6000)
+  cluster.run(untilWatermarksAreSaved)
 
   for (const each of cluster.members) cluster.powerCut(each)
   revert()
+  // These starts raise the member's epoch beyond the one that its peers have seen.
   for (let i = 0; i < 10; i++) restart(cluster, id)
 
   for (const each of cluster.members) if (each !== id) restart(cluster, each)
@@ -112,6 +123,7 @@ test('the records of starts that crash at once do not hide a revert', () => {
 
   cluster.kill(id)
   revert()
+  // Each start appends to the journal. Those records must not pass for the ones that the revert has lost.
   for (let i = 0; i < 20; i++) {
     cluster.start(id)
     cluster.run(100, () => cluster.present(id).journal.appended > 0)
@@ -125,28 +137,30 @@ test('the records of starts that crash at once do not hide a revert', () => {
 test('a member remembers the watermarks of its peers through restarts in quick succession', () => {
   const cluster = raft()
   cluster.kill('b')
-  cluster.run(6000)
+  cluster.run(untilWatermarksAreSaved)
   const seen = cluster.present('a').lastSeen('b')
   cluster.kill('c')
 
   for (let i = 0; i < 2; i++) restart(cluster, 'a')
 
+  // b has started only once.
   expect(seen?.epoch).toBe(1)
   expect(cluster.present('a').lastSeen('b')).toEqual(seen)
 })
 
-test('if no peer remembers the lost run, its command in the log reveals it and acknowledges nothing', () => {
+test('if no peer remembers the lost run, a command of that run in the log reveals the revert', () => {
   const cluster = raft()
   const { id, revert } = copyFollowerDisk(cluster)
   restart(cluster, id)
   cluster.puts(4, 4, () => id)
 
-  // As with peers of an earlier release.
+  // The peers report no watermarks, like those of an earlier release.
   for (const each of cluster.members) cluster.present(each).lastSeen = () => undefined
   cluster.kill(id)
   revert()
   cluster.start(id)
 
+  // The member halts when it meets the lost run's put in the log, and does not acknowledge the new one.
   expect(cluster.put(id, 4)).toBeInstanceOf(Error)
   expect(cluster.node(id).halted?.message).toContain('comes from a later run of this member')
 })
@@ -164,6 +178,7 @@ test('a peer that missed more starts than the member remembers does not report a
   const cluster = raft()
   cluster.kill('a')
 
+  // A member remembers its last 64 runs.
   for (let i = 0; i < 70; i++) restart(cluster, 'b')
   restart(cluster, 'a')
 
@@ -183,6 +198,7 @@ test('a damaged watermark file is replaced', () => {
 test('a single member halts if its newest segment is missing together with the spare one', () => {
   const cluster = raft(['a'])
   const { segments } = cluster.present('a').journal
+  // Write until the journal has moved on to its second file (segment). The third is the spare one.
   while (segments.lastId === 1) cluster.puts(4, 4)
   cluster.run(10)
 

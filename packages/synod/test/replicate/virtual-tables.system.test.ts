@@ -21,9 +21,9 @@ test('a busy cluster compares virtual tables again after an earlier release has 
       }),
     })
 
-  const [a, earlierC] = await Promise.all([start('a', ''), start('c', ''), start('b', '')])
-  await earlierC.propose('word')
-  await earlierC.close()
+  const [a, cBeforeRestart] = await Promise.all([start('a', ''), start('c', ''), start('b', '')])
+  await cBeforeRestart.propose('word')
+  await cBeforeRestart.close()
 
   // This release marks its page checksum as valid with a trailing space in this column. Remove that, as a write by an
   // earlier release would.

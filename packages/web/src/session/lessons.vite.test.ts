@@ -40,7 +40,10 @@ async function openSession(hash: string): Promise<Session> {
   return session
 }
 
-/** Each member's state (`a: leader, term 1`) and store, every event so far, and `violation: INVARIANT`. */
+/**
+ * The facts of a run at this time, as texts. They are each member's state (`a: leader, term 1`), each member's store,
+ * the sentences of the story so far, and `violation: INVARIANT` if an invariant has been violated by then.
+ */
 function factsAt(record: Recorded, at: number): string[] {
   const { members, story, violation } = record
   return [
@@ -73,7 +76,10 @@ function partsOf({ run: { picture, record }, at, since, scene }: Shown, width: n
   return parts
 }
 
-/** Checks one step against its run. Each outlined group is a fact too: `voted for a: a, b.` */
+/**
+ * Checks one step against its run. Each expected text must be the beginning of a fact. A group of members that the
+ * picture outlines is a fact too, such as `voted for a: a, b.`
+ */
 function expectScene(title: string, shown: Shown, expected: readonly string[]): void {
   const { record } = shown.run
   const { focus = [], clients = [] } = shown.scene
@@ -206,28 +212,28 @@ test.each([...rules])('a lesson shows what happens without the rule %s', async (
   const source = readFileSync(join(protocols, line.module), 'utf8').split('\n')
   expect(source[line.number - 1]?.trim()).toBe(line.before + line.on + line.after)
 
-  // The last step of each run that does without the rule.
-  const scenes = allLessons.flatMap(([, lesson]) => {
+  // A lesson may have several runs. Find those in which the rule is off, each with the time of its last step.
+  const lastSteps = allLessons.flatMap(([, lesson]) => {
     const lastStepTimes = new Map(lesson.steps.map(({ run, at }) => [run, at]))
     return [...lastStepTimes]
       .filter(([run = '']) => rulesOff({ ...lesson.plan, ...lesson.variants?.[run]?.plan }).includes(rule))
       .map(([run, at]) => ({ lesson, run, at }))
   })
-  expect(scenes).not.toEqual([])
+  expect(lastSteps).not.toEqual([])
 
   // A rule that only extends the basic protocol is not needed for safety, so there may be no damage to show.
   if (extension !== undefined) return
 
-  const isShown: boolean[] = []
-  for (const { lesson, run, at } of scenes) {
+  const showsAllDamage: boolean[] = []
+  for (const { lesson, run, at } of lastSteps) {
     const { record } = await beginLessonRun(lesson, run)
     // Simulate past the step, to see whether more damage follows it.
     record.advance(at + 500)
     const lastDamageAt = record.story.findLast(({ isDamage }) => isDamage === true)?.at ?? Infinity
-    isShown.push(lastDamageAt <= at)
+    showsAllDamage.push(lastDamageAt <= at)
   }
 
-  expect(isShown, 'a step shows all of the damage').toContain(true)
+  expect(showsAllDamage, 'a step shows all of the damage').toContain(true)
 })
 
 /** The cards (tallies and clients) and the dots (messages) that the ring of members draws at a lesson's step. */

@@ -84,8 +84,8 @@ describe("etcdctl's form", () => {
   })
 
   test('a flag is recognized in any position, and is never taken for the end of a range', () => {
-    // The keys with the prefix "/reg/" are the range from "/reg/" up to "/reg0", because "0" is the character after
-    // "/".
+    // The keys with the prefix "/reg/" range from "/reg/" up to "/reg0", because "0" is the character after "/".
+    // Quotes usually make a word an operand, but "--prefix" after a key is never meant as the end of a range.
     const deletePrefix = { type: 'deleteRange', key: bytes('/reg/'), rangeEnd: bytes('/reg0') }
     for (const line of ['del --prefix /reg/', 'del /reg/ --prefix', 'del /reg/ "--prefix"', 'del --prefix=true /reg/'])
       expect(parseOperation(line)).toMatchObject(deletePrefix)

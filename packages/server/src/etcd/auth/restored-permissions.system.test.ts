@@ -94,6 +94,7 @@ test('a member that may lack a change gives the console no report', async () => 
 test('a member that may lack a change serves again once it has caught up', async () => {
   const { node, client } = await restarted('undecided change')
 
+  // Requests to the cluster succeed again, and the first one shows the member that it has caught up.
   node.replica.failure = undefined
 
   expect(await client.call('Cluster/MemberList', {})).toHaveProperty('members')

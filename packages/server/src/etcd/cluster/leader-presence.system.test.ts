@@ -19,6 +19,10 @@ afterEach(async () => {
   await node.stop()
 })
 
+const noLeader = 'etcdserver: no leader'
+const served = { errors: [], refused: false, ready: true }
+const alone = { errors: [noLeader], refused: true, ready: false }
+
 /** What health checks and clients see after the next tick. */
 async function afterTick(): Promise<object> {
   node.etcd.leader.probeIfNeeded()
@@ -28,17 +32,13 @@ async function afterTick(): Promise<object> {
   return { errors, refused: error?.message === noLeader, ready: ready.ok }
 }
 
-const noLeader = 'etcdserver: no leader'
-const served = { errors: [], refused: false, ready: true }
-const alone = { errors: [noLeader], refused: true, ready: false }
-
 test('a member has a leader while its probes commit, and none once they fail', async () => {
   expect(node.etcd.leader.isPresent).toBe(false)
-  // More ticks than a single probe counts for.
+  // A committed probe counts for three ticks, so five ticks need more than one.
   for (let i = 0; i < 5; i++) expect(await afterTick()).toEqual(served)
 
   node.replica.failure = new Unknown('no answer in time', { code: 'timeout' })
-  // A committed probe counts for three ticks.
+  // From now on the probes fail, and the last committed one runs out at the third tick.
   await afterTick()
   await afterTick()
   expect(await afterTick()).toEqual(alone)
@@ -57,7 +57,8 @@ test('a member reports that it is being repaired, and has a leader as soon as th
   Object.assign(node.replica, { leader: node.replica.self, repairing: true })
   expect(await afterTick()).toMatchObject({ errors: [expect.stringContaining('being repaired')], ready: false })
 
-  // The probe that was sent during the repair still counts.
+  // A PBFT replica asks for a new primary when its repair ends, and so names no leader. The probe that it sent during
+  // the repair still counts.
   Object.assign(node.replica, { leader: undefined, repairing: false })
   expect(node.etcd.leader.isPresent).toBe(true)
 })

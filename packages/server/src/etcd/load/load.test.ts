@@ -11,6 +11,8 @@ import { TopTable } from './top-table.ts'
 // Goal: the load report finds the heavy sources in bounded memory and short steps. Method: test each part with its own
 // clock. cli/top/top-command.system.test.ts tests them together on a real member.
 
+// The report groups keys by prefix. A path's prefix is its first two segments, or only the first if the second looks
+// like an ID. The prefix of any other key ends before its first digit. A prefix has at most 64 bytes.
 test.each([
   ['/registry/pods/default/web', '/registry/pods/'],
   ['/registry/apiextensions.k8s.io/x', '/registry/apiextensions.k8s.io/'],
@@ -54,7 +56,8 @@ test('a table keeps the heaviest rows by each measure among any number of light 
     ['frequent', { requests: 2000, bytes: 0 }],
     ['large', { requests: 1, bytes: 1e6 }],
   ])
-  expect(table.heaviest(Infinity).length).toBeLessThanOrEqual(256)
+  const rowsMax = 256
+  expect(table.heaviest(Infinity).length).toBeLessThanOrEqual(rowsMax)
 })
 
 test('a report covers the period that it states, and old load is forgotten', () => {
@@ -106,15 +109,17 @@ test('a count is shared, and is repeated only after a hundred times its duration
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => now)
   onTestFinished(() => clock.mockRestore())
 
-  let counts = 0
+  // A census runs an expensive count, such as that of the stored keys, on behalf of all its callers. The count below
+  // takes 10 ms, and returns how often it has run.
+  let runs = 0
   const census = new Census(new StepQueue(), function* count() {
-    counts++
+    runs++
     yield
     now += 10
-    return counts
+    return runs
   })
 
-  // Two callers ask at this time. Returns the number of counts that have run.
+  // Two callers ask at this time. Returns how often the count has run.
   const askAt = async (time: number): Promise<number | undefined> => {
     now = time
     census.refresh()

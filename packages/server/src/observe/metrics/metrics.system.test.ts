@@ -83,35 +83,39 @@ function metricsOf(number: number): Scraped {
   return found
 }
 
+/** Makes the calls that the tests count: 20 puts, one that is too large, and one or two calls of other methods. */
+async function runWorkload(): Promise<void> {
+  const { client, url } = cluster.member(clientMember)
+  const put = (key: string, value = btoa('v')): unknown => client.call('KV/Put', { key: btoa(key), value })
+
+  await Promise.all(Array.from({ length: 20 }, async (_, i) => put(`key-${i}`)))
+  await put('large', Buffer.alloc(5000).toString('base64'))
+  await client.call('KV/DeleteRange', { key: btoa('key-0') })
+  await client.call('KV/Range', { key: btoa('key-1') })
+  await client.call('KV/Txn', { success: [{ requestPut: { key: btoa('txn'), value: btoa('v') } }] })
+  await client.raw('/etcdserverpb.KV/Nope', new Uint8Array())
+  await askHttp(Number(new URL(url).port), 'POST', '/v3/kv/range', JSON.stringify({ key: btoa('key-1') }))
+}
+
 beforeAll(async () => {
   cluster = await new RealCluster({ maxRequestBytes: 4096 }).start(3)
   ids = cluster.members.map(({ id }) => id.toString(16).padStart(16, '0'))
+  await runWorkload()
 
-  // The workload that the tests count: 20 puts, one that is too large, and one call each of several other methods.
-  const { client } = cluster.member(clientMember)
-  const put = (key: string, value = 'dg=='): unknown =>
-    client.call('KV/Put', { key: Buffer.from(key).toString('base64'), value })
-  await Promise.all(Array.from({ length: 20 }, async (_, i) => put(`key-${i}`)))
-  await put('large', Buffer.alloc(5000).toString('base64'))
-  await client.call('KV/DeleteRange', { key: 'a2V5LTA=' })
-  await client.call('KV/Range', { key: 'a2V5LTE=' })
-  await client.call('KV/Txn', { success: [{ requestPut: { key: 'dHhu', value: 'dg==' } }] })
-  await client.raw('/etcdserverpb.KV/Nope', new Uint8Array())
-  const { port } = new URL(cluster.member(clientMember).url)
-  await askHttp(Number(port), 'POST', '/v3/kv/range', '{"key":"a2V5LTE="}')
-
-  // Scrape until all members have applied it, and are at rest.
+  // Scrape until all members have applied the workload, and are at rest.
   await cluster.until(async () => {
     metrics = await Promise.all([1, 2, 3].map(scrape))
     // On a busy machine, an election may be in progress.
     const leaders = metrics.filter((scraped) => scraped.value('etcd_server_is_leader') === 1)
-    const known = metrics.every((scraped) => scraped.value('etcd_server_has_leader') === 1)
+    const knowLeader = metrics.every((scraped) => scraped.value('etcd_server_has_leader') === 1)
     // The store begins at revision 1, and the workload has 22 successful writes.
-    const applied = metrics.every((scraped) => scraped.value('etcd_debugging_mvcc_current_revision') === 23)
-    const timed = metrics.every((scraped) => scraped.sum('etcd_network_peer_round_trip_time_seconds_count') >= 2)
+    const haveApplied = metrics.every((scraped) => scraped.value('etcd_debugging_mvcc_current_revision') === 23)
+    const haveRoundTrips = metrics.every(
+      (scraped) => scraped.sum('etcd_network_peer_round_trip_time_seconds_count') >= 2,
+    )
     // Members also propose operations of their own after they start.
-    const idle = metrics.every((scraped) => scraped.value('etcd_server_proposals_pending') === 0)
-    return leaders.length === 1 && known && applied && timed && idle
+    const areIdle = metrics.every((scraped) => scraped.value('etcd_server_proposals_pending') === 0)
+    return leaders.length === 1 && knowLeader && haveApplied && haveRoundTrips && areIdle
   })
 }, 100_000)
 
@@ -120,7 +124,7 @@ afterAll(async () => cluster.stop())
 test('each member serves all 21 metrics of the mixin', () => {
   expect(mixin).toHaveLength(21)
   for (const number of [1, 2, 3]) {
-    // A follower without clients has handled no request.
+    // A member without clients has handled no request, so it has no durations. Those are checked below.
     const missing = mixin.filter(
       (name) => metricsOf(number).samples(name).length === 0 && !name.startsWith('grpc_server_handling'),
     )
@@ -169,6 +173,7 @@ test('each member has counted a leader change', () => {
 
 test('committed entries are synced and applied', () => {
   for (const scraped of metrics) {
+    // Writes are batched, so the number of entries and syncs varies. The bounds only show that the numbers are sane.
     const committed = scraped.value('etcd_server_proposals_committed_total')
     expect(committed).toBeGreaterThan(4)
     expect(scraped.value('etcd_server_proposals_applied_total')).toBeLessThanOrEqual(committed)
@@ -177,12 +182,18 @@ test('committed entries are synced and applied', () => {
     expect(scraped.value('etcd_disk_wal_fsync_duration_seconds_sum')).toBeLessThan(60)
     expect(scraped.value('etcd_disk_wal_write_bytes_total')).toBeGreaterThan(1000)
     expect(scraped.value('etcd_disk_backend_commit_duration_seconds_count')).toBeGreaterThanOrEqual(2)
+
+    // The cluster can lose one member. Each of the three members has one condition, whose sample is 1.
     expect([scraped.value('synod_failures_tolerated'), scraped.sum('synod_member_condition')]).toEqual([1, 3])
+
+    // The puts include the one in the transaction.
     expect(scraped.value('etcd_mvcc_put_total')).toBe(21)
     expect(scraped.value('etcd_mvcc_delete_total')).toBe(1)
     expect(scraped.value('etcd_debugging_mvcc_current_revision')).toBe(23)
+
     expect(scraped.value('etcd_mvcc_db_total_size_in_bytes')).toBeGreaterThan(100)
-    expect(scraped.value('etcd_server_quota_backend_bytes')).toBe(2 ** 31)
+    const defaultQuotaBytes = 2 ** 31
+    expect(scraped.value('etcd_server_quota_backend_bytes')).toBe(defaultQuotaBytes)
     expect(scraped.value('process_resident_memory_bytes')).toBeGreaterThan(2 ** 20)
   }
   expect(metricsOf(clientMember).sum('synod_batch_operations_sum')).toBeGreaterThanOrEqual(22)
@@ -257,7 +268,7 @@ test('sends to a stopped member fail, and without a quorum there is no leader an
   await cluster.member(other).stop()
   await cluster.until(async () => (await scrape(leader)).value('etcd_server_has_leader') === 0)
   const client = new EtcdClient(Number(new URL(cluster.member(leader).url).port))
-  void client.call('KV/Put', { key: 'eg==' })
+  void client.call('KV/Put', { key: btoa('z') })
   const pending = async (): Promise<number> => (await scrape(leader)).value('etcd_server_proposals_pending')
   await expect.poll(pending).toBeGreaterThanOrEqual(1)
   client.close()

@@ -23,13 +23,15 @@ const overload: Overload = {
 /** Returns the run's failure, or undefined if the check passes. `limits` creates the bottleneck. */
 async function failureOf(changes: Partial<Overload>, limits: Partial<Setup>): Promise<unknown> {
   const hasUsers = false
+  const eventCounts = new Map<string, number>()
   const scenario = async (world: SimulatedWorld): Promise<void> =>
-    checkOverload(new Trial(world, hasUsers, new Map()), { ...overload, ...changes })
+    checkOverload(new Trial(world, hasUsers, eventCounts), { ...overload, ...changes })
   const setup = { configs: memberConfigs(3, 'raft'), faults: [], timeLimit: 100_000, scenario, ...limits }
 
   const seed = 1
-  const restoreNode = intercept()
-  const { failure } = await runSeed(setup, seed).finally(restoreNode)
+  // Put the timers and sockets of Node.js under the simulation for this run.
+  const stopIntercepting = intercept()
+  const { failure } = await runSeed(setup, seed).finally(stopIntercepting)
   return failure
 }
 

@@ -83,12 +83,12 @@ describe('a campaign', () => {
   test('finds the lowest seed that fails, though a higher one failed first', async () => {
     const threads = new Threads({ held: [2], failing: [3] })
 
-    const found = campaign(threads.of(2), nineSeeds, new Coverage(() => 0), withTimeline)
+    const running = campaign(threads.of(2), nineSeeds, new Coverage(() => 0), withTimeline)
     // Lets all other seeds finish.
     await nextTick()
     threads.release(2, result(2, { isViolated: true }))
 
-    expect((await found)?.seed).toBe(2)
+    expect((await running)?.seed).toBe(2)
     expect(threads.started).toEqual([1, 2, 3])
   })
 
@@ -96,12 +96,12 @@ describe('a campaign', () => {
     const threads = new Threads({ held: [1], failing: [2] })
     const coverage = new Coverage(() => 0)
 
-    const found = campaign(threads.of(2), nineSeeds, coverage, withTimeline)
+    const running = campaign(threads.of(2), nineSeeds, coverage, withTimeline)
     // Lets all other seeds finish.
     await nextTick()
     threads.release(1, result(1, { isViolated: false }))
 
-    expect((await found)?.seed).toBe(2)
+    expect((await running)?.seed).toBe(2)
     expect(threads.started).toEqual([1, 2])
     expect(coverage.seeds).toBe(2)
   })
@@ -109,21 +109,21 @@ describe('a campaign', () => {
   test('treats a crashed thread as a failed seed', async () => {
     const threads = new Threads({ held: [1] })
 
-    const found = campaign(threads.of(1), nineSeeds, new Coverage(() => 0), withTimeline)
+    const running = campaign(threads.of(1), nineSeeds, new Coverage(() => 0), withTimeline)
     threads.release(1, new ThreadDied('out of memory'))
 
-    expect(await found).toEqual({ seed: 1, death: 'out of memory' })
+    expect(await running).toEqual({ seed: 1, death: 'out of memory' })
   })
 
   test('ends when its threads are stopped', async () => {
     const threads = new Threads({ held: [1, 2] })
     const coverage = new Coverage(() => 0)
 
-    const found = campaign(threads.of(2), nineSeeds, coverage, withTimeline)
+    const running = campaign(threads.of(2), nineSeeds, coverage, withTimeline)
     threads.release(1, undefined)
     threads.release(2, undefined)
 
-    expect(await found).toBeUndefined()
+    expect(await running).toBeUndefined()
     expect(coverage.seeds).toBe(0)
   })
 

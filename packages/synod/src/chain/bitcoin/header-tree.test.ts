@@ -13,8 +13,12 @@ import type { AcceptedHeader } from './rules.ts'
 
 // Goal: on every branch, exactly the headers that Bitcoin's rules allow are accepted. Method: the real genesis blocks,
 // and chains mined with mainnet's rules and a target that half of all hashes meet.
+//
+// A header's `bits` encode its target, and a lower target takes more work. The mined chains begin with 0x207fffff. The
+// target is adjusted every 2016 blocks (a period), so that a block takes 600 seconds.
 
 const now = 2_000_000_000
+/** Mainnet's rules with the easy target. The header versions 2, 3 and 4 are required from these heights. */
 const easy = easilyMined({ ...mainnet, versionHeights: [100, 200, 300] })
 
 function treeOf(network: Network = easy): HeaderTree {
@@ -65,6 +69,7 @@ describe('the networks', () => {
   test('a hash is written with its last byte first', () => {
     const text = '000000000019d6689c085ae165831e934ff763ae46a2a6c172b3f1b60a8ce26f'
     expect(hashText(hashOfText(text))).toBe(text)
+    // In memory, a hash is a list of 32-bit words. The first has the text's last four bytes, in reverse order.
     expect((hashOfText(text)[0] ?? 0) >>> 0).toBe(0x6fe28c0a)
   })
 })
@@ -96,10 +101,13 @@ describe('a header is rejected', () => {
   })
 
   test('with the wrong target', () => {
-    const tree = treeOf()
-    expect(tryToExtend(tree, { bits: 0x207ffffe })).toBe('wrong-target')
-    expect(tryToExtend(treeOf(networks.at(-1)), { bits: 0x207ffffe })).toBe('wrong-target')
-    expect(tryToExtend(treeOf(), { bits: 0x2100ffff })).toBe('wrong-target')
+    const slightlyHarder = 0x207ffffe
+    const easier = 0x2100ffff
+    const regtest = networks.find(({ name }) => name === 'regtest')
+
+    expect(tryToExtend(treeOf(), { bits: slightlyHarder })).toBe('wrong-target')
+    expect(tryToExtend(treeOf(regtest), { bits: slightlyHarder })).toBe('wrong-target')
+    expect(tryToExtend(treeOf(), { bits: easier })).toBe('wrong-target')
   })
 
   test('pitfall M7: unless it is later than the median of the 11 before it', () => {
@@ -107,7 +115,7 @@ describe('a header is rejected', () => {
     expect(tryToExtend(tree, { time: tree.start.time })).toBe('too-early')
 
     extend(tree, 11, 1)
-    // The timestamps are out of order, so the median is not the middle block's.
+    // The timestamps are out of order, so their median, 100 + 55, is not that of the middle block.
     for (const after of [50, 10, 90, 20, 80, 30, 70, 40, 60, 55, 65])
       tree.add(mineAfter(tree, tree.best, { time: tree.start.time + 100 + after }))
 
@@ -138,6 +146,7 @@ describe('pitfall M2: the best chain', () => {
     const tree = treeOf()
     const common = extend(tree, 2)
     const first = extend(tree, 2)
+    // The other interval only makes these headers differ from those of the first branch.
     const second = extend(tree, 2, 601, common)
 
     expect(second.work).toBe(first.work)
@@ -180,6 +189,8 @@ describe('a new difficulty period', () => {
   })
 
   test('pitfall M6: derives its target from the blocks of its own branch', () => {
+    // The best chain has already begun its second period. Two other branches leave it at height 2000, and each reaches
+    // the end of the first period, at height 2015.
     const tree = treeOf()
     const common = extend(tree, 2000)
     extend(tree, 20)
@@ -195,12 +206,16 @@ describe('a new difficulty period', () => {
   })
 
   test('pitfall M5: with BIP 94 begins at most ten minutes before the last one ended', () => {
+    // BIP 94 is the fix for the time warp attack. The first period's last block is dated far ahead, so that the two
+    // headers below are still later than the median time.
     const tree = treeOf({ ...easy, bip94: true })
     extend(tree, 2014)
     const last = tree.add(mineAfter(tree, tree.best, { time: tree.best.time + 5000 }))
 
     expect(tryToExtend(tree, { time: last.time - 601 })).toBe('too-early')
     expect(tryToExtend(tree, { time: last.time - 600 })).toBeUndefined()
+
+    // On mainnet, a header may follow its parent by as little as a second.
     expect(tryToExtend(treeOf(), { time: easy.genesis.time + 1 })).toBeUndefined()
   })
 
@@ -208,7 +223,8 @@ describe('a new difficulty period', () => {
     const network = { ...easy, bip94: true }
     const whole = treeOf(network)
     const headers = Array.from({ length: 2017 }, (_, i) => {
-      // Block 2017 does not start a period, although it is 2016 blocks after the first header.
+      // The last header, at height 2017, goes back in time further than BIP 94 allows at the start of a period. It
+      // starts none, but a tree that counted periods from its own first header, at height 1, would believe so.
       const header = mineAfter(whole, whole.best, { time: whole.best.time + (i === 2016 ? -601 : 600) })
       whole.add(header)
       return header
@@ -232,6 +248,7 @@ describe('a new difficulty period', () => {
     expect(extend(tree, 1, 1201).bits).toBe(network.limit)
     expect(extend(tree, 1, 1200).bits).toBe(usual)
 
+    // Go on to the end of the second period, whose last block has minimum difficulty.
     extend(tree, 2012, 300)
     expect(extend(tree, 1, 1201).bits).toBe(network.limit)
     // testnet3 retargets from the minimum-difficulty block, and testnet4 from the period's first block.

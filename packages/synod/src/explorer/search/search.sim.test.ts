@@ -27,7 +27,7 @@ describe('at the state limit', () => {
     for (let maxStates = 1; maxStates < allStates; maxStates++) {
       const { states, findings, pending } = explore(maxStates)
       const isBroken = findings.some(({ kind }) => kind === 'always')
-      // A search that has not reached the violation must report unexpanded states.
+      // Unless the search has found the violation, it must report states whose successors it has not visited.
       if (!isBroken) expect(pending, `${maxStates} of ${states}`).toBeGreaterThan(0)
     }
 

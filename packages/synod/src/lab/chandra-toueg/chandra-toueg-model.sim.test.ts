@@ -4,7 +4,7 @@ import { ChandraToueg, type ChandraTouegEnvironment, type Durable } from '../../
 import { chandraTouegModel, type ChandraTouegBounds, type ChandraTouegPast } from './chandra-toueg-model.ts'
 
 // Goal: within small bounds, no order of events and no detector output violates agreement, but omitting a rule does.
-// It covers pitfalls L8, L12: forgetting an adopted value, and treating half of the participants as a majority.
+// The omitted rules are to remember an adopted value (pitfall L8), and to require a majority (pitfall L12).
 // Method: model-check the production class with a detector that may suspect any coordinator.
 
 type Model = System<ChandraToueg, ChandraTouegEnvironment, ChandraTouegPast>
@@ -64,7 +64,9 @@ describe('omitting a rule yields a shortest counterexample', () => {
   })
 
   test('pitfall L8: a restart forgets the adopted estimate', () => {
-    const finding = firstViolation(explore({ suspicions: 1, crashes: 1 }, { steps: [] }, Forgetful))
+    // Leave out the properties that compare a node before and after each event, so that the search goes on to the harm.
+    const withoutStepProperties = { steps: [] }
+    const finding = firstViolation(explore({ suspicions: 1, crashes: 1 }, withoutStepProperties, Forgetful))
 
     expect(finding?.property).toMatch(/agreement|counts what is durable/)
   })

@@ -63,8 +63,8 @@ class Forgetful extends Paxos {
   }
 }
 
-/** A buggy variant that sends the matching messages without waiting for the disk. */
-function ahead(matches: (message: Message) => boolean): Partial<Model> {
+/** A buggy variant that sends the matching messages with `sendAhead`, which does not wait for the disk. */
+function sendingBeforeSync(matches: (message: Message) => boolean): Partial<Model> {
   return {
     make: (env) => {
       const hasty = Object.assign(Object.create(env) as PaxosEnvironment, {
@@ -90,14 +90,14 @@ describe('omitting a rule yields a shortest counterexample', () => {
     {
       what: 'a promise is sent before it is durable (pitfall C1)',
       bounds: { lateDisk: true },
-      change: ahead(({ type }) => type === 'promise'),
+      change: sendingBeforeSync(({ type }) => type === 'promise'),
       property: 'durable before sent',
       steps: 4,
     },
     {
       what: 'an acceptance is sent before it is durable (pitfall C1)',
       bounds: { lateDisk: true },
-      change: ahead(({ type }) => type === 'accepted'),
+      change: sendingBeforeSync(({ type }) => type === 'accepted'),
       property: 'durable before sent',
       steps: 10,
     },

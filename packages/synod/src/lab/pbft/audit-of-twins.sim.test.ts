@@ -128,11 +128,13 @@ function auditOf(world: TwinsWorld): readonly Contradiction[] {
   return audit.contradictions
 }
 
+/** Unpacks a message that carries other messages. */
 function partsOf(message: Message): readonly Message[] {
   if (message.type === 'bundle') return message.messages
   return message.type === 'newView' ? message.prePrepares : [message]
 }
 
+/** Checks the signature of a view change, a checkpoint, or a vote in one of the three phases. */
 function isSignedBy(world: TwinsWorld, signer: NodeId, message: Message): boolean {
   const verifier = verifierOf(world)
   if (message.type === 'viewChange') return message.signer === signer && isViewChangeSigned(verifier, message)
@@ -194,25 +196,26 @@ function audited(names: string, liarCount: number, seeds: number): ReadonlySet<s
     }
 
     if (fork === undefined) continue
-    expect(accusations.length, `seed ${seed}: a fork ${fork}`).toBeGreaterThan(faultsOf(world))
+    const f = faultsOf(world)
+    expect(accusations.length, `seed ${seed}: a fork ${fork}`).toBeGreaterThan(f)
     met.add(fork)
   }
   return met
 }
 
 const clusters = [
-  { names: 'abcd', liars: 2, seeds: 100 },
-  { names: 'abcde', liars: 3, seeds: 30 },
-  { names: 'abcdef', liars: 2, seeds: 40 },
-  { names: 'abcdefg', liars: 3, seeds: 40 },
-  { names: 'abcdefg', liars: 4, seeds: 30 },
-  { names: 'abcdefghij', liars: 6, seeds: 15 },
+  { names: 'abcd', liarCount: 2, seeds: 100 },
+  { names: 'abcde', liarCount: 3, seeds: 30 },
+  { names: 'abcdef', liarCount: 2, seeds: 40 },
+  { names: 'abcdefg', liarCount: 3, seeds: 40 },
+  { names: 'abcdefg', liarCount: 4, seeds: 30 },
+  { names: 'abcdefghij', liarCount: 6, seeds: 15 },
 ]
 
-for (const { names, liars, seeds } of clusters)
-  test(`${liars} faulty replicas of ${names.length}: after each fork, the audit proves that f + 1 are faulty`, () => {
+for (const { names, liarCount, seeds } of clusters)
+  test(`${liarCount} faulty replicas of ${names.length}: after each fork, the audit proves that f + 1 are faulty`, () => {
     // `audited` checks each run. Together, the runs must show both kinds of fork and both kinds of contradiction.
-    expect(audited(names, liars, seeds)).toEqual(
+    expect(audited(names, liarCount, seeds)).toEqual(
       new Set(['within a view', 'across views', 'two votes', 'a hidden commit']),
     )
   })

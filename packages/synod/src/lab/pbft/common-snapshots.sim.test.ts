@@ -4,9 +4,12 @@ import { defaultMemberOptions, writeConsent } from '../../member/index.ts'
 import type { PbftState } from '../../protocols/pbft/index.ts'
 import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
-// Goal: a lagging or joining member gets the same snapshot from f + 1 members, and continues from it. A member adopts a
-// snapshot that it has written only when enough peers attest to the same one. Until then its file waits.
+// Goal: a lagging or joining member gets the same snapshot from f + 1 members, and continues from it.
 // Method: complete members on virtual machines, which take a snapshot every 20 entries and keep no log before it.
+//
+// A member that has written a snapshot does not use it at once. The file _waits_ until enough peers have attested that
+// they wrote the same snapshot. Only then does the member _adopt_ it, and compact the log before it.
+//
 // `puts(from, to, at)` writes these numbers at a member, one log entry each. `present(id)` returns a running member.
 // `run(ms, condition)` lets time pass, and returns whether the condition came true.
 
@@ -128,7 +131,7 @@ test('waiting snapshots are deleted if the disk has no space for the next one', 
 
 test('a member that writes snapshots much faster than its peers still compacts its log', () => {
   const cluster = withoutD()
-  // b and c need 65 entries' time for each snapshot.
+  // Slow down b and c. A snapshot is written in steps, and theirs make no progress until 65 more entries are applied.
   for (const id of 'bc') {
     const { snapshots, timers } = cluster.present(id)
     const { taker } = snapshots
@@ -139,16 +142,23 @@ test('a member that writes snapshots much faster than its peers still compacts i
       endsAt = snapshot.index + 65
       take(snapshot)
     }
-    taker.step = () => (cluster.present(id).applied < endsAt ? timers.set('snapshot', 1) : step())
+    taker.step = () => {
+      const retryMs = 1
+      if (cluster.present(id).applied < endsAt) timers.set('snapshot', retryMs)
+      else step()
+    }
   }
 
   cluster.puts(4, 400, () => 'a')
+
+  // a has compacted more than half of its log.
   expect(cluster.present('a').status.compacted).toBeGreaterThan(200)
 })
 
 test('a member that takes exactly the snapshots that its peers skip falls into step with them', () => {
   const cluster = withoutD()
-  // Each member is busy for 20 entries after a snapshot, and so skips the next. c begins one interval out of step.
+  // Each member is busy for 20 entries after a snapshot, and so skips the next one. c is also busy at first. If nothing
+  // corrected that, a and b would take the snapshots at 20, 60, 100, ..., and c those at 40, 80, 120, ...
   for (const id of 'abc') {
     const taker = cluster.present(id).snapshots.taker
     const take = taker.take.bind(taker)
@@ -162,6 +172,8 @@ test('a member that takes exactly the snapshots that its peers skip falls into s
 
   cluster.puts(4, 400, () => 'a')
   cluster.run(100)
+
+  // c can have compacted its log only by adopting a snapshot that its peers have taken too.
   expect(cluster.present('c').status.compacted).toBeGreaterThan(300)
 })
 
@@ -171,6 +183,8 @@ test('a joining member becomes a voter in an idle cluster, which decides nothing
   addE(cluster)
   const { snapshot, decided } = cluster.present('a').status
   expect(snapshot?.index).toBe(decided)
+
+  // `replicas` lists the voters.
   expect(cluster.run(3000, () => stateOf(cluster, 'e').replicas.includes('e'))).toBe(true)
 })
 

@@ -116,8 +116,10 @@ test('a member keeps the rows of a table that its code lacks, and passes them on
 
   replay(follower, writes)
 
+  // A member whose code has both tables installs the follower's snapshot, which is small enough to be a single piece.
   const updated = open('old', 'added')
-  const sink = updated.install(1, { index: 0, records: new Map() })
+  const version = 1
+  const sink = updated.install(version, { index: 0, records: new Map() })
   sink.write(present(follower.snapshot().next(), 'a snapshot has a header'))
   sink.finish()
 

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { contentOf } from './content.ts'
 
-// `contentOf` turns a state into the text whose checksum members compare.
+// `contentOf` turns a state into the text whose checksum members compare. It is a generator that yields the text in
+// chunks, and finally returns whether it could inspect the whole state.
 
 /** Returns undefined for a state that cannot be inspected. */
 function textOf(state: unknown): string | undefined {

@@ -14,7 +14,8 @@ import type { PeerMessage } from '../peer-messages.ts'
 // Goal: "not applied" and "unknown" are distinguished correctly, in any order of responses and commits. Method: run
 // `MembershipChanges` alone, with the test acting as the leader.
 
-// `changes.decided(index, term, kind)` reports a committed entry. A membership change is one of the engine's own.
+// `changes.decided(index, term, isEngineEntry)` reports a committed entry. An entry is either a client's command, or
+// one of the engine's own, such as a membership change or a new leader's no-op.
 const engineEntry = true
 const clientEntry = false
 
@@ -103,6 +104,7 @@ describe('a change that was sent to the leader of a term', () => {
   })
 
   it('is rejected if no committed entry of that leader could be the change', () => {
+    // No response has named the change's index. The only entry of term 3 is a client's, and then term 4 begins.
     changes.decided(6, 3, clientEntry)
     changes.decided(7, 4, engineEntry)
     now = 1000
@@ -154,6 +156,7 @@ describe('a change that was sent to the leader of a term', () => {
   })
 
   it('is rejected when the member stops, unless it is in flight', () => {
+    // The first change is in flight. A second one waits behind it, and a third exceeds the limit `waiting`.
     changes.submit([remove], (outcome) => outcomes.push(outcome))
     expect(changes.submit([remove], () => undefined)).toMatchObject({ detail: { code: 'overloaded' } })
 

@@ -2,11 +2,16 @@ import { expect, test } from 'vitest'
 import { chainOptions } from '../../../test/fixtures/delegated-proof-of-stake/producers.ts'
 import { electedSchedule } from './election.ts'
 
+// Each stakeholder votes for several names, and each of those names gets the holder's full stake. A holder that has not
+// voted supports the current producers. The names with the most stake win the seats, but a newcomer also needs more
+// than a third of all stake.
+
 interface Election {
   readonly stakes: Record<string, number>
   /** The names for which each holder has voted, as single letters. */
   readonly votes: Record<string, string>
   readonly seats?: number
+  /** The names that are excluded for misbehavior. */
   readonly barred?: string
 }
 
@@ -53,6 +58,7 @@ test('a majority replaces a producer', () => {
 })
 
 test('a producer keeps its seat in a tie', () => {
+  // A and d have equal support. The capital letter sorts first, so d does not win by its name.
   expect(winners({ stakes: { p: 1, q: 1 }, votes: { p: 'abcA' } })).toBe('abcd')
 })
 

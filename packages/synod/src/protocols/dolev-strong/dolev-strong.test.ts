@@ -7,8 +7,8 @@ import { countersigned } from '../lock-step/index.ts'
 import { DolevStrong } from './dolev-strong.ts'
 import type { Message } from './messages.ts'
 
-// Goal: a broadcast takes (n − 1)² messages with an honest sender, and always fewer than 2n(n − 1). Method: count the
-// messages in groups of up to ten nodes.
+// Goal: all honest nodes decide the same value. A broadcast takes (n − 1)² messages with an honest sender, and always
+// fewer than 2n(n − 1). Method: run groups of up to ten nodes in rounds. `run.sent` counts the honest nodes' messages.
 
 test("with real Ed25519 signatures, all nodes decide the sender's value", () => {
   const nodes = ['a', 'b', 'c']
@@ -41,11 +41,13 @@ test.each(sizes)(
   (n) => {
     const nodes = Array.from({ length: n }, (_, i) => `n${i}`)
     const scope = { protocol: 'dolev-strong', instance: 'counted', sender: 'n0' }
+    // The sender is a traitor, which the test plays itself. So the value that an honest sender would have is empty.
+    const traitors = ['n0']
     const run = new LockStepRun<unknown, Message>(
       nodes,
       '',
       (env) => new DolevStrong(env, nodes, { instance: 'counted', sender: 'n0', faults: n - 1 }),
-      ['n0'],
+      traitors,
     )
 
     const port = { self: 'n0', ...run.signatures.port('n0') }
@@ -53,6 +55,7 @@ test.each(sizes)(
       return { from: 'n0', to, message: countersigned(port, scope, { value: to, signatures: [] }) }
     })
 
+    // In the first round, only the sender has anything to send.
     run.send()
     run.deliver(conflicting)
     while (!run.isOver) run.deliver(run.send())

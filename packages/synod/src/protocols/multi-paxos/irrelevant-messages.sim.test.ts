@@ -60,14 +60,16 @@ test('in random runs, an irrelevant message has no effect and stays irrelevant',
   expect([...found]).toEqual(expect.arrayContaining(types))
 })
 
-// The handler must ignore such a message even while the leader is waiting for a response from its successor.
+// A leader that hands over to a successor sends `handOver`, and waits for a response. An irrelevant message from the
+// successor must not make the leader send it again.
 test('an acceptance of an earlier ballot does not hurry a hand-over', () => {
-  // a leads, is deposed by c, and leads again in a later ballot.
+  // a is elected.
   const member = new OneMember()
   const earlier = member.campaign()
   member.promise('b')
   member.accepted('b', [1])
 
+  // c deposes a in round 2, and proposes a command in slot 2. Once c's lease has ended, a is elected again.
   member.accept('c', 2, { 2: commandOf('x', 2) }, 1)
   member.timeout('lease')
   member.campaign()

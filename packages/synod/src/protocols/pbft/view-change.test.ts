@@ -19,17 +19,21 @@ import { decidedOf } from './state.ts'
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
 // message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
 //
-// `emptyViewChange(world, signer, view)` is a request for that view from a replica that has prepared nothing. A backup
-// starts its timer for a request after two status intervals. Each of its `failedViews` doubles the timeout.
+// `emptyViewChange(world, signer, view)` is a request for that view from a replica that has prepared nothing.
 
 /** The duration of the replica's view-change timer, or undefined if it is not running. */
 function timeoutOf(world: PbftWorld, id: string): number | undefined {
   return world.wait(id, 'viewChange')?.min
 }
 
-test('pitfall I10: the timer starts when a quorum requests the view, doubles with each view, and resets on progress', () => {
+/** Lets two status intervals pass. A backup then starts its view-change timer if a client's request is waiting. */
+function passTwoStatusIntervals(world: PbftWorld, id: string): void {
+  for (let i = 0; i < 2; i++) world.fire(id, 'status')
+}
+
+test('pitfall I10: the timer starts when a quorum requests the view, and doubles with each view', () => {
   const world = pbftWorld('abcde')
-  // With five replicas, a quorum is four. The primaries b and c are faulty, so no view starts.
+  // With five replicas, a quorum is four: d itself and three others. No new-view message reaches d, so no view starts.
   const askFor = (view: View, ...ids: string[]): void => {
     for (const id of ids) tell(world, id, 'd', emptyViewChange(world, id, view))
   }
@@ -53,10 +57,11 @@ test('pitfall I10: the timer starts when a quorum requests the view, doubles wit
 
 test('the timeout doubles up to its limit', () => {
   const world = pbftWorld('abcd', { viewChangeTimeoutMax: 5000 })
+  // Each failed view doubles the timeout.
   world.ask('c', ({ state }) => (state.failedViews = 40))
 
   propose(world, 'c', 'x')
-  for (let i = 0; i < 2; i++) world.fire('c', 'status')
+  passTwoStatusIntervals(world, 'c')
 
   expect(timeoutOf(world, 'c')).toBe(5000)
 })
@@ -67,12 +72,14 @@ test('the timeout resets once an awaited request is executed', () => {
   const timeoutForLostRequest = (text: string): number | undefined => {
     propose(world, 'c', text)
     loseAll(world)
-    for (let i = 0; i < 2; i++) world.fire('c', 'status')
+    passTwoStatusIntervals(world, 'c')
     return timeoutOf(world, 'c')
   }
 
+  // Three failed views have doubled the timeout three times.
   expect(timeoutForLostRequest('x')).toBe(8000)
 
+  // c has resent its request meanwhile, and this time the request arrives.
   world.deliverAll()
   expect(decidedOf(world.node('c').state)).toBe(1)
   expect(timeoutOf(world, 'c')).toBe(undefined)

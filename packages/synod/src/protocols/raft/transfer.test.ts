@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { World } from '../../../test/fixtures/raft/world.ts'
 
-// Goal: a transfer skips only the pre-vote, because the old leader may have resumed by the time that its successor starts.
+// Goal: in a leadership transfer, the successor skips the pre-vote, but voters still compare its log with their own.
+// The old leader may have given up on the transfer and appended more entries before the successor starts its election.
 // Method: a voter with two entries gets the request of a successor that has one.
 test('a successor whose log is behind gets no vote', () => {
   const world = new World({ members: ['a', 'b', 'c'] })

@@ -48,6 +48,7 @@ test('dates keep their type, and a loop that waits for the clock ends', () => {
 })
 
 test('the originals are back after a command that throws', () => {
+  // `Date` can be reached both as a global and as the constructor of a date.
   const before = [Date, Date, Math.random]
 
   expect(() => withInputs(inputs, () => randomInt(0))).toThrow(RangeError)

@@ -12,13 +12,13 @@ import { Intake } from './intake.ts'
 import type { Job, Turn } from './job.ts'
 import { readMessage } from './messages.ts'
 
+// With `execution: 'leader'`, only the leader runs commands. A member's _forwarder_ sends each call to the leader's
+// _intake_, and sends another attempt if there is no response within half an election timeout. The intake turns the
+// call into a _job_ for the executor. If the job is dropped with `Rejected`, it was certainly not applied, and the
+// intake sends a _refusal_. If it is dropped with `Unknown`, the intake stays silent.
+//
 // Goal: a call is reported as `Rejected` only if none of its attempts can be applied. Method: the forwarder of member a
 // talks to the intake of member b. The test delivers their messages, and plays b's executor.
-//
-// `outbox` has the messages that a process has sent: a's attempts, and b's refusals. `jobs` has the calls that b has
-// accepted. A job is dropped with `Rejected` if it was certainly not applied, and with `Unknown` otherwise. A call
-// without a response is sent again after half an election timeout. `isQueued` is true if all of its attempts were
-// refused.
 
 const electionTimeout = 1000
 const timeout = 20_000
@@ -32,7 +32,9 @@ const timedOut = new Unknown('timed out', { code: 'timeout' })
 /** The parts of one process. It believes that b leads term 1. */
 class Process {
   readonly signals = new Signals()
+  /** The messages that this process has sent: a's attempts, or b's refusals. */
   readonly outbox: Uint8Array[] = []
+  /** The calls that this process has accepted as the leader. */
   readonly jobs: Job[] = []
   readonly status: { leader: string | undefined; leading: boolean; term: number }
   readonly intake: Intake
@@ -119,7 +121,7 @@ test('a call that waits for other code is rejected before its deadline, with no 
   expect(responses).toMatchObject([{ name: 'Rejected', detail: { code: 'version-pending' } }])
 })
 
-test('a job whose run may still be applied is not refused', async () => {
+test('a job that may still be applied is not refused', async () => {
   const { a, b } = await startCall()
 
   b.receive(a.outbox[0])
@@ -179,6 +181,7 @@ test('a duplicate of a refusal says nothing about a later attempt', async () => 
   b.receive(a.outbox[0])
   b.jobs[0]?.dropped(noLeader)
   a.receive(b.outbox[0])
+  // A call is queued if all of its attempts were refused, so that none is in flight.
   expect(a.forwarder.isQueued(sent)).toBe(true)
 
   // The call is sent again, and then the first refusal arrives once more.
@@ -199,8 +202,11 @@ test('a call with several attempts ends as unknown if its session has expired', 
   expect(responses).toMatchObject([{ name: 'Unknown', detail: { code: 'forgotten' } }])
 })
 
-/** Lets b run the call's command, and then lose both its leadership and the run. */
-function runAndLose(b: Process, { commandMs }: { commandMs: number }): void {
+// A command may stall or crash the leader that runs it, and must not do that to one leader after another. So the
+// forwarder counts the leaders that were replaced without refusing the call as _lost_, and gives up after two.
+
+/** Lets b run the call's command, and then be replaced as the leader, which drops the job. */
+function runAndBeReplaced(b: Process, { commandMs }: { commandMs: number }): void {
   let now = 0
   const turn = {
     state: { isNew: () => true },
@@ -217,9 +223,10 @@ test('a leader that is replaced after a quick command does not count as lost', a
   const { a, b, sent } = await startCall()
   b.receive(a.outbox[0])
 
-  runAndLose(b, { commandMs: 1 })
+  runAndBeReplaced(b, { commandMs: 1 })
   for (const message of b.outbox) a.receive(message)
 
+  // b has refused the attempt.
   expect(a.forwarder.isQueued(sent)).toBe(true)
 })
 
@@ -227,15 +234,16 @@ test('a leader that is replaced after a slow command counts as lost', async () =
   const { a, b } = await startCall()
   b.receive(a.outbox[0])
 
-  runAndLose(b, { commandMs: electionTimeout })
+  runAndBeReplaced(b, { commandMs: electionTimeout })
 
+  // The command may have caused the election, so b sends no refusal.
   expect(b.outbox).toEqual([])
 })
 
 test('a call is not sent to a third leader', async () => {
   const { time, a, responses } = await startCall()
 
-  // Two more leaders follow, a few milliseconds apart. Nobody responds.
+  // The terms 2 and 3 follow, a few milliseconds apart. Nobody responds, so the leaders of the terms 1 and 2 are lost.
   for (const term of [2, 3]) {
     a.learn({ term })
     await time.runUntil(10 * term)

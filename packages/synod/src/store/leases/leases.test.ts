@@ -3,9 +3,12 @@ import { errors, Store, type KeyValue, type OperationResult, type StoreObserver,
 import { present } from '../../core/index.ts'
 import { restored, snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
 
-// Checks the replicated state of leases by applying operations to a store. No clock is involved. Lease IDs are bigints,
-// and 0 means no lease. The store counts grants and ends, and `grantedAt` is the count at a grant. An expiration
-// names the grant and its proposer's term. An empty store is at revision 1.
+// Checks the replicated state of leases by applying operations to a store. Lease IDs are bigints, and 0 means no lease.
+// An empty store is at revision 1.
+//
+// No clock is involved: when a lease's time is up, the leader proposes a `leaseExpire` operation. That operation may be
+// applied late, so it says which leader has proposed it (`term`), and which grant of the lease it means (`grantedAt`).
+// `grantedAt` is not a time, but the value of a counter that grows whenever a lease is granted or ends.
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 
@@ -134,8 +137,8 @@ test('a regranted lease keeps its keys, and survives an expiration that was prop
   grant(store, 7n)
   grant(store, 8n)
   put(store, 'k', 7n)
-  const expire = (from: Store): OperationResult =>
-    from.apply({ type: 'leaseExpire', id: 7n, grantedAt: from.leases.get(7n)?.grantedAt ?? 0, term: 0 })
+  const expire = (target: Store, grantedAt: number): OperationResult =>
+    target.apply({ type: 'leaseExpire', id: 7n, grantedAt, term: 0 })
   const reader = store.leases.read()
 
   expect(store.apply({ type: 'leaseRegrant', id: 7n })).toMatchObject({ id: 7n, ttlSeconds: 60 })
@@ -143,14 +146,15 @@ test('a regranted lease keeps its keys, and survives an expiration that was prop
   // A reader that was opened earlier still sees the two original grants.
   expect([reader.next()?.grantedAt, reader.next()?.grantedAt, reader.next()]).toEqual([1, 2, undefined])
 
-  for (const member of [restart(store), store]) {
-    // An expiration of the original grant has no effect, but one of the new grant does.
-    expect(member.apply({ type: 'leaseExpire', id: 7n, grantedAt: 1, term: 0 })).toMatchObject({ expired: false })
-    expect(keysOf(member)).toEqual(['k'])
+  for (const target of [restart(store), store]) {
+    const originalGrant = 1
+    expect(expire(target, originalGrant)).toMatchObject({ expired: false })
+    expect(keysOf(target)).toEqual(['k'])
 
-    expect(expire(member)).toMatchObject({ expired: true })
-    expect(keysOf(member)).toEqual([])
-    expect(member.apply({ type: 'leaseRegrant', id: 7n })).toBe(errors.leaseNotFound)
+    const newGrant = target.leases.get(7n)?.grantedAt ?? 0
+    expect(expire(target, newGrant)).toMatchObject({ expired: true })
+    expect(keysOf(target)).toEqual([])
+    expect(target.apply({ type: 'leaseRegrant', id: 7n })).toBe(errors.leaseNotFound)
   }
 })
 

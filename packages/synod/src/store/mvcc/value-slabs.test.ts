@@ -11,6 +11,7 @@ test.each([true, false])('values survive a rewrite, and only large slabs are map
   const expectedTotalBytes = 1_000_000
   const slabs = new ValueSlabs(mayMap, expectedTotalBytes)
   // The first value goes into a large shared slab. The others get a slab of their own size, one small and one large.
+  // Each value is filled with a different byte.
   const values = [5000, 40_000, 100_000].map((length) => new Uint8Array(length).fill(length % 251))
   let offsets = values.map((value) => slabs.add(value))
   const read = (): Uint8Array[] => values.map(({ length }, at) => slabs.read(offsets[at] ?? 0, length))

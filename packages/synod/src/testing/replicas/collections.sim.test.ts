@@ -11,6 +11,7 @@ interface Command {
   readonly add: bigint
 }
 
+/** The code before the upgrade. Its immutable state is the list of the applied commands' IDs. */
 const previous = {
   initial: (): readonly number[] => [],
   apply(ids: readonly number[], { id }: Command) {
@@ -19,6 +20,7 @@ const previous = {
   },
 }
 
+/** The code after the upgrade, which has a count for each ID. */
 const machine = collections(
   { counts: table<number, bigint>() },
   ({ counts }, { id, add }: Command) => {
@@ -44,6 +46,7 @@ test.each([raft, pbft])('an upgrade to tables applies each command once: $engine
     const notUpgraded = [...replicas.members]
 
     for (let id = 1; id <= 60; id++) {
+      // Before every eighth command, one more member gets the new code.
       const member = id % 8 === 0 ? notUpgraded.shift() : undefined
       if (member !== undefined) replicas.deploy(member)
       try {

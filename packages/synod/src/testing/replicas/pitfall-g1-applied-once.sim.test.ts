@@ -11,15 +11,16 @@ const machine = {
   apply: (list: readonly number[], item: number) => [...list, item],
 }
 
-const seeds = 40
-const three = { members: ['a', 'b', 'c'], seeds }
-/** PBFT runs have many more messages. */
-const pbft = { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 4 } as const
-const settings = [{ engine: 'raft', ...three } as const, { engine: 'multi-paxos', ...three } as const, pbft]
+const settings = [
+  { engine: 'raft', members: ['a', 'b', 'c'], seeds: 40 },
+  { engine: 'multi-paxos', members: ['a', 'b', 'c'], seeds: 40 },
+  // PBFT runs have many more messages.
+  { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 4 },
+] as const
 
 /** One test for each engine and seed. */
-const runs = settings.flatMap(({ engine, members, seeds: length }) =>
-  Array.from({ length }, (_, i) => ({ engine, members, seed: i + 1 })),
+const runs = settings.flatMap(({ engine, members, seeds }) =>
+  Array.from({ length: seeds }, (_, i) => ({ engine, members, seed: i + 1 })),
 )
 
 test.each(runs)('over $engine, a command is applied exactly once, with seed $seed', async (setting) => {

@@ -68,6 +68,7 @@ test('a storage is upgraded, rolls back rejected commands, and has its effects p
     await replicas.replica().propose(3)
     await replicas.sleep(1000)
 
+    // The upgrade has multiplied the 2 by 100.
     for (const member of replicas.members) expect(await replicas.replica(member).read()).toEqual({ sum: 203 })
     expect([...performed]).toEqual(['added 2', 'added 3'])
   })

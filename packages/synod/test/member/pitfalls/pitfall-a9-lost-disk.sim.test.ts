@@ -46,7 +46,8 @@ describe('a member that lost its disk', () => {
     cluster.puts(1, 5)
     for (const id of nodes) cluster.kill(id)
 
-    // The two wiped members would form a quorum, and the only member that remembers their disks is down.
+    // Each member records the IDs of its peers' disks, and refuses a peer that returns with another one. After the
+    // wipe, only a has those records, and it is down. b and c alone would form a quorum.
     cluster.node('b').disk.wipe()
     cluster.node('c').disk.wipe()
     cluster.start('b')

@@ -3,13 +3,14 @@ import { keepApart, roundsWithConfirmation } from '../../../lab/ben-or/worst-sch
 import { mean } from '../../../lab/simulation/mean.ts'
 
 // Goal: with a common coin, an adversary that knows only the past can keep Ben-Or's original algorithm from
-// terminating. With a third exchange, it terminates in a constant expected number of rounds. Method: an adversarial
-// scheduler for each variant.
+// terminating. With a third exchange of messages in each round (the confirmation), the algorithm terminates in a
+// constant expected number of rounds. Method: an adversarial scheduler for each variant.
 
 test.each([1, 2, 3])('without confirmation, two nodes disagree for 1,000 rounds (coin seed %i)', (seed) => {
   const rounds = keepApart(seed, 1000)
 
   expect(rounds).toHaveLength(1000)
+  // `next` has each node's value for the next round. The adversary keeps p3 waiting, so p3 has none yet.
   for (const { coin, next } of rounds) expect(next).toEqual({ p1: coin, p2: 1 - coin, p3: undefined })
 })
 
@@ -21,6 +22,7 @@ describe('with confirmation', () => {
   ])('n = %i, f = %i: the first decision comes in round 3 on average', (n, f) => {
     const rounds = Array.from({ length: 300 }, (_, i) => roundsWithConfirmation(n, f, i + 1))
 
+    // `margin` is half the width of the average's 99.9% confidence interval.
     const { average, margin } = mean(rounds)
     expect(Math.abs(average - 3)).toBeLessThan(margin)
     expect(margin).toBeLessThan(0.4)

@@ -55,7 +55,7 @@ describe('pitfall A8: a forgetful acceptor is silent', () => {
     member.prepare('c', 4)
     expect(member.take('promise')).toEqual([])
 
-    // The decision ends the repair.
+    // b announces that slot 1 is decided, which ends the repair.
     member.accept('b', 3, {}, 1)
     expect(member.paxos.status.repairing).toBe(false)
 

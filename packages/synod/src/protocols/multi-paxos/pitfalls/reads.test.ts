@@ -37,12 +37,15 @@ describe('pitfall D1: reads wait for what phase 1 reported', () => {
 
     expect(member.paxos.read(1)).toBe(true)
 
-    // Slot 1 is a hole, and slot 3 has the leader's no-op. Rounds 9 and 10 are beyond any that the read can have.
+    // The leader fills slot 1, which is a hole, and puts its own no-op in slot 3. b's responses claim the rounds 9 and
+    // 10, which are later than any that the read can get. So only the undecided slot 2 can hold the read back.
     member.accepted('b', [1, 3], member.state.promised, 9)
     expect(member.readable.size).toBe(0)
 
     member.accepted('b', [2], member.state.promised, 9)
     member.accepted('b', [], member.state.promised, 10)
+
+    // A no-op is decided as undefined.
     expect(member.decided).toEqual([undefined, 'x', undefined])
     expect(member.readable.get(1)).toBe(3)
   })
@@ -69,12 +72,15 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
   })
 
   test('a read that new voters confirm includes the last slots of the old ones, which a later leader may have decided', () => {
-    // a leads five voters, and removes d and e in slot 2. With α = 4, the old voters still decide the slots up to 5.
+    // a is elected by five voters. `campaign` provides b's support, and a quorum needs c's too.
     const member = new OneMember(['a', 'b', 'c', 'd', 'e'], { alpha: 4 })
     member.campaign()
     member.receive('c', { type: 'support', round: 1, granted: true, promised: member.state.promised, decided: 0 })
     for (const peer of ['b', 'c']) member.promise(peer)
     for (const peer of ['b', 'c']) member.accepted(peer, [1])
+
+    // a removes d and e in slot 2. A change takes effect α = 4 slots later, so the five old voters still decide the
+    // slots up to 5.
     member.paxos.change([
       { type: 'remove', id: 'd' },
       { type: 'remove', id: 'e' },
@@ -82,11 +88,16 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
     member.settle()
     for (const peer of ['b', 'c']) member.accepted(peer, [2])
 
-    // The acceptances of slots 3 to 5 were sent before the read. Since then, c, d and e may have elected another leader.
+    // A read arrives, and b responds to its round. a and b are a quorum of the new voters, but not of the old ones.
     member.paxos.read(1)
     member.accepted('b', [], member.state.promised, member.state.round)
+
+    // Acceptances that were sent before the read now decide the slots 3 to 5. The new voters take over, so the read is
+    // confirmed.
     for (const peer of ['c', 'd']) member.accepted(peer, [3, 4, 5])
 
+    // Only slot 2 was decided when the read arrived. But c, d and e may have elected another leader by then, which may
+    // have shown the slots up to 5 to a client.
     expect(member.readable.get(1)).toBe(5)
   })
 })
