@@ -34,6 +34,7 @@ function settings({
   })
   const command = addEtcdFlags(addSettings(new Command('start'), startSettings)).exitOverride()
   command.configureOutput({ writeErr: () => undefined }).parse(args, { from: 'user' })
+  // `applyConfigFile` returns the line of each setting and the file's errors, which `resolveConfig` reports later.
   if (file !== undefined) command.setOptionValue('settingLines', applyConfigFile(command, writeConfigFile(file)))
   command.setOptionValue('ignored', takeEtcdFlags(command))
   return command.opts<StartOptions>()
@@ -65,6 +66,7 @@ test('a user rate limit can be set in the file, and 0 means no limit', () => {
 })
 
 test('a quota may have an exponent in a file, and -1 means all that fits in memory', () => {
+  // The token looks like a number with an exponent too, but a setting that takes text must keep it as written.
   const file = 'quota-backend-bytes: 8.5e+09\ninitial-cluster-token: 12e3\n'
   expect(settings({ file })).toMatchObject({ quotaBackendBytes: 8_500_000_000, initialClusterToken: '12e3' })
   expect(resolveConfig(settings({ file: 'quota-backend-bytes: -1' })).quotaBytes).toBe(quotaMax(memoryHere()))
@@ -172,6 +174,7 @@ describe('a configuration file', () => {
   })
 
   test('omits errors that only follow from an invalid line', () => {
+    // Without its name, the member is also missing from `initial-cluster`. That second error is not reported.
     const misspelt = 'nmae: b\ninitial-cluster: b=http://127.0.0.1:2380\n'
     expect(refusal({ file: misspelt })).toMatch(/, line 1: nmae is unknown: did you mean name\?$/)
   })
@@ -282,6 +285,7 @@ describe('the flags of etcd', () => {
     const found = settings({ file: lines.join('\n') })
 
     expect(found.ignored).toEqual([])
+    // The file gives durations in nanoseconds, as etcd does, except that the retention "1" is in hours.
     expect(found.slowRequestThreshold).toBe(300)
     const { tls, autoCompaction } = resolveConfig(found)
     expect(tls.clients).toBeUndefined()
@@ -295,9 +299,11 @@ describe('the flags of etcd', () => {
   })
 
   test('feature gates are treated like the experimental flags that they replaced', () => {
+    // Lease checkpoints are always on, so neither their gates nor their experimental flag cause a warning.
     const gates = '--feature-gates=LeaseCheckpoint=true, LeaseCheckpointPersist=true'
     expect(settings({ args: [gates, '--experimental-enable-lease-checkpoint'] }).ignored).toEqual([])
 
+    // `--feature-gates` may be repeated, and a gate may be given together with its flag.
     const args = ['--feature-gates=InitialCorruptCheck=true', gates, '--experimental-initial-corrupt-check=true']
     expect(settings({ args })).toMatchObject({ ignored: [], initialCorruptCheck: true })
 
@@ -344,10 +350,13 @@ describe('the flags of etcd', () => {
   })
 
   test('each is either a Synod setting or has a treatment', () => {
+    // `sharedEtcdFlags` lists the flags that Synod has too. `etcdFlags` gives each other flag a treatment, which says
+    // whether it is an alias, is ignored or is refused.
     const ours = new Set(startSettings.map(({ flag }) => flag))
 
     expect(Object.keys(etcdFlags).filter((flag) => ours.has(flag))).toEqual([])
     expect(sharedEtcdFlags.filter((flag) => !ours.has(flag))).toEqual([])
+    // An empty table would pass the first check.
     expect(Object.keys(etcdFlags).length).toBeGreaterThan(25)
   })
 })

@@ -36,6 +36,7 @@ const everyMessage = [...new Set([...gatewayRoutes.values()].flatMap(({ request,
 
 /** A random message as JSON, with a value for every field, at most one field of each oneof, and bounded nesting. */
 function sample(type: protobuf.Type, random: () => number, depth = 0): Record<string, unknown> {
+  // A field of a oneof is a candidate only by chance. Of several candidates in one oneof, the first is used.
   const isCandidate = ({ partOf, name }: protobuf.Field): boolean =>
     partOf === null || partOf.oneof[Math.floor(random() * partOf.oneof.length)] === name
 
@@ -171,6 +172,7 @@ describe('accepted input', () => {
 
   test('an empty value in a comparison is a value', () => {
     const bytes = bytesOf(message('Compare'), '{"value":""}')
+    // Field 7, with a length of 0.
     expect(Buffer.from(bytes).toString('hex')).toBe('3a00')
   })
 })
@@ -250,7 +252,7 @@ describe('rejected input and its error messages', () => {
   })
 
   test('pitfall W1: a number with too many digits for 64 bits is refused without parsing', () => {
-    // A million digits would take a second. This number would even be in range.
+    // Parsing a million digits would take a second. The first number equals 1, so only its length can refuse it.
     for (const digits of [`1.${'0'.repeat(63)}`, '9'.repeat(1e6)]) {
       for (const limit of [digits, `"${digits}"`]) {
         expect(refusal('RangeRequest', `{"limit":${limit}}`)).toContain('invalid value for int64 field limit')

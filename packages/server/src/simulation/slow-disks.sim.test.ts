@@ -21,7 +21,7 @@ test.each(['raft', 'multi-paxos'] as const)('a new %s cluster with syncs of 3 s 
       await sleep(1000)
     }
     const durations = await Promise.all(puts)
-    const median = durations.toSorted((a, b) => a - b)[20]
+    const median = durations.toSorted((a, b) => a - b)[durations.length / 2]
 
     expect(median, 'a put waits for a sync in progress and for its own').toBeLessThan(2 * 3000 + 500)
     expect(lease.signal.aborted).toBe(false)

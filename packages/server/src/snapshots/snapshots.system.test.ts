@@ -24,6 +24,9 @@ import { canUse } from '../../../../scripts/programs.ts'
 
 // Goal: a store survives a round trip through a file that etcd's tools can read, and a damaged file is refused. Method:
 // saved stores, a file saved by etcd 3.5.30, and damaged copies of both.
+//
+// The file is a bbolt database, followed by its SHA-256. Its tables are called buckets. The bucket `key` has one row
+// for each change of a key, and `meta` has etcd's bookkeeping, such as the revision of the last compaction.
 
 const asSaved: ReadOptions = { skipHashCheck: false, bumpRevision: 0, markCompacted: false }
 const fromEtcd = gunzipSync(readFileSync(join(import.meta.dirname, '../../testdata/snapshots/etcd-3.5.db.gz')))
@@ -45,7 +48,10 @@ async function refusalOf(file: Uint8Array, options: Partial<ReadOptions> = {}): 
   return String(error)
 }
 
-/** A change as etcd stores it. Version 0 stands for a deletion. */
+/**
+ * A change as etcd stores it. `position` is its place among the changes of its revision. Version 0 stands for a
+ * deletion: that row's key ends with `t` for tombstone, and its value has only protobuf field 1, the deleted key.
+ */
 function changeRow(kv: KeyValue, position: number): Row {
   const isDeletion = kv.version === 0
   const out = new ProtoWriter()
@@ -57,7 +63,7 @@ function changeRow(kv: KeyValue, position: number): Row {
   }
 }
 
-/** What etcd would save with these rows, without the checksum. */
+/** The file that etcd would save with these rows in `key`, `meta` and other buckets, but without the checksum. */
 function etcdFile(keys: readonly Row[], meta: readonly Row[], others: Record<string, Row[]> = {}): Uint8Array {
   const buckets = Object.entries({ key: keys, meta, ...others }).toSorted(([a], [b]) => (a < b ? -1 : 1))
   const writer = new BboltWriter(buckets.map(([name, rows]) => ({ name, rows: () => rows })))
@@ -87,6 +93,7 @@ function save(store: Store, between: () => void = () => {}): Uint8Array {
   return Buffer.concat([file, createHash('sha256').update(file).digest()])
 }
 
+/** The checksum of the store's history up to its newest revision, which `hashKv` selects by 0. */
 function hashOf(store: Store): number {
   const hash = store.hashKv(0)
   if ('type' in hash) throw new Error(hash.message)
@@ -97,9 +104,10 @@ function hashOf(store: Store): number {
 function compactedChanges(store: Store): string[] | undefined {
   if (!store.hasCompactedRevision) return undefined
   const changes: string[] = []
-  const reader = store.log.read(store.compacted, store.compacted - 1)
+  const after = store.compacted - 1
+  const reader = store.log.read(/* through */ store.compacted, after)
   while (reader.next()) {
-    const { key, version } = reader.page.keyValue(reader.place, false)
+    const { key, version } = reader.page.keyValue(reader.place, /* withValue */ false)
     changes.push(`${version === 0 ? 'delete' : 'put'} ${Buffer.from(key).toString()}`)
   }
   reader.close()
@@ -111,6 +119,7 @@ function filledStore(count: number): Store {
   const store = new Store()
   const state = seeded(7)
   const draw = (below: number): number => Math.floor(random(state) * below)
+  // Lease 5 stays empty, lease -3 gets keys, and lease 4 is revoked at the end. etcd allows negative IDs.
   for (const id of [5n, -3n, 4n]) store.apply({ type: 'leaseGrant', id, ttlSeconds: 60 })
 
   for (let i = 0; i < count; i++) {
@@ -118,6 +127,7 @@ function filledStore(count: number): Store {
     const lease = draw(5) === 0 ? -3n : 0n
     const put = { ...putOf(key, new Uint8Array(draw(20) === 0 ? 9000 : draw(90)).fill(i)), lease }
     const other = putOf(bytes(`other ${i}`), key)
+    // Of eight writes, two are deletions, one is a transaction, and five are puts.
     const kind = draw(8)
     if (kind < 2) store.apply({ type: 'deleteRange', key, rangeEnd: new Uint8Array(0), prevKv: false })
     else if (kind === 2) store.apply({ type: 'txn', compare: [], success: [put, other], failure: [] })
@@ -130,6 +140,7 @@ function filledStore(count: number): Store {
 /** User and role names are the only database keys that callers choose, and they may have any length. */
 function storeWithLongNames(): Store {
   const store = filledStore(10)
+  // These lengths are below, near and above the page size of 4,096 bytes.
   for (const length of [1, 3000, 4060, 4100, 9000, 30_000])
     for (const first of 'abcd') store.apply({ type: 'users', change: { type: 'roleAdd', name: first.repeat(length) } })
   return store
@@ -189,7 +200,8 @@ describe('a store that was saved', () => {
     const store = filledStore(300)
     const file = Buffer.from(save(store))
 
-    const reader = store.log.read(store.revision)
+    // `StoreDatabase` has its own encoder. Encode each change with `changeRow` too, and look for those bytes.
+    const reader = store.log.read(/* through */ store.revision)
     while (reader.next()) {
       const { key, value } = changeRow(reader.page.keyValue(reader.place, true), reader.page.position(reader.place))
       expect(file.includes(Buffer.concat([key, value]))).toBe(true)
@@ -226,8 +238,8 @@ describe('a large store', () => {
   test('is saved in steps, however many of its changes are obsolete', async () => {
     const store = new Store()
     for (let i = 0; i < 50_000; i++) store.apply(putOf(bytes('key'), bytes('value')))
-    // A reader keeps them from being reclaimed, as another snapshot does.
-    const reader = store.log.read(store.revision)
+    // An open reader keeps the obsolete changes from being reclaimed, as another snapshot would.
+    const reader = store.log.read(/* through */ store.revision)
     store.apply({ type: 'compact', revision: store.revision, physical: false })
 
     // Count how many changes each step examines.
@@ -315,7 +327,7 @@ describe('a file saved by etcd', () => {
     const found = await read(fromEtcd)
     const { store } = found.machine
 
-    // These values are those that etcd had when it saved the file.
+    // These values are those that etcd had when it saved the file. The key `changed` was absent at revision 7.
     expect([store.revision, store.compacted, store.tree.count]).toEqual([14, 6, 186])
     expect(valueOf(found, 'changed')).toEqual(['4'])
     expect(valueOf(found, 'changed', 7)).toEqual([])
@@ -342,7 +354,7 @@ describe('a file saved by etcd', () => {
     const kv = { key: bytes('k'), createRevision: 2, modRevision: 2, version: 1, value: bytes('1'), lease: 0n }
     const deleted = { ...kv, version: 0 }
     const keys = [
-      // etcd has removed what was deleted here, and keeps the deletion at the compacted revision.
+      // The finished compaction has removed the put of `gone`, but kept its deletion at the compacted revision, 3.
       changeRow({ ...deleted, key: bytes('gone'), modRevision: 3 }, 0),
       changeRow({ ...kv, modRevision: 4, version: 3 }, 0),
       changeRow({ ...kv, modRevision: 5, version: 4, lease: 9n }, 0),
@@ -363,6 +375,7 @@ describe('a file saved by etcd', () => {
   })
 
   test('can be watched from its compacted revision only if it has kept the deletions', async () => {
+    // Revision 3 puts k and deletes `gone`, and is the compacted one. The row `consistent_index` marks etcd's files.
     const put = { key: bytes('k'), createRevision: 3, modRevision: 3, version: 1, value: bytes('1'), lease: 0n }
     const rows = [changeRow(put, 0), changeRow({ ...put, key: bytes('gone'), version: 0 }, 1)]
     const compaction = { key: bytes('finishedCompactRev'), value: revisionKey(3, 0) }
@@ -372,12 +385,14 @@ describe('a file saved by etcd', () => {
       compactedChanges((await read(etcdFile(keys, meta), { skipHashCheck: true })).machine.store)
 
     expect(await changesOf(rows, byEtcd)).toEqual(['put k', 'delete gone'])
-    // Earlier releases of etcd and of Synod have dropped them.
+    // Earlier releases of etcd have dropped the deletions, which may leave no row of that revision.
     expect(await changesOf([], byEtcd)).toBeUndefined()
+    // Earlier releases of Synod have dropped them too. Their files lack etcd's mark.
     expect(await changesOf(rows.slice(0, 1), [compaction])).toBeUndefined()
   })
 
   test("keeps an expired lease in a key's history, and detaches it only from the newest change", async () => {
+    // The file has no row for lease 9, so that lease has expired.
     const kv = { key: bytes('k'), createRevision: 2, value: bytes('1'), lease: 9n }
     const keys = [2, 3].map((modRevision) => changeRow({ ...kv, modRevision, version: modRevision - 1 }, 0))
 
@@ -390,13 +405,14 @@ describe('a file saved by etcd', () => {
   })
 
   test('can start at a later revision, and watches of older revisions then fail', async () => {
+    // The file's own revision is 14.
     const found = await read(fromEtcd, { bumpRevision: 1000, markCompacted: true })
 
     expect([found.machine.store.revision, found.machine.store.compacted]).toEqual([1014, 1014])
     expect(valueOf(found, 'changed')).toEqual(['4'])
     expect(valueOf(found, 'changed', 14)).toMatch('compacted')
 
-    // Both Synod and etcd can read the snapshot that it saves.
+    // The raised revision survives another round trip.
     expect((await read(save(found.machine.store))).machine.store.revision).toBe(1014)
   })
 })
@@ -421,6 +437,7 @@ describe('a damaged file', () => {
   })
 
   const kv = { key: bytes('k'), value: bytes('v'), createRevision: 2, modRevision: 2, version: 1, lease: 0n }
+  // The valid types of a permission are 0 to 2.
   const role = { name: 'r', permissions: [{ type: 258, key: bytes('k'), rangeEnd: bytes('') }] }
   test.for<[string, Record<string, Row[]>]>([
     ['a creation revision', { key: [changeRow({ ...kv, createRevision: -2 }, 0)] }],
@@ -443,7 +460,7 @@ describe('a damaged file', () => {
 
     for (let i = 0; i < 300; i++) {
       const damaged = Buffer.from(fromEtcd)
-      // Most references are near the start of a page.
+      // Damage the first 200 bytes of one of the first 14 pages, because most references are near a page's start.
       const at = draw(14) * 4096 + draw(200)
       damaged[at] = draw(256)
       const error: unknown = await read(damaged, { skipHashCheck: true }).then(

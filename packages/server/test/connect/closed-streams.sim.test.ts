@@ -39,6 +39,7 @@ test.each(['return', 'throw'] as const)('%s() ends a stream that waits for an it
 
     for (const stream of streams) {
       const { waiting } = await readUntilQuiet(stream)
+      // `throw()` may reject with the value that it is given, which counts as an end too.
       const ending = stream[method]?.(undefined).catch(() => done)
 
       expect(await Promise.race([Promise.all([waiting, ending]), sleep(1000, 'open')])).toEqual([done, done])

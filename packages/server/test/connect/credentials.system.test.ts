@@ -18,7 +18,10 @@ import { until } from '../fixtures/until.ts'
 
 const authority = new TestAuthority()
 
-/** A certificate from `issuer`, whose holder trusts `authority`. `from` and `to` are its validity in days from now. */
+/**
+ * A certificate from `issuer`, whose holder trusts `authority`. `wanted` may give its names, and its validity as `from`
+ * and `to`, in days from now.
+ */
 function credentials(wanted: Parameters<TestAuthority['issue']>[0], issuer = authority): ReplicateTls {
   const { certificate: cert, key } = issuer.issue(wanted)
   return { cert, key, ca: authority.pem }
@@ -77,8 +80,8 @@ test("a client's certificate is not accepted as an administrator's, a peer's or 
   const worker = await connectAdmin(address, { tls: workerTls })
   const admin = await connectAdmin(address, { tls: memberTls })
 
-  // As an administrator. No operation is named `constructor`, so the error `undeclared` shows that the caller was let
-  // in.
+  // As an administrator. The operation `constructor` does not exist, so a caller who is let in gets the error
+  // `undeclared`.
   await expect(worker.call('constructor')).rejects.toMatchObject(rejected('denied'))
   await expect(admin.call('constructor')).rejects.toMatchObject(rejected('undeclared'))
 
@@ -105,8 +108,8 @@ test('a member without TLS serves clients only on loopback', async () => {
   const { address } = await start()
   expect(await add(address, workerTls)).toMatchObject(denied('it does not use TLS'))
 
-  // A member cannot listen beyond loopback, nor on the address that is in use. Neither failure leaves its directory
-  // locked.
+  // A member can listen neither beyond loopback, nor on the address that the first member uses. The third start shows
+  // that these two failures have not left the data directory locked.
   const options = {
     node: 'a',
     data: temporaryDirectory(),

@@ -58,7 +58,7 @@ test('after a recovery, new effects do not get the IDs of lost ones', async () =
   const senders = new Map<string, (mail: string) => Promise<unknown>>()
   const perform = (mail: string, { id }: { id: number }): void => void mails.set(id, mails.get(id) ?? mail)
 
-  const run = async (node: string): Promise<void> => {
+  const superviseMailer = async (node: string): Promise<void> => {
     const options = { node, members, data: 'data', insecure: true, acceptRevertedMajority: true }
     for (;;) {
       const member = await replicate({ ...options, machine: mailer, perform })
@@ -74,7 +74,7 @@ test('after a recovery, new effects do not get the IDs of lost ones', async () =
   }
 
   await withLedger('', async (world) => {
-    for (const name of names) void world.process(name, async () => run(name))
+    for (const name of names) void world.process(name, async () => superviseMailer(name))
 
     const restoreCopies: (() => void)[] = []
     for (const name of names) {

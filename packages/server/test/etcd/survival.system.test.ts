@@ -49,6 +49,7 @@ async function expectSurvival(path: string, bytes: Uint8Array): Promise<void> {
   const allowed = /Lock|Election/.test(path) ? allowedLockCodes : allowedCodes
   const label = `${path} ${Buffer.from(bytes).toString('hex').slice(0, 200)}`
   expect(allowed, label).toContain(code)
+  // The server has logged no problem, and keeps neither a stream nor a waiting call for the request.
   expect(node.complaints).toEqual([])
   expect(node.etcd.watches.streams.size).toBe(0)
   await expect.poll(() => node.etcd.watches.waiting.size).toBe(0)
@@ -75,20 +76,20 @@ test('random bytes in place of each request', async () => {
 })
 
 describe('nested transactions', () => {
+  const levelsMax = 128
+  const tooMany = { code: grpcCodes.invalidArgument, message: 'etcdserver: too many operations in txn request' }
+
   for (const levels of [127, 128, 129, 130, 200, 20_000, 150_000]) {
     test(`${levels} levels`, async () => {
       const answer = await client.raw('/etcdserverpb.KV/Txn', nested(levels))
-      const code = answer instanceof Uint8Array ? 0 : answer.error
-      expect(code).toEqual(
-        levels <= 128
-          ? 0
-          : { code: grpcCodes.invalidArgument, message: 'etcdserver: too many operations in txn request' },
-      )
+      const outcome = answer instanceof Uint8Array ? 'served' : answer.error
+      expect(outcome).toEqual(levels <= levelsMax ? 'served' : tooMany)
     })
   }
 })
 
 test('a malformed message is refused with grpc-go’s error', async () => {
+  // Field 1 announces five bytes, but only one follows.
   expect(await client.raw('/etcdserverpb.KV/Put', Uint8Array.of(0x0a, 5, 1))).toEqual({
     error: { code: grpcCodes.internal, message: 'grpc: error unmarshalling request: unexpected EOF' },
   })

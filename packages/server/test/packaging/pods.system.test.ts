@@ -10,7 +10,8 @@ import { StatefulSet } from '../fixtures/stateful-set.ts'
 // Goal: pods join and leave without member commands, never form a second cluster, and never return without their data
 // under an old ID. Method: `synod kubernetes start` in local processes, which are stopped, killed and wiped.
 // `StatefulSet` stands in for Kubernetes, and numbers its pods from 0. Its `record` is the ConfigMap in which the pods
-// note that their cluster exists. `said(pattern)` waits until a pod has logged that.
+// note that their cluster exists: first a claim to start it, and later its ID, under `cluster`. A test that replaces
+// the record gives it a new `resourceVersion`, as Kubernetes would. `said(pattern)` waits until a pod has logged that.
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -88,8 +89,10 @@ test('a first installation with pending pods starts when the replicas are reduce
 test('kubernetes restore changes nothing if the file is not a snapshot', async () => {
   await using set = await new StatefulSet().listen()
 
-  // This test file serves as the file that is not a snapshot. The flags are those of pod 0.
-  const { code, stderr } = await runHere(['kubernetes', 'restore', import.meta.filename, ...set.args(0).slice(2)])
+  const notASnapshot = import.meta.filename
+  // The arguments of pod 0 begin with the two words `kubernetes start`.
+  const podFlags = set.args(0).slice(2)
+  const { code, stderr } = await runHere(['kubernetes', 'restore', notASnapshot, ...podFlags])
 
   expect([code, stderr, set.record.data]).toEqual([
     1,

@@ -27,7 +27,7 @@ test('a cluster moves from plaintext to TLS member by member', async () => {
   }
 
   let count = 0
-  /** Writes through the member with this number, and retries until that succeeds. */
+  /** Writes through the member with this number. Retries until the response has a header, which an error lacks. */
   const put = async (memberNumber: number): Promise<void> => {
     const request = { key: Buffer.from('a').toString('base64'), value: Buffer.from(`${++count}`).toString('base64') }
     await cluster.until(async () => 'header' in (await cluster.ask(memberNumber, 'KV/Put', request)))

@@ -6,11 +6,17 @@ import type { AnyMachine, CommandContext, Operation, Storage, StorageFiles, Stor
 import type { MachineParts } from './replicated-machine.ts'
 import { versioned } from './versioned.ts'
 
+// A _storage_ holds the state of a user's machine, for example in SQLite. Synod applies each command to it, and then
+// commits the change or rolls it back.
+//
 // Goal: a storage gets the calls that its interface promises, and its own failures never count as rejections. Method:
-// apply encoded operations to one machine. A storage with `files` also keeps Synod's own state, as _records_: texts by
-// key. `machine.stored.save(index)` saves such a storage as of that log index.
+// apply encoded operations to one machine.
+//
+// A storage with `files` is durable by itself, so it also keeps Synod's own state, as _records_: texts by key. There
+// are records for the results of commands, for the effects that are not performed yet, and one named `head` for the
+// rest. `machine.stored.save(index)` saves such a storage as of that log index.
 
-/** Applies each operation to one machine, as its own log entry. Session 1 is open. */
+/** Applies each operation to one machine, as its own log entry. The first entry opens session 1, for the commands. */
 class Log {
   readonly machine: ReplicatedMachine
   readonly halts: Halt[] = []
@@ -47,6 +53,7 @@ class Log {
     return this
   }
 
+  /** Installs a snapshot of this machine in the other one. */
   copyTo(other: Log): void {
     const source = this.machine.snapshot()
     const sink = other.machine.install()
@@ -56,10 +63,10 @@ class Log {
 }
 
 /**
- * A machine of versions 1 and 2, whose storage records its calls. A method throws the error under its name in
- * `failures`.
+ * A machine of versions 1 and 2, whose storage appends the name of each call to `calls`. If `failures` has an error
+ * under that name, the call throws it.
  */
-function recording(calls: string[], failures: Record<string, Error> = {}): StorageMachine<null, never, unknown> {
+function spiedMachine(calls: string[], failures: Record<string, Error> = {}): StorageMachine<null, never, unknown> {
   const call = (name: string): true => {
     calls.push(name)
     if (failures[name] !== undefined) throw failures[name]
@@ -80,10 +87,13 @@ function recording(calls: string[], failures: Record<string, Error> = {}): Stora
   return { versions: [1, 2], open: () => storage }
 }
 
+/** Files that have nothing saved, and save nothing. */
+const idleFiles: StorageFiles = { saved: () => undefined, save: () => undefined, sync: () => undefined }
+
 test('each command and migration is followed by a commit or a rollback', () => {
   const calls: string[] = []
   const failures: Record<string, Error> = {}
-  const log = new Log(recording(calls, failures)).upgrade(1)
+  const log = new Log(spiedMachine(calls, failures)).upgrade(1)
 
   // A command succeeds.
   log.command(1)
@@ -103,7 +113,7 @@ test('each command and migration is followed by a commit or a rollback', () => {
 
 test.each(['apply', 'commit'])('a storage failure in %s halts the member, and the outcome is unknown', (name) => {
   const calls: string[] = []
-  const log = new Log(recording(calls, { [name]: new StorageFailure('the disk is full') })).upgrade(1)
+  const log = new Log(spiedMachine(calls, { [name]: new StorageFailure('the disk is full') })).upgrade(1)
 
   expect([log.command(1), log.command(2)]).toMatchObject([{ name: 'Unknown' }, { name: 'Unknown' }])
   expect(log.halts).toMatchObject([{ code: 'disk', message: 'the disk is full' }])
@@ -112,14 +122,15 @@ test.each(['apply', 'commit'])('a storage failure in %s halts the member, and th
 
 test('a storage is not saved once the guard has halted the member', () => {
   const saves: number[] = []
-  const machine = recording([])
-  const files: StorageFiles = { saved: () => undefined, save: (index) => saves.push(index), sync: () => undefined }
+  const machine = spiedMachine([])
+  const files: StorageFiles = { ...idleFiles, save: (index) => saves.push(index) }
   // The guard decides whether commands are applied, and may halt the member. This stand-in applies all of them.
   const guard = { hasStopped: false, applied() {}, snapshotAt() {}, outcomeOf() {} }
   const log = new Log(
     { ...machine, open: (options) => ({ ...machine.open(options), files }) },
     { guard: guard as never },
   )
+  // The upgrade is entry 2, and the command is entry 3.
   log.upgrade(1).machine.stored?.save(2)
 
   guard.hasStopped = true
@@ -131,7 +142,7 @@ test('a storage is not saved once the guard has halted the member', () => {
 
 test('commands wait while the storage’s files are busy', () => {
   const calls: string[] = []
-  const machine = recording(calls)
+  const machine = spiedMachine(calls)
   let busyPolls = 0
   const isBusy = (): boolean => {
     if (busyPolls === 0) return false
@@ -140,7 +151,7 @@ test('commands wait while the storage’s files are busy', () => {
     calls.push('busy')
     return true
   }
-  const files = { saved: () => undefined, save: () => undefined, sync: () => undefined, isBusy }
+  const files = { ...idleFiles, isBusy }
   const log = new Log({ ...machine, open: (options) => ({ ...machine.open(options), files }) }).upgrade(1)
 
   busyPolls = 2
@@ -151,20 +162,21 @@ test('commands wait while the storage’s files are busy', () => {
 
 test('a busy storage blocks the member and wakes it from inside, again after an early wake-up', () => {
   const calls: string[] = []
-  const given = recording(calls)
+  const given = spiedMachine(calls)
+  // The machine passes a callback to `whenReady` each time that it finds the storage busy.
   const wakes: (() => void)[] = []
   const files: StorageFiles = {
-    saved: () => undefined,
-    save: () => undefined,
-    sync: () => undefined,
+    ...idleFiles,
     isBusy: () => wakes.length < 2,
     whenReady: (wake) => void wakes.push(wake),
   }
+  // `enter` runs a callback inside the member, as one of its own events. A wake-up must go through it.
   const enter = (call: () => void): void => {
     calls.push('enter')
     call()
   }
   const machine = standaloneMachine({ ...given, open: (options) => ({ ...given.open(options), files }) }, { enter })
+  // The machine calls `block` to make the member wait, and later the returned function to wake it.
   const control = { isSliceOver: false, block: (on: string) => () => calls.push(`wake from ${on}`) }
   const entry = entryOf({ type: 'upgrade', version: 1, time: 0, kind: 'custom' })
 
@@ -179,11 +191,11 @@ test('a busy storage blocks the member and wakes it from inside, again after an 
 })
 
 /**
- * A machine whose commands request themselves as effects, with files that keep only Synod's `records`. Each save
- * appends its changes, other than the head, to `saves`.
+ * A machine whose files keep only Synod's `records`. The result of each command is the command itself, and so is its
+ * one effect. Each save appends its changes, other than to `head`, to `saves`.
  */
 function withRecords(records: Map<string, string>, saves: Record<string, unknown>[] = []): Log {
-  const machine = recording([])
+  const machine = spiedMachine([])
   const files: StorageFiles = {
     saved: () => (records.size === 0 ? undefined : { index: 0, records }),
     save(_, changes) {
@@ -202,7 +214,10 @@ function withRecords(records: Map<string, string>, saves: Record<string, unknown
   return new Log({ ...machine, open: (options) => ({ ...machine.open(options), files, apply }) })
 }
 
-/** Applies the command `c<sequence>` in session 1, whose member waits for no result below `lowest`. */
+/**
+ * Applies the command `c<sequence>` in session 1. `lowest` is the oldest command whose result the proposer still waits
+ * for, so earlier results may be deleted.
+ */
 function propose(log: Log, sequence: number, lowest: number): void {
   log.apply(commandWith({ sequence, lowest, text: `"c${sequence}"`, time: 0 }))
 }
@@ -249,6 +264,7 @@ test('a restart finds the saved results and effects, and deletes them when they 
   const reversed = new Map([...records].toReversed())
   const again = withRecords(reversed)
 
+  // `sessions.write()` lists the sessions with their results.
   expect(again.machine.state.sessions.write()[0]).toEqual(log.machine.state.sessions.write()[0])
   expect([...again.machine.state.effects]).toEqual([...log.machine.state.effects])
 
@@ -259,6 +275,7 @@ test('a restart finds the saved results and effects, and deletes them when they 
   expect([...reversed.keys()].toSorted()).toEqual(['effect:13', 'head', 'results:1:13'])
 })
 
+// Each row replaces or adds one record, with an invalid key or an invalid text. Session 9 does not exist.
 test.each([
   ['head', '{"v":2}'],
   ['effect:x', '1'],
@@ -275,10 +292,9 @@ test.each([
 
 test('a storage with its own files is refused with PBFT, and closed again', () => {
   const calls: string[] = []
-  const machine = recording(calls)
+  const machine = spiedMachine(calls)
   const options = { directory: 'data', isByzantine: true, checksum: crc32 }
-  const files = { saved: () => undefined, save: () => undefined, sync: () => undefined }
-  const open = (): Storage<null, never, unknown> => ({ ...machine.open(options), files })
+  const open = (): Storage<null, never, unknown> => ({ ...machine.open(options), files: idleFiles })
 
   expect(() => standaloneMachine({ ...machine, open }, { options })).toThrow('does not work with the pbft engine')
   expect(calls).toEqual(['close'])
@@ -297,9 +313,11 @@ test('the time never goes backward, also after a snapshot, and the random number
   log.command(null, 5000)
   log.copyTo(copy)
 
+  // This command has an earlier time than the previous one.
   for (const each of [log, copy]) each.command(null, 4000)
 
   expect(copy.machine.state.storage.state).toEqual(log.machine.state.storage.state)
+  // The random number is pinned, because a later release must draw the same one when it replays this log.
   expect(log.machine.state.storage.state).toEqual([5000, 0.425253642257303])
 
   // The time ends at the latest one that a `Date` can hold.
@@ -349,7 +367,7 @@ test.each<[string, () => unknown]>([
 test.each<[object, string]>([
   [{ version: 0 }, 'version must be a positive integer, not 0'],
   [{ version: 3, previous: versioned(timeAndRandom) }, 'version must be 2, because `previous` has version 1'],
-  [{ previous: recording([]) }, 'previous must be a `Machine` or a result of `versioned`'],
+  [{ previous: spiedMachine([]) }, 'previous must be a `Machine` or a result of `versioned`'],
   [{ snapshot: () => [] }, 'define both `snapshot` and `restore`'],
 ])('`versioned` explains an invalid definition: %#', (change, message) => {
   expect(() => versioned({ ...timeAndRandom, ...change })).toThrow(message)

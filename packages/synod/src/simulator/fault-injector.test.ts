@@ -26,9 +26,11 @@ const idle: SimulatedNode = {
   introduce: () => undefined,
 }
 
-// Goal: a node is not brought down while its last write is misdirected and no later write reveals that, because
-// acknowledged data would be lost undetectably. Method: a disk in that state (`unwitnessed`), temporarily or permanently.
-// A node's `life` is 1 after its first start, and 3 after a crash and a restart.
+// A misdirected write lands in the wrong place on the disk. If it is a node's last write, a restart cannot detect the
+// damage, and `disk.unwitnessed` is set until a later write reveals it.
+//
+// Goal: a node is not brought down in that state, because acknowledged data would be lost undetectably. Method: each
+// row says when a later write comes, and the node's expected `life`: 1 after its first start, and 3 after a restart.
 test.each([
   ['goes down after a later write reveals it', 60, 3],
   ['stays up if no write reveals it before the fault ends', Infinity, 1],
@@ -68,6 +70,7 @@ test.each([
 ])('a fault that should bring down a node %s is counted only if it did', (_, revealedAt, expectedCount) => {
   const crashes = [
     { type: 'crash', node: 'a' },
+    // The power fails after 0 further disk operations, which is at once.
     { type: 'powerCut', node: 'a', operations: 0 },
     { type: 'wipe', node: 'a' },
     { type: 'blackout', except: [] },
@@ -104,6 +107,7 @@ test('an unreadable block is placed in written data, and counts when it is read'
   expect(world.fired.get('unreadable')).toBeUndefined()
 
   const outcomes = new Map<string, unknown>()
+  // Each read gives a file and an offset, and is long enough to go from the journal's third block to its end.
   const reads = { identity: ['identity', 0], written: ['journal-1', 4096], empty: ['journal-1', 8192] } as const
   for (const [what, [name, offset]] of Object.entries(reads))
     disk.read(name, offset, 92_000, (outcome) => outcomes.set(what, outcome))
@@ -209,6 +213,7 @@ describe('with two overlapping faults of type', () => {
         { type: 'misdirectedWrite', ...first },
         { type: 'misdirectedWrite', ...second },
       ],
+      // The number of writes that are still to be misdirected. These processes never write.
       observe: ({ disk }) => disk.faults.misdirects?.reduce((sum, { writes }) => sum + writes, 0),
       expected: [undefined, 1, 2, 1, 0],
     },

@@ -69,8 +69,8 @@ test('a reset also ends a second handshake that is still in flight', () => {
   cluster.startAll()
   cluster.run(1000)
 
-  // Removing and adding c's contacts starts a handshake. Doing that twice leaves two in flight, because a's responses
-  // are slow. The run stops when the first has completed.
+  // Removing and adding c's contacts, the addresses of its peers, starts a handshake. Doing that twice leaves two in
+  // flight, because a's responses take 50 ms. The run stops when the first has completed.
   const { links } = cluster.present('c').ports
   const { contacts = {}, welcomedBy } = cluster.node('c')
   cluster.link('a>c').impair({ latency: { kind: 'uniform', min: 50, max: 50 } })

@@ -8,9 +8,13 @@ import { choose, present, seeded, type RandomState } from '../core/index.ts'
 import { Connection } from './connection.ts'
 import type { Database, SqlValue } from './database.ts'
 
-// Goal: with `execution: 'leader'`, members that replay a command's recorded statements get the rows that it saw on the
-// leader, whatever it does and whenever they save. Method: random commands on a leader with a real file and with
-// uncommitted runs, and on a follower that saves at other times.
+// With `execution: 'leader'`, the leader runs commands in a _speculation_: it records their statements, and then undoes
+// them. Once such a _run_ of a command is committed in the log, every member replays it. Until then it is in flight,
+// and later speculations build on it. `save` commits the replayed commands to a member's file.
+//
+// Goal: members that replay a run get the rows that it saw on the leader, whatever the command does and whenever they
+// save. Method: random commands on a leader with a real file and with runs in flight, and on a follower that saves at
+// other times. `replay` itself compares the rows, and fails if they differ.
 
 const schema = `
   CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, v UNIQUE, at DEFAULT (unixepoch('subsec')));
@@ -21,11 +25,13 @@ const schema = `
   CREATE TRIGGER logs AFTER DELETE ON t BEGIN INSERT INTO log VALUES (old.v), (random()); END;
   CREATE TRIGGER indexes AFTER INSERT ON t BEGIN INSERT INTO words VALUES ('row ' || new.id); END`
 
-/** After this, `ranked` makes SQLite roll back the whole transaction. */
+/** Corrupts a full-text index, by deleting a row from it that it never had. */
 const brokenIndex = `CREATE VIRTUAL TABLE broken USING fts5 (v, content = '');
   INSERT INTO broken (rowid, v) VALUES (1, 'a'); INSERT INTO broken (broken, rowid, v) VALUES ('delete', 7, 'z')`
+
+// These two statements make SQLite roll back the whole transaction, and not only their own changes. The first reads the
+// corrupt index. The second violates UNIQUE under `OR ROLLBACK`, with a byte order mark that SQLite ignores.
 const ranked = `SELECT * FROM broken ('a') ORDER BY rank`
-/** So does this. SQLite ignores the byte order mark. */
 const rollingBack = 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (?), (1), (1)'
 
 /** Each has one parameter. */
@@ -56,9 +62,13 @@ function pick<Item>(dice: RandomState, items: readonly Item[]): Item {
   return items[choose(dice, items.length)] as Item
 }
 
-/** Runs a few statements and nested transactions. It catches most of their errors. */
+/**
+ * Runs a few statements and nested transactions, and catches most of their errors. The test's `dice` choose the steps.
+ * `random` is the command's own generator, and a step may draw from it between two statements.
+ */
 function runRandomSteps(dice: RandomState, db: Database, random: () => number): void {
   for (let steps = 1 + choose(dice, 4); steps > 0; steps--) {
+    // Six of the eight actions run a statement, and half of those read integers as bigints.
     const action = choose(dice, 8)
 
     try {
@@ -87,7 +97,9 @@ test.each([1, 2])('random commands have the same effect on all members, with see
   const work: Work = (db, { random }) => runRandomSteps(dice, db, random)
 
   for (let round = 1; round <= 50; round++) {
-    inFlight.push(...speculate(leader, inFlight, 2 * round, [work, work]))
+    // Each command needs its own stamp, which determines its time and its random numbers.
+    const firstStamp = 2 * round
+    inFlight.push(...speculate(leader, inFlight, firstStamp, [work, work]))
 
     for (const committed of inFlight.splice(0, choose(dice, 6))) {
       replay(leader, committed)
@@ -99,6 +111,7 @@ test.each([1, 2])('random commands have the same effect on all members, with see
 
     if (choose(dice, 3) === 0) save(leader, round)
     if (choose(dice, 3) === 0) save(follower, round)
+    // A member does this periodically between commands. It throws if the file is damaged.
     leader.files?.verify?.()
 
     if (round % 25 !== 0) continue
@@ -123,18 +136,20 @@ test.each<[string, (store: Store) => void]>([
   save(leader, 1)
   prepare(leader)
   const insert: Work = (db) => db.prepare('INSERT INTO t (v) VALUES (random())').run()
-  const ruin: Work = (db) => db.prepare(ranked).all()
+  const loseTransaction: Work = (db) => db.prepare(ranked).all()
   const walBytes = (): number => statSync(join(directory, 'state.sqlite-wal')).size
   const walBytesBefore = walBytes()
 
-  const runs = speculate(leader, [], 1, [insert, ruin, insert])
+  const runs = speculate(leader, [], 1, [insert, loseTransaction, insert])
 
   expect(runs[1]?.outcome).toContain('rebuild the index')
+  // Nothing was committed to the file: its write-ahead log has not grown.
   expect(walBytes()).toBe(walBytesBefore)
 
   for (const recorded of runs) replay(leader, recorded)
   save(leader, 2)
   leader.close()
+  // The file has the rows that the last command saw in the speculation.
   expect(contentsOf(openStore(directory))).toEqual(present(runs[2], 'it has run').seen)
 })
 
@@ -143,6 +158,7 @@ test('a speculation leaves no transaction open that would delay the maintenance 
   const connection = new Connection(db)
 
   connection.speculate(() => {
+    // An empty command that succeeds.
     connection.begin()
     connection.keep()
   })

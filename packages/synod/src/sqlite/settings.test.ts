@@ -8,8 +8,8 @@ import { sqlite, type Database } from './index.ts'
 // caches the planner's statistics and the options of FTS5 in memory. Method: compare a connection that may have stale
 // ones with a fresh one.
 //
-// `run` applies SQL as a command, and `perform` a function. `speculate(store, inFlight, stamp, commands)` runs commands as
-// a leader does, records their writes, and undoes them. `replay` applies such a recording.
+// A `Store` is one member's database. `run` applies SQL to it as a command, and `perform` applies a function. `save`
+// commits the commands so far to the file, as of a log index. `contentsOf` returns all rows.
 
 /** Two tables of different sizes, whose statistics decide which of them a join reads first. */
 const analyzed = `
@@ -27,16 +27,17 @@ function copyPairs(store: Store): void {
   run(store, 'INSERT INTO pairs SELECT few.v, many.v FROM many JOIN few USING (k)')
 }
 
-const forget = 'DELETE FROM sqlite_stat1'
+const deleteStatistics = 'DELETE FROM sqlite_stat1'
 
 // Each case has a migration and a command. `SELECT 1` stands for one that does nothing.
 test.each([
   ['a migration renames a table', 'ALTER TABLE few RENAME TO other; ALTER TABLE other RENAME TO few', 'SELECT 1'],
-  ['a migration deletes the statistics', forget, 'SELECT 1'],
+  ['a migration deletes the statistics', deleteStatistics, 'SELECT 1'],
   ['a migration drops the statistics', 'DROP TABLE sqlite_stat1', 'SELECT 1'],
-  ['a command deletes the statistics', 'SELECT 1', forget],
+  ['a command deletes the statistics', 'SELECT 1', deleteStatistics],
 ])('a restart does not change a plan after %s', (_, migration, command) => {
   const apply = (db: Database, work: (db: Database) => unknown): unknown => work(db)
+  // Version 1 has the analyzed tables, and version 2 adds the migration under test.
   const previous = sqlite({ migrations: [analyzed], apply })
   const machine = sqlite({ previous, migrations: [analyzed, migration], apply })
 
@@ -44,6 +45,7 @@ test.each([
   const running = open(folder(), machine)
   const stopped = open(directory, machine)
   for (const store of [running, stopped]) {
+    // Create the database at version 1, and migrate it. `tentatively` commits the change, as a member does.
     store.reset(1)
     tentatively(store, () => store.migrate(2, context))
     run(store, command)
@@ -63,10 +65,14 @@ const texts = `
   INSERT INTO texts VALUES ('red', 'wine'), ('rose', 'red'), ('a', 'b'), ('c', 'd'), ('e', 'f');
   CREATE TABLE ranks (v)`
 
+/** Sets an option of FTS5: the ranking function, in which a title now weighs ten times as much as a body. */
 const preferTitles: Work = (db) => db.prepare(`INSERT INTO texts (texts, rank) VALUES ('rank', 'bm25(10, 1)')`).run()
 const storeRanks: Work = (db) => db.prepare(`INSERT INTO ranks SELECT rank FROM texts ('red')`).run()
 
-/** The migration is saved first. While one is unsaved, SQLite reloads the schema at each rollback, which would hide a bug. */
+/**
+ * Opens a database whose migration is saved. While a migration is unsaved, SQLite reloads the schema at each rollback,
+ * which would also discard the stale options that these tests look for.
+ */
 function openSaved(): Store {
   const store = openWith(texts, folder())
   save(store, 1)
@@ -78,8 +84,14 @@ function preferTitlesAndThrow(db: Database): never {
   throw new Error('undo')
 }
 
+/** Runs commands as a leader does: it records their writes, and undoes them. `replay` applies such a recording. */
+function speculateOn(leader: Store, commands: Work[]): ReturnType<typeof speculate> {
+  const randomSeed = 1
+  return speculate(leader, /* inFlight */ [], randomSeed, commands)
+}
+
 test.each<[string, (store: Store) => void]>([
-  ['a speculation', (store) => speculate(store, [], 1, [preferTitles])],
+  ['a speculation', (store) => speculateOn(store, [preferTitles])],
   ['a rejected command', (store) => expect(() => perform(store, preferTitlesAndThrow)).toThrow('undo')],
 ])('the ranking function that %s has set is forgotten', (_, setAndUndo) => {
   const leader = openSaved()
@@ -111,11 +123,13 @@ test('a ranking function applies from its own run on, and the index keeps the ro
   const add: Work = (db) => db.prepare(`INSERT INTO texts VALUES ('red', 'red')`).run()
   const preferAndAdd: Work = (db, given) => [preferTitles(db, given), add(db, given)]
 
-  const runs = speculate(leader, [], 1, [add, storeRanks, preferAndAdd, storeRanks, add])
+  const runs = speculateOn(leader, [add, storeRanks, preferAndAdd, storeRanks, add])
+  // `replay` fails unless each command leaves the same rows, and so the same ranks, as in the speculation.
   for (const recorded of runs) replay(leader, recorded)
   save(leader, 2)
 
   // Three rows match "red" at the first `storeRanks`, and four at the second.
   expect(run(leader, 'SELECT count(*) AS n FROM ranks')).toEqual([{ n: 3 + 4 }])
+  // This statement throws if the index does not match the table.
   expect(run(leader, `INSERT INTO texts (texts) VALUES ('integrity-check')`)).toEqual([])
 })

@@ -131,6 +131,7 @@ test('a malformed decided operation returns an error, and does not affect the st
   expect(clients[1]?.outcomes).toEqual([
     { type: 'error', code: codes.internal, message: expect.stringContaining('an operation has format 15') as string },
   ])
+  // Both puts were applied.
   expect(machine.store.revision).toBe(3)
 
   // In a truncated command, every operation from the invalid length on gets an error.
@@ -163,7 +164,7 @@ test('an observer is notified of a revision before the response, and of a restor
   const txn: Operation = {
     type: 'txn',
     compare: [],
-    success: [put('x'), put('a')].filter((op) => op.type === 'put'),
+    success: [putOf(bytes('x'), bytes('v')), putOf(bytes('a'), bytes('v'))],
     failure: [],
   }
 

@@ -30,6 +30,7 @@ test('pitfall W9: a stream whose client ends, cancels or disconnects never count
   await ended.ended()
   expect(outcomes(server, '/t.S/Echo')).toEqual({ [Code.ok]: 1 })
 
+  // The server keeps Hold streams open. `handlers.calls` lists those that have begun, and `seen` those that have ended.
   const cancelled = open(channel, '/t.S/Hold')
   const disconnected = open(channel, '/t.S/Hold')
   await eventually(() => handlers.calls.length === 2)

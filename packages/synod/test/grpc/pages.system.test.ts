@@ -58,7 +58,9 @@ test('pages of any length are served alongside calls on one connection', async (
   expect(await fetchPage(client, { ':path': '/' })).toMatchObject({ status: 201, headers: { 'x-asked': 'GET /' } })
 
   const call = { ':method': 'POST', ':path': '/t.T/Echo', 'content-type': 'application/grpc', te: 'trailers' }
-  expect((await fetchPage(client, call, Buffer.from([0, 0, 0, 0, 1, 7]))).body).toEqual(Buffer.from([0, 0, 0, 0, 1, 7]))
+  // A gRPC message: a flag for compression, a length of 1 in four bytes, and the byte 7.
+  const framed = Buffer.from([0, 0, 0, 0, 1, 7])
+  expect((await fetchPage(client, call, framed)).body).toEqual(framed)
 
   // Pages are not counted as gRPC calls.
   expect(server.counters.methods.reduce((sum, { started }) => sum + started, 0)).toBe(1)
@@ -82,11 +84,11 @@ test('a body or header list that is too large is refused with an HTTP status', a
 
 test('an error in a page handler is logged and returns status 500', async () => {
   const errors: string[] = []
-  const silent = { debug: () => {}, info: () => {}, warn: () => {}, error: (text: string) => void errors.push(text) }
+  const log = { debug: () => {}, info: () => {}, warn: () => {}, error: (text: string) => void errors.push(text) }
   const answer = (): never => {
     throw new Error('on purpose')
   }
-  const { port } = await start({}, { pages: { ...echo, answer }, log: silent })
+  const { port } = await start({}, { pages: { ...echo, answer }, log })
 
   expect(await fetchPage(connectTo(port), { ':path': '/' })).toMatchObject({ status: 500 })
   expect(errors).toEqual(['a handler failed'])

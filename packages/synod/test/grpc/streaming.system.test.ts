@@ -1,6 +1,12 @@
 /**
- * Tests of streaming calls between our client and our server. `Handlers` describes the sample methods, such as
- * /t.S/Count. A call of /t.S/Unary serves as a round trip: once it returns, the server has read all earlier frames.
+ * Tests of streaming calls between our client and our server. The sample service /t.S has these methods:
+ *
+ * - Count responds to a number N with the numbers from 0 to N - 1, and Sum with the sum of all numbers that it gets.
+ * - Echo sends each message back, but fails with code 9 at a message of three bytes.
+ * - Tail sends ten messages, each a number followed by the request. It passes every second one in parts.
+ * - Megabytes sends the requested number of megabytes, as fast as the client reads them.
+ * - Hold pauses at once. `handlers.calls` lists its calls, `handlers.taken` the lengths of the messages that it has
+ *   received, and `handlers.seen` how its streams have ended.
  */
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Logger } from '../../src/core/index.ts'
@@ -8,6 +14,16 @@ import type { GrpcChannel, GrpcServer, Limits } from '../../src/grpc/index.ts'
 import { number } from '../fixtures/grpc/raw-client.ts'
 import { channelTo, closeAll, listening } from '../fixtures/grpc/sample-servers.ts'
 import { eventually, Handlers, mebibyte, numberIn, open } from '../fixtures/grpc/stream-samples.ts'
+
+/** The numbers that gRPC specifies for these statuses. */
+const codes = {
+  cancelled: 1,
+  deadlineExceeded: 4,
+  resourceExhausted: 8,
+  unimplemented: 12,
+  internal: 13,
+  unavailable: 14,
+}
 
 const errors: string[] = []
 const log: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: (message) => void errors.push(message) }
@@ -23,6 +39,11 @@ async function start(
   const handlers = new Handlers()
   const { server, port } = await listening({ log, limits, routes: handlers.routes })
   return { server, handlers, channel: channelTo(port) }
+}
+
+/** Makes a unary call. Once it returns, the channel is connected, and the server has read all earlier frames. */
+async function roundTrip(channel: GrpcChannel): Promise<void> {
+  await channel.unary('/t.S/Unary', new Uint8Array(1))
 }
 
 describe('our client and our server', () => {
@@ -79,7 +100,7 @@ describe('our client and our server', () => {
 
       call.stream.pause()
       call.stream.send(tail)
-      await channel.unary('/t.S/Unary', new Uint8Array(1))
+      await roundTrip(channel)
       call.stream.resume()
 
       expect((await call.ended()).error).toBeUndefined()
@@ -110,17 +131,19 @@ describe('our client and our server', () => {
 
   test('a paused handler stops the client through flow control until it resumes', async () => {
     const { channel, handlers } = await start()
-    await channel.unary('/t.S/Unary', new Uint8Array(1))
+    await roundTrip(channel)
     const call = open(channel, '/t.S/Hold')
+    // Send until `send` reports that too much is queued, or at most 64 MiB.
     let sent = 0
     while (sent < 4096 && call.stream.send(new Uint8Array(16 * 1024))) sent++
 
     await eventually(() => handlers.calls.length === 1)
-    await channel.unary('/t.S/Unary', new Uint8Array(1))
+    await roundTrip(channel)
     expect(call.stream.unsentBytes).toBeGreaterThan(200 * 1024)
     expect(handlers.taken).toEqual([])
 
     handlers.calls[0]?.resume()
+    // `writable()` counts how often the client was told that it may send again.
     await call.until(() => call.writable() > 0)
     call.stream.end()
     await eventually(() => handlers.seen.length > 0)
@@ -137,7 +160,7 @@ describe('our client and our server', () => {
     for (let i = 1; i <= 100; i++) call.stream.send(new Uint8Array(i))
     call.stream.end()
     await eventually(() => handlers.calls.length === 1)
-    await channel.unary('/t.S/Unary', new Uint8Array(1))
+    await roundTrip(channel)
 
     handlers.calls[0]?.resume()
 
@@ -151,7 +174,7 @@ describe('our client and our server', () => {
 
     call.stream.pause()
     call.stream.send(number(20))
-    await channel.unary('/t.S/Unary', new Uint8Array(1))
+    await roundTrip(channel)
     expect(call.messages.length).toBe(0)
 
     call.stream.resume()
@@ -167,7 +190,7 @@ describe('our client and our server', () => {
 
     call.stream.cancel()
 
-    expect((await call.ended()).error).toMatchObject({ code: 1, mayHaveBeenSent: true })
+    expect((await call.ended()).error).toMatchObject({ code: codes.cancelled, mayHaveBeenSent: true })
     await eventually(() => handlers.seen.length > 0)
     expect(handlers.seen).toEqual(['cancelled'])
     expect(handlers.calls[0]?.isOver).toBe(true)
@@ -181,7 +204,7 @@ describe('our client and our server', () => {
 
     call.stream.send(new Uint8Array(1))
 
-    expect((await call.ended()).error).toMatchObject({ code: 13, message: 'internal error' })
+    expect((await call.ended()).error).toMatchObject({ code: codes.internal, message: 'internal error' })
     expect(errors).toEqual(['a handler failed'])
     expect((await channel.unary('/t.S/Unary', new Uint8Array(7))).length).toBe(7)
   })
@@ -193,7 +216,7 @@ describe('our client and our server', () => {
     call.stream.send(new Uint8Array(1001))
 
     expect((await call.ended()).error).toMatchObject({
-      code: 8,
+      code: codes.resourceExhausted,
       message: 'grpc: received message larger than max (1001 vs. 1000)',
     })
     expect(server.counters.limitHits.message_size).toBe(1)
@@ -204,6 +227,7 @@ describe('our client and our server', () => {
     const calls = Array.from({ length: 8 }, () => open(channel, '/t.S/Hold'))
 
     for (const { stream } of calls) stream.send(new Uint8Array(900_000))
+    // The server ends each call that exceeds the limit, and tells its handler. The connection remains usable.
     await eventually(() => server.counters.limitHits.partial_requests > 2)
 
     expect(handlers.seen.length).toBeGreaterThan(2)
@@ -212,7 +236,7 @@ describe('our client and our server', () => {
 
   test('streams above the concurrency limit are queued along with their messages', async () => {
     const { channel, handlers } = await start({ concurrentStreamsMax: 2 })
-    await channel.unary('/t.S/Unary', new Uint8Array(1))
+    await roundTrip(channel)
     const holding = [open(channel, '/t.S/Hold'), open(channel, '/t.S/Hold')]
     const queued = open(channel, '/t.S/Sum')
     const cancelled = open(channel, '/t.S/Sum')
@@ -221,8 +245,8 @@ describe('our client and our server', () => {
     for (let i = 1; i <= 10; i++) queued.stream.send(number(i))
     queued.stream.end()
     cancelled.stream.cancel()
-    expect((await cancelled.ended()).error).toMatchObject({ code: 1, mayHaveBeenSent: false })
-    expect((await late.ended()).error).toMatchObject({ code: 4, mayHaveBeenSent: false })
+    expect((await cancelled.ended()).error).toMatchObject({ code: codes.cancelled, mayHaveBeenSent: false })
+    expect((await late.ended()).error).toMatchObject({ code: codes.deadlineExceeded, mayHaveBeenSent: false })
 
     await eventually(() => handlers.calls.length === 2)
     holding[0]?.stream.cancel()
@@ -233,19 +257,21 @@ describe('our client and our server', () => {
   test('a stream on a channel that is closed, or lost, ends with an error', async () => {
     const { channel, server } = await start()
     const call = open(channel, '/t.S/Echo')
-    await channel.unary('/t.S/Unary', new Uint8Array(1))
+    await roundTrip(channel)
 
     await server.close()
 
-    expect((await call.ended()).error).toMatchObject({ code: 14, mayHaveBeenSent: true })
-    expect((await open(channel, '/t.S/Echo').ended()).error).toMatchObject({ code: 14, mayHaveBeenSent: false })
-    expect((await open(channelTo(1), '/t.S/Echo').ended()).error).toMatchObject({ code: 14, mayHaveBeenSent: false })
+    const code = codes.unavailable
+    expect((await call.ended()).error).toMatchObject({ code, mayHaveBeenSent: true })
+    expect((await open(channel, '/t.S/Echo').ended()).error).toMatchObject({ code, mayHaveBeenSent: false })
+    // Nothing listens on port 1.
+    expect((await open(channelTo(1), '/t.S/Echo').ended()).error).toMatchObject({ code, mayHaveBeenSent: false })
   })
 
   test('an unknown stream fails with code 12 before any message is sent', async () => {
     const { channel } = await start()
-    expect((await open(channel, '/t.S/Nope').ended()).error).toMatchObject({ code: 12 })
-    expect((await open(channel, 't.S/Echo').ended()).error).toMatchObject({ code: 12 })
-    expect((await open(channel, '/t.S/Echo/').ended()).error).toMatchObject({ code: 12 })
+    expect((await open(channel, '/t.S/Nope').ended()).error).toMatchObject({ code: codes.unimplemented })
+    expect((await open(channel, 't.S/Echo').ended()).error).toMatchObject({ code: codes.unimplemented })
+    expect((await open(channel, '/t.S/Echo/').ended()).error).toMatchObject({ code: codes.unimplemented })
   })
 })

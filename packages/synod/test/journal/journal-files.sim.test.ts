@@ -3,29 +3,34 @@ import type { TallyContext } from '../../src/testing/tally-machine.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import type { RaftMember } from '../../src/testing/raft-world.ts'
 
-// Goal: a restart does not affect the reuse of journal files. Method: small segments, with a snapshot after every few.
-// A member is restarted when most of its files belong to released segments.
+// A journal consists of segments, each in its own file. A snapshot makes the older segments needless, and the journal
+// then _releases_ them: it keeps their files, and reuses them for later segments.
+//
+// Goal: a restart does not affect that reuse. Method: segments of 16 KiB, with a snapshot after every few. A member is
+// restarted when most of its files belong to released segments.
+
+const snapshotLimits = {
+  // Only the journal's growth triggers a snapshot, and never the number of entries.
+  entries: 1_000_000,
+  bytes: 40 * 1024,
+  // Little of the log is kept before a snapshot, so that its segments are released.
+  keepEntries: 5,
+  keepBytes: 1024,
+  // These are the usual values for writing and transferring snapshots in simulations.
+  piecesPerTurn: 4,
+  retry: 50,
+  chunkBytes: 512,
+}
+
 test('segments released before a restart stay released, and their files are reused', () => {
-  const bytes = 40 * 1024
-  const cluster = new TallyCluster({
-    options: {
-      snapshots: {
-        entries: 1_000_000,
-        bytes,
-        keepEntries: 5,
-        keepBytes: 1024,
-        piecesPerTurn: 4,
-        retry: 50,
-        chunkBytes: 512,
-      },
-    },
-  })
+  const cluster = new TallyCluster({ options: { snapshots: snapshotLimits } })
 
   cluster.startAll()
   const victim = cluster.followers()[0] ?? 'b'
   const segments = (): RaftMember<TallyContext>['journal']['segments'] => cluster.present(victim).journal.segments
 
   let value = 0
+  /** Writes one number after another until `isDone`, and fails if that takes more than 5,000 writes. */
   const putUntil = (isDone: () => boolean): void => {
     const limit = value + 5000
     while (!isDone()) {
@@ -39,7 +44,7 @@ test('segments released before a restart stay released, and their files are reus
   const countFiles = (): number =>
     [...cluster.node(victim).disk.files.keys()].filter((name) => /^journal-\d/.test(name)).length
 
-  // Write until several snapshots have released all but two segments.
+  // Write until there have been five snapshots, and only two segments are in use. At least two more files are released.
   const snapshots = new Set<number>()
   putUntil(() => {
     const index = cluster.present(victim).status.snapshot?.index

@@ -8,12 +8,17 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: a response to an earlier run of a member completes no request of a later run. Method: record everything that a
 // follower receives. After its restart, it makes the same requests, which are lost, and receives it all again.
 //
+// Each run takes its request IDs from a new _epoch_, a block of 2^32 numbers that it first records on disk. A _revert_
+// replaces the disk with an older copy, which forgets that record. Peers normally reveal a revert, because they
+// remember how far each member's disk had got (its _watermarks_).
+//
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
 // the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
 // whether `until` became true.
 
 const nothing = (): void => undefined
 
+/** Returns a running cluster, and the ID of one follower. */
 function started(engine: EngineName): { cluster: TallyCluster; id: NodeId } {
   const cluster = new TallyCluster({ engine, options: { watermarks: true } })
   cluster.startAll()
@@ -56,10 +61,17 @@ function startRequests(cluster: TallyCluster, id: NodeId): string[] {
   return completed
 }
 
+/** Restarts a member, and calls `meanwhile` while it is down. */
 function restart(cluster: TallyCluster, id: NodeId, meanwhile: () => void = nothing): void {
   cluster.kill(id)
   meanwhile()
   cluster.start(id)
+}
+
+/** Like `restart`, but the peers behave like an earlier release, which keeps no watermarks. */
+function revertUnnoticed(cluster: TallyCluster, id: NodeId, revert: () => void): void {
+  for (const peer of cluster.members) vi.spyOn(cluster.present(peer), 'lastSeen').mockReturnValue(undefined)
+  restart(cluster, id, revert)
 }
 
 /** Waits until the member follows a leader, and then drops everything that it sends. */
@@ -74,6 +86,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
   test.each(['a restart', 'a revert that no peer reveals'])('no response from before %s counts', (event) => {
     const { cluster, id } = started(engine)
     const { disk } = cluster.node(id)
+    // Copy the disk before the earlier run, so that a revert forgets that run.
     cluster.kill(id)
     const copy = disk.copy()
 
@@ -83,7 +96,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     const earlier = startRequests(cluster, id)
     const expectedResponses = engine === 'pbft' ? 2 : 3
     expect(cluster.run(2000, () => earlier.length === expectedResponses)).toBe(true)
-    // Health checks use further read IDs.
+    // Health checks read too. Let some happen, so that the recording has responses to further read IDs.
     cluster.run(600)
 
     // The later run's requests never leave, so only an old response could complete them.
@@ -98,18 +111,15 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
   })
 })
 
-/** The peers behave like an earlier release, which keeps no watermarks. */
-function revertUnnoticed(cluster: TallyCluster, id: NodeId, revert: () => void): void {
-  for (const peer of cluster.members) vi.spyOn(cluster.present(peer), 'lastSeen').mockReturnValue(undefined)
-  restart(cluster, id, revert)
-}
-
+// In a survey, a member asks the others for health reports. Each report repeats the survey's number, and also answers
+// all surveys with lower numbers.
 test('a report for a forgotten run does not answer a survey with a lower number', () => {
   const { cluster, id } = started('raft')
   const leader = cluster.present(present(cluster.leader(), 'a leader'))
   const report = present(leader.health.peers.reportOf(id), 'the follower has reported')
   const survey = leader.nextSequence()
 
+  // The leader has not issued this number, so it can only be from a run that its disk has forgotten.
   leader.health.handleReport(id, { ...report, survey: survey + 1000 })
 
   expect(leader.health.awaits(id, survey)).toBe(true)
@@ -120,9 +130,11 @@ test('read IDs use up the epoch, so that a long run never reaches those of the n
   const member = cluster.present(id)
   const epoch = epochOf(member.nextSequence())
   const reserveEpoch = vi.spyOn(member.disk, 'reserveEpoch')
-  // The next epoch is reserved after three quarters of this one. Skip to the read ID before that.
-  const untilReservation = (epoch + 0.75) * 2 ** 32 - member.core.sequences.requestId(0)
-  Object.assign(member.reads, { requests: untilReservation - 1 })
+  // The next epoch is reserved after three quarters of this one. A read's ID is the run's first ID plus the count of
+  // its reads, so set that count such that the next read reaches this point.
+  const reservingId = (epoch + 0.75) * 2 ** 32
+  const firstId = member.core.sequences.requestId(0)
+  Object.assign(member.reads, { requests: reservingId - firstId - 1 })
 
   cluster.read(id)
 

@@ -9,12 +9,15 @@ import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
 // Method: each test begins with three simulated Raft members a, b and c, which have applied five writes. `cluster.cut`
 // holds the broken links as "from>to", and `cluster.onFrame` drops a frame by returning false.
 //
+// A member's _contact_ is its metadata in the membership, as JSON. It has the ID of the member's disk, once the member
+// has published that. A member sends a membership change to the leader as a `change` message, and gets `changing` back.
+//
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
 // its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
 // returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 /** Returns the type of the message in a frame. */
-function kindOf(frame: Uint8Array): string {
+function messageTypeOf(frame: Uint8Array): string {
   return readPeerMessage(openFrame(frame, crc32), raftCodec).type
 }
 
@@ -49,26 +52,33 @@ function join(cluster: Cluster, id: NodeId): void {
   expect(cluster.run(10_000, () => isVoter() && isSettled(cluster))).toBe(true)
 }
 
+// These helpers damage a member's journal, whose format is in docs/contribute/formats.md. Each record has a header,
+// then the engine's fields ("control"), and then the commands ("payload"). The header says how far the journal was
+// synced, so recovery can tell corruption before it from a torn write. An idle journal appends a record for only that
+// purpose, a _mark_.
+
 const segment = 'journal-0000000001'
+const recordHeaderBytes = 40
+const controlLengthOffset = 8
 
 function segmentOf(disk: VirtualDisk): Buffer {
   return Buffer.from(disk.files.get(segment)?.bytes ?? [])
 }
 
-/** Where the records of the first segment begin (docs/contribute/formats.md). */
+/** The offsets of the records in the first segment. Each record begins with the letters SYNR. */
 function recordsOf(disk: VirtualDisk): number[] {
   return [...segmentOf(disk).toString('latin1').matchAll(/SYNR/g)].map(({ index }) => index)
 }
 
-/** Corrupts all records but the header of the last one, which proves that the earlier ones were synced. */
+/** Corrupts all records, but in the last one only the payload. Its header proves that the earlier ones were synced. */
 function corruptAllButLastHeader(disk: VirtualDisk): void {
   const records = recordsOf(disk)
   const first = records.at(0) ?? 0
   const last = records.at(-1) ?? 0
-  const controlBytes = segmentOf(disk).readUInt32LE(last + 8)
+  const controlBytes = segmentOf(disk).readUInt32LE(last + controlLengthOffset)
 
   disk.corrupt(segment, first, last - first)
-  disk.corrupt(segment, last + 40 + controlBytes, 1)
+  disk.corrupt(segment, last + recordHeaderBytes + controlBytes, 1)
 }
 
 let cluster: Cluster
@@ -127,9 +137,9 @@ describe('a member that is added', () => {
     expect(cluster.change(other, addVoter('d'))).toHaveProperty('index')
     cluster.add('d')
 
-    // The entry with its disk ID reaches only the new member.
+    // When d publishes its disk ID, cut the leader off from the other voters. The entry then reaches only d.
     cluster.onFrame = (from, to, frame) => {
-      if (to === leader && from === 'd' && kindOf(frame) === 'change')
+      if (to === leader && from === 'd' && messageTypeOf(frame) === 'change')
         for (const id of others) cluster.cut.add(`${leader}>${id}`)
       return true
     }
@@ -143,7 +153,7 @@ describe('a member that is added', () => {
     cluster.kill(leader)
     expect(readContact(cluster.present('d').status.committedMembership.contacts['d']).disk).toBeUndefined()
 
-    // It also misses the next leader's first entry, which would overwrite that entry.
+    // The others elect a leader that lacks the entry. d misses that leader's first entry, which would overwrite it.
     for (const id of others) cluster.cut.add(`${id}>d`)
     expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
     cluster.run(500)
@@ -174,6 +184,7 @@ describe('a member that is added', () => {
 })
 
 describe('a joined member that has lost its membership records', () => {
+  // Each row gives the records that are corrupted, like the arguments of `slice`.
   it.each([
     ['the first entries', 2, 3],
     ['everything but the final mark', 0, -1],
@@ -187,6 +198,7 @@ describe('a joined member that has lost its membership records', () => {
     const offsetOf = (record: number): number => records.at(record) ?? 0
     disk.corrupt(segment, offsetOf(first), offsetOf(end) - offsetOf(first))
 
+    // While no peer reaches it, d knows no membership at all.
     for (const id of ['a', 'b', 'c']) cluster.cut.add(`${id}>d`)
     cluster.start('d')
     cluster.run(500)
@@ -198,7 +210,7 @@ describe('a joined member that has lost its membership records', () => {
     cluster.heal()
     expect(cluster.run(10_000, () => !cluster.present('d').status.repairing)).toBe(true)
 
-    // Its report must first reach the leader.
+    // The leader must first learn from d's next health report that d is repaired.
     cluster.run(50)
     cluster.present(cluster.leader() ?? 'a').transfer('d')
     expect(cluster.run(5_000, () => cluster.present('d').status.leading)).toBe(true)
@@ -215,7 +227,7 @@ describe('a membership change', () => {
     let answer: unknown
     // The first three responses to the follower are lost.
     cluster.onFrame = (_from, to, frame) => {
-      if (to !== follower || kindOf(frame) !== 'changing') return true
+      if (to !== follower || messageTypeOf(frame) !== 'changing') return true
 
       lost++
       return lost > 3
@@ -271,33 +283,34 @@ describe('a membership change', () => {
   it('pitfall G2: with an unknown outcome is never reported as applied or rejected', () => {
     const outcomes = { Changed: 0, Rejected: 0, Unknown: 0 }
 
-    // In each run, the leader fails a little later after the request: it is isolated in every third, and else killed.
+    // In each run, the leader fails 0.1 ms later after the request than in the previous one.
     for (let step = 0; step < 60; step++) {
-      const world = new Cluster({ seed: 100 + step })
-      world.startAll()
-      const leader = world.leader() ?? 'a'
-      const [follower = 'b'] = world.followers()
+      const isResponseLost = step % 2 !== 0
+      const leaderFault = step % 3 === 0 ? 'isolated' : 'killed'
+      const trial = new Cluster({ seed: 100 + step })
+      trial.startAll()
+      const leader = trial.leader() ?? 'a'
+      const [follower = 'b'] = trial.followers()
       let outcome: MembershipChanged | Failure | undefined
 
-      // In every second run, the leader's response is lost.
-      world.onFrame = (_from, _to, frame) => step % 2 === 0 || kindOf(frame) !== 'changing'
-      world.present(follower).change([addLearner('d')], (result) => (outcome = result))
-      world.run(step * 0.1)
-      if (step % 3 === 0) world.isolate(leader)
-      else world.kill(leader)
-      world.run(15_000, () => outcome !== undefined)
+      trial.onFrame = (_from, _to, frame) => !isResponseLost || messageTypeOf(frame) !== 'changing'
+      trial.present(follower).change([addLearner('d')], (result) => (outcome = result))
+      trial.run(step * 0.1)
+      if (leaderFault === 'isolated') trial.isolate(leader)
+      else trial.kill(leader)
+      trial.run(15_000, () => outcome !== undefined)
 
-      world.heal()
-      world.onFrame = undefined
-      if (step % 3 !== 0) world.start(leader)
-      world.run(10_000, () => isSettled(world))
+      // End the faults, to see what has really happened.
+      trial.heal()
+      trial.onFrame = undefined
+      if (leaderFault === 'killed') trial.start(leader)
+      trial.run(10_000, () => isSettled(trial))
+      const isAdded = membersOf(trial.present(follower).status.committedMembership).includes('d')
 
-      const isAdded = membersOf(world.present(follower).status.committedMembership).includes('d')
       if (outcome === undefined) throw new Error('it was never answered')
-      if ('membership' in outcome) outcomes.Changed++
-      else outcomes[outcome.name]++
-      if ('membership' in outcome) expect(isAdded, `after ${step}`).toBe(true)
-      else if (outcome.name === 'Rejected') expect(isAdded, `after ${step}`).toBe(false)
+      const reported = 'membership' in outcome ? 'Changed' : outcome.name
+      outcomes[reported]++
+      if (reported !== 'Unknown') expect(isAdded, `after ${step}`).toBe(reported === 'Changed')
     }
 
     expect(outcomes.Changed).toBeGreaterThan(0)
@@ -307,7 +320,7 @@ describe('a membership change', () => {
 
 describe('a member that is removed', () => {
   it('learns of its removal, halts, and reports it on every later start', () => {
-    // A removed member keeps its link only if it has a contact, which simulated members must first publish.
+    // Wait until the members have published their contacts. Without one, a removed member loses its link at once.
     cluster.run(500)
     const [victim = 'b', other = 'c'] = cluster.followers()
 
@@ -374,7 +387,7 @@ describe('pitfall A9: a member that was added', () => {
   })
 
   it('is ignored, and so never votes, until the membership has its disk ID', () => {
-    cluster.onFrame = (from, _to, frame) => from !== 'd' || kindOf(frame) !== 'change'
+    cluster.onFrame = (from, _to, frame) => from !== 'd' || messageTypeOf(frame) !== 'change'
 
     cluster.change('a', addVoter('d'))
     cluster.add('d')
@@ -413,6 +426,7 @@ describe('pitfall A9: a member that was added', () => {
     cluster.add('d')
     cluster.start('d')
 
+    // This is long enough for the peers to learn d's disk ID, but not for d to become a voter.
     cluster.run(5)
     cluster.kill('d')
     cluster.node('d').disk.wipe()
@@ -471,6 +485,7 @@ describe('problems that waiting cannot fix are reported', () => {
   })
 
   it('a change times out behind an earlier one', () => {
+    // No frame reaches another member, so the first change cannot commit.
     cluster.onFrame = (from, to) => from === to
     const leader = cluster.leader() ?? 'a'
     const answers: unknown[] = []
@@ -486,6 +501,15 @@ describe('problems that waiting cannot fix are reported', () => {
 })
 
 describe('pitfall E10: the set of peers', () => {
+  /** Like `join`, but it does not wait for the other members to catch up. */
+  function joinWhileOneIsDown(id: NodeId): void {
+    const leader = cluster.leader() ?? 'a'
+    expect(cluster.change(leader, addVoter(id))).toHaveProperty('index')
+    cluster.add(id)
+    cluster.start(id)
+    expect(cluster.run(10_000, () => votersAt(cluster, id).includes(id))).toBe(true)
+  }
+
   it('follows the membership, and a lagging member responds to peers that it does not know yet', () => {
     join(cluster, 'd')
 
@@ -527,13 +551,4 @@ describe('pitfall E10: the set of peers', () => {
     cluster.start(away)
     expect(cluster.run(5_000, () => cluster.present(away).status.leader === 'd' && isSettled(cluster))).toBe(true)
   })
-
-  /** Like `join`, but it does not wait for the other members to catch up. */
-  function joinWhileOneIsDown(id: NodeId): void {
-    const leader = cluster.leader() ?? 'a'
-    expect(cluster.change(leader, addVoter(id))).toHaveProperty('index')
-    cluster.add(id)
-    cluster.start(id)
-    expect(cluster.run(10_000, () => votersAt(cluster, id).includes(id))).toBe(true)
-  }
 })

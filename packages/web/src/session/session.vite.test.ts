@@ -23,9 +23,15 @@ import { Session } from './session.ts'
 // `#s=NAME&t=MS` opens the run of a lesson in `scenarios/` for free play, at that simulated time. The checks read the
 // run's record: the members' visible states (looks), its messages, and the sentences that describe it (the story).
 //
+// A _move_ is an action of the student, such as crashing a member. It drops whatever the lesson had planned for later.
+// The actions `crash`, `freeze` and `cut` are toggles: a second `crash` restarts a member, and a second `cut` moves it
+// back to the other side of the partition. A _challenge_ asks the student to reach a goal with certain moves.
+//
+// `&run=broken` selects a lesson's variant in which a rule of the protocol is off. Some runs are _paths_, which the
+// model checker has found. Their time is counted in steps instead of milliseconds.
+//
 // Most tests use the lesson `a-leader-is-lost`: Raft with the members a to e, in which a leads term 1 by 665 ms and
-// later crashes. A move drops whatever the lesson had planned for later. The actions `crash`, `freeze` and `cut` are
-// toggles: a second `crash` restarts a member, and a second `cut` moves it back to the other side of the partition.
+// later crashes.
 
 const noFile = (): Promise<string> => Promise.reject(new Error('no file was served'))
 
@@ -109,7 +115,7 @@ test('a rule that is off stays off in a link, and affects no other run', async (
   expect(player.record.violation?.invariant).toBe('leader completeness')
 
   await player.goTo(4500)
-  // The link opens at the same moment as the first run, after the violation.
+  // Make the link open at 4,500 ms, like the first run, so that its simulation gets as far as the violation.
   const link = ((await session.link()) ?? '').replace(/t=[\d.]+$/, 't=4500')
   expect((await openRun(link)).player.record.violation?.invariant).toBe('leader completeness')
 
@@ -122,7 +128,7 @@ test('a lesson waits at each step, and animates only the way to the next one', a
   const reading = present(session.reading, 'a lesson is open')
   const times = reading.lesson.steps.map(({ at }) => at)
 
-  // Step 2 in the URL is page 1.
+  // `reading` is the reader's place in the lesson. Its pages count from 0, so step 2 in the URL is page 1.
   expect([reading.at, reading.isMoving]).toEqual([times[1], false])
 
   reading.turnTo(2, /* isAnimated */ true)
@@ -197,6 +203,7 @@ test('a link opens paused at its moment, also after a move', async () => {
   await press(reopened, 1300, 'crash', 'a')
   const changed = await openRun(await reopened.session.link())
 
+  // The move has taken `reopened` to 1,300 ms, and `changed` has opened there.
   expect([reopened.player, changed.player].map(({ at, isPlaying }) => [at, isPlaying])).toEqual([
     [1300, false],
     [1300, false],
@@ -204,16 +211,18 @@ test('a link opens paused at its moment, also after a move', async () => {
 })
 
 test('a partition is said to stop the smaller side only if the protocol needs a quorum', async () => {
-  const why = async (scenario: string): Promise<string> => {
+  const partitionExplanation = async (scenario: string): Promise<string> => {
     const page = await openRun(`#s=${scenario}&t=0`)
     await press(page, 700, 'cut', 'c')
     const partition = page.player.record.story.findLast(({ phrase }) => plain(phrase).startsWith('The network is cut'))
     return plain(partition?.why ?? [])
   }
 
-  expect(await why('a-leader-is-lost')).toMatch(/ c can decide nothing: 3 of 5 must work together\.$/)
+  expect(await partitionExplanation('a-leader-is-lost')).toMatch(/ c can decide nothing: 3 of 5 must work together\.$/)
   // This lesson runs a blockchain, which has no quorums.
-  expect(await why('a-payment-that-vanishes')).toBe('Both sides keep running, but cannot reach each other.')
+  expect(await partitionExplanation('a-payment-that-vanishes')).toBe(
+    'Both sides keep running, but cannot reach each other.',
+  )
 })
 
 test('a link shows the same run elsewhere', async () => {
@@ -249,6 +258,7 @@ test('seeking far ahead does not block, and a later seek supersedes it', async (
   const { player } = await openRun('#s=a-leader-is-lost&t=0')
 
   const far = player.goTo(100_000)
+  // `seek` is the simulation in progress. It aims a little beyond the requested time, for the timeline.
   expect(player.seek?.to).toBeGreaterThan(100_000)
 
   await player.goTo(2000)
@@ -275,27 +285,6 @@ test('a frozen leader still believes that it leads, until it resumes', async () 
   expect(story).toContain('a steps down')
 })
 
-interface SavedRun {
-  readonly protocol: string
-  readonly trace: string
-  readonly text: string
-}
-
-/** Simulates two seconds of a random plan, and writes its replay file. */
-function saveRandomRun({ subject }: (typeof ownSubjects)[number]): SavedRun {
-  const seed = 3
-  // `errands` are admin operations, and `patience: 0` ends the run without waiting for the cluster to recover.
-  const drawn = drawPlan(subject, seed, { without: ['errands'] })
-  const duration = 2000
-  const isSoon = ({ at }: { readonly at: number }): boolean => at < duration
-  const faults = drawn.faults.filter(isSoon)
-  const operations = drawn.operations.filter(isSoon)
-  const plan = { ...drawn, faults, operations, duration, patience: 0 }
-
-  const { trace, violation } = simulate(subject, plan)
-  return { protocol: subject.name, trace: trace.hash, text: writeArtefact({ plan, violation, trace: trace.hash }) }
-}
-
 test.each([
   [[], '2 of these 5 may still fail.'],
   [['b'], 'One of these 4 may still fail.'],
@@ -307,12 +296,14 @@ test.each([
   for (const member of down) await press(page, 1000, 'crash', member)
 
   const { record, at } = page.player
+  // With no member to crash, the player is still at time 0.
   const quorumStatus = quorumStatusAt(record, Math.max(at, 1000))
   expect(quorumStatus && quorumStatusText(quorumStatus)).toBe(text)
 })
 
 test('members that are still starting have not failed, unless they were crashed', async () => {
   const page = await openRun()
+  // `together` is the number of members that can work together.
   expect(quorumStatusAt(page.player.record, 0)?.together).toBe(5)
 
   await press(page, 0, 'crash', 'b')
@@ -350,6 +341,27 @@ test('isolated and Byzantine members do not count toward a quorum', async () => 
   const { player } = await openRun('#s=a-lying-primary&t=200')
   expect(quorumStatusAt(player.record, 200)).toEqual({ members: 4, together: 3, needed: 3 })
 })
+
+interface SavedRun {
+  readonly protocol: string
+  readonly trace: string
+  readonly text: string
+}
+
+/** Simulates two seconds of a random plan for one of Synod's protocols, and writes its replay file. */
+function saveRandomRun({ subject }: (typeof ownSubjects)[number]): SavedRun {
+  const seed = 3
+  // `errands` are admin operations, and `patience: 0` ends the run without waiting for the cluster to recover.
+  const drawn = drawPlan(subject, seed, { without: ['errands'] })
+  const duration = 2000
+  const isSoon = ({ at }: { readonly at: number }): boolean => at < duration
+  const faults = drawn.faults.filter(isSoon)
+  const operations = drawn.operations.filter(isSoon)
+  const plan = { ...drawn, faults, operations, duration, patience: 0 }
+
+  const { trace, violation } = simulate(subject, plan)
+  return { protocol: subject.name, trace: trace.hash, text: writeArtefact({ plan, violation, trace: trace.hash }) }
+}
 
 test("each protocol's run has the same trace in the simulator, on the page and from a link", async () => {
   const { session } = await openRun()
@@ -392,6 +404,7 @@ test('a model checker path opens at its end, and can be shared as a link or a fi
   await session.openArtefact(file)
   const { player } = session
 
+  // The path has four steps.
   expect([session.notice, player?.at, player?.record.violation?.invariant]).toEqual(['', 4, 'linearizable'])
 
   // A path cannot be changed, so the action does nothing.
@@ -414,6 +427,7 @@ test('the FLP scheduler explains which message it delays', async () => {
   if (scheduler === undefined) throw new Error('there is no scheduler')
 
   const explanation = async (step: number): Promise<string> =>
+    // `inSlices` runs a long computation to its end, for as long as the callback says that it is still wanted.
     ((await inSlices(scheduler.explain(step), () => true)) ?? []).map(plain).join(' ')
 
   expect(await explanation(25)).toBe(
@@ -555,6 +569,7 @@ test.each(['a-member-is-replaced', 'one-phase-for-all'])(
     await press(page, 2400, 'remove', 'b')
     await player.goTo(3400)
 
+    // The last call is the read, and `told` is its result. Of the voters a, b and c, the new member d has replaced b.
     expect(player.record.calls.at(-1)?.ended?.told).toMatch(/^x = \d/)
     expect(lookAt(player.record, 'a', 3400)?.voters).toEqual(['a', 'c', 'd'])
   },
@@ -605,6 +620,7 @@ test('a saved run ends with the faults that were active', async () => {
 })
 
 test('a challenge is not solved by fewer faults than it asks for', async () => {
+  // For each lesson, moves that repeat an action on one member, or that involve too few members.
   const insufficientMoves = {
     'cut-in-two': ['crash e', 'crash e', 'crash e', 'crash e', 'crash e', 'write b'],
     'log-replication': ['crash b', 'crash b', 'crash b', 'write a'],
@@ -643,6 +659,7 @@ test('a member that is added during an uncommitted removal waits for it', async 
   await player.goTo(1500)
 
   expect(isReconfiguringAt(player.record, 1500)).toBe(true)
+  // `cells` shows a member's log. The new member d has received nothing yet.
   expect(lookAt(player.record, 'd', 1500)?.cells ?? []).toEqual([])
 
   // A second cut reconnects b, so that the removal commits.

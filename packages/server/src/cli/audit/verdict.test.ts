@@ -3,14 +3,16 @@ import { verdictOn } from './verdict.ts'
 import type { Journal, Verdict } from './verdict.ts'
 
 // Goal: a vote's signer is identified by the key that verifies it, and votes without a known key are reported. Method:
-// journals with one decision each. Keys are named by letters, and members have numeric IDs. A fake signature is the
-// name of its key, padded to a signature's size.
+// journals with one decision each. Keys are named by letters, and members have numeric IDs.
+
+/** A PBFT commit has 32 bytes before its signature, which `verify` does not get. A fake signature is its key's name. */
+const signedWith = (key: string): Buffer => Buffer.from(' '.repeat(32) + key)
 
 /**
  * A journal with one decision for `digest`. `votes` maps each voter's ID, as the journal claims it, to the key used.
  */
 function journalOf(digest: string, votes: Readonly<Record<string, string>>): Journal {
-  const commits = Object.entries(votes).map(([signer, key]) => ({ signer, signature: Buffer.from(key.padStart(33)) }))
+  const commits = Object.entries(votes).map(([signer, key]) => ({ signer, signature: signedWith(key) }))
   const certificate = { view: 0, sequence: 1, digest, commits }
   const records = [{ type: 'decided', certificate, request: undefined }] as const
   return { directory: '', cluster: '', groups: new Map(), records }

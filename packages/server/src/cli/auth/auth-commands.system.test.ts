@@ -15,8 +15,8 @@ test('users, roles and authentication are managed, and used, as with etcdctl', a
   const node = await new OneNode({ bcryptCost: 4 }).start()
   onTestFinished(() => node.stop())
 
-  // Each line of the transcript has etcdctl's arguments, exit code and output. Keep those about users, roles and
-  // logins.
+  // Each line of the transcript has etcdctl's arguments, exit code and output. Keep the lines about users, roles and
+  // logins, except for the `health` and `status` commands among them.
   const [scenario] = scenarios('cli')
   const lines = (scenario?.lines ?? []).filter(({ args = [] }) => /^(user|role|auth|--user=.*)$/.test(args[0] ?? ''))
   const managementLines = lines.filter(({ args = [] }) => !args.includes('health') && !args.includes('status'))

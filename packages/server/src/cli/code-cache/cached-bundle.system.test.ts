@@ -66,7 +66,7 @@ test('a FIFO in place of the cache is replaced', async () => {
   expect(await start()).toMatchObject(cached)
 })
 
-// Other tests would not notice, because most start members with Node's own loader, which has both.
+// Most tests start members with Node's own loader, which supports both features, so they would not notice such a use.
 test("a member's files use neither import() nor require.resolve, which cached code lacks", () => {
   const folder = dirname(main)
   const filesThatUseThem = readdirSync(folder)

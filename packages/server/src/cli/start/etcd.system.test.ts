@@ -34,8 +34,8 @@ test('--version and -h work as in etcd', async () => {
 })
 
 test("flags follow Go's rules", async () => {
-  // One dash is enough, the last of two values counts, an empty value or 0 is the default, and a value may begin with
-  // -.
+  // One dash is enough, and the last of two values counts. An empty value or 0 selects the default. A value may begin
+  // with a dash, as the token `-t` does. Synod has no log level `fatal`, and uses `error` in its place.
   const found = await settings(
     '-name a -client-cert-auth --force-new-cluster=false --cert-file=x --cert-file= --pre-vote -log-level=fatal ' +
       '--snapshot-count 0 --initial-cluster-token -t --max-wals 5',
@@ -74,6 +74,7 @@ test("ETCD_* variables set etcd's flags, and SYNOD_* variables only the others",
     ETCD_CERT_FILE: '',
     ETCD_ROOT_PASSWORD: 'secret',
     ETCD_DATADIR: '/var/lib/etcd',
+    // Kubernetes sets this variable for a service named etcd, so it must cause no warning.
     ETCD_PORT: 'tcp://10.0.0.7:2379',
     SYNOD_DATA_DIR: '/var/lib/synod',
     SYNOD_INSECURE_PEERS: 'true',

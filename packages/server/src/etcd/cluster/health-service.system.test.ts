@@ -9,11 +9,12 @@ test('Watch reports each change once and ends when the member stops, and List ha
   const node = await startedNode({ electionTimeout: 50, heartbeatInterval: 10 })
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
-  const { leader } = node.etcd
-  // Start the timer that notifies the watchers.
-  leader.stop()
-  leader.start()
-  onTestFinished(() => leader.stop())
+  // `leaderPresence` tracks whether this member has a leader. Its timer updates the Watch streams, its `watchers`.
+  const { leader: leaderPresence } = node.etcd
+  // Start that timer, after stopping it in case it is running already.
+  leaderPresence.stop()
+  leaderPresence.start()
+  onTestFinished(() => leaderPresence.stop())
 
   expect(await client.call('Health/List', {})).toMatchObject({ statuses: [{ value: { status: 'SERVING' } }] })
 
@@ -31,11 +32,12 @@ test('Watch reports each change once and ends when the member stops, and List ha
 
   // A cancelled stream is forgotten.
   other.cancel()
-  await expect.poll(() => leader.watchers.size, { timeout: 20_000 }).toBe(1)
+  await expect.poll(() => leaderPresence.watchers.size, { timeout: 20_000 }).toBe(1)
 
   node.replica.problem = 'the disk does not respond'
   expect(await whole.next()).toEqual({ status: 'NOT_SERVING' })
 
-  leader.stop()
+  // A member does this when it stops.
+  leaderPresence.stop()
   expect(await whole.next()).toMatchObject({ code: grpcCodes.unavailable })
 })

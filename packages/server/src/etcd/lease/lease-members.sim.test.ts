@@ -26,6 +26,7 @@ test('a follower renews a lease and reports its time without writing to the log'
 
     // The leader may log a lease checkpoint at any time, so repeat until the index is the same before and after.
     await cluster.until(async () => {
+      // The member after the leader, in the cycle 1, 2, 3.
       const follower = ((await cluster.leader()) % 3) + 1
       const { raftIndex } = await cluster.ask(follower, 'Maintenance/Status')
 

@@ -28,7 +28,9 @@ test.each(readdirSync(lessons))('a run that is saved from the lesson %s is accep
 })
 
 test.each(protocols)('the sample settings of $name are accepted', (protocol) => {
-  const drawn = protocol.draw(1, { duration: 1000 })
+  // Take a random plan, and replace its random settings with the protocol's sample settings, if it has any.
+  const seed = 1
+  const drawn = protocol.draw(seed, { duration: 1000 })
   const plan = { ...drawn, settings: protocol.settings ?? drawn.settings }
 
   expect(() => checkRun('run.json', writeArtefact({ plan, violation: undefined, trace: '' }))).not.toThrow()

@@ -10,6 +10,7 @@ import { explorablePbft } from './pbft-model.ts'
 // A finding of the kind `always` is a violation. The other findings are reachable states that the search looks for.
 
 test.each([0, 1, 2, 3])('no property is violated in the first view if replica %i is faulty', (liar) => {
+  // Only view 0 is explored.
   const { findings, complete } = search(explorablePbft.space({ views: 0, liar }))
 
   expect(complete).toBe(true)

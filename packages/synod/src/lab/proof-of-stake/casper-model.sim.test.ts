@@ -4,28 +4,34 @@ import { casperLinks, explorableCasper, finalBranches, isSlashable } from './cas
 
 // Goal: under Casper FFG's finality rule, conflicting branches become final only if a third of the validators break a
 // slashing condition. Method: two branches of two epochs. A vote is a link from one checkpoint to a later one.
+//
+// The model has two safety properties. 'one branch is final' is violated if both branches become final. 'accountable
+// safety' is violated if that happens while less than a third of the validators can be slashed.
 
 describe('Casper FFG in every order of votes', () => {
-  const violated = (participants: number, liars: number): string[] =>
+  /** Leaves out 'a checkpoint is final', which is no violation but a state that the search looks for. */
+  const violatedProperties = (participants: number, liars: number): string[] =>
     search(explorableCasper.space({ participants, liars }))
       .findings.map(({ property }) => property)
       .filter((property) => property !== 'a checkpoint is final')
 
   test('honest validators cannot finalize conflicting branches', () => {
-    expect(violated(3, 0)).toEqual([])
+    expect(violatedProperties(3, /* liars */ 0)).toEqual([])
   })
 
   test('a Byzantine third can finalize conflicting branches, but is then slashable', () => {
-    expect(violated(3, 1)).toEqual(['one branch is final'])
+    // 'accountable safety' still holds.
+    expect(violatedProperties(3, /* liars */ 1)).toEqual(['one branch is final'])
   })
 })
 
 // Goal: if two checkpoints of different branches are final, at least a third of the validators can be slashed (Buterin
-// and Griffith 2017, theorem 1). Method: every set of votes that four validators could cast. They are interchangeable,
-// so only one order of each four sets is tried.
+// and Griffith 2017, theorem 1). Method: every set of votes that each of four validators could cast. The validators are
+// interchangeable, so their four sets are tried only in ascending order.
 test('pitfall N18: two final branches prove that a third of the stake can be slashed', () => {
   const validators = 4
-  // A set of links is a bit mask over `casperLinks`. Precompute what each one means.
+  // A set of links is a bit mask over `casperLinks`. Precompute two things for each set: whether it finalizes both
+  // branches if a supermajority votes for its links, and whether one validator that casts them all is slashable.
   const setCount = 1 << casperLinks.length
   const linkSets = Array.from({ length: setCount }, (_, set) => set)
   const finalizesBoth = linkSets.map((set) => {
@@ -54,5 +60,6 @@ test('pitfall N18: two final branches prove that a third of the stake can be sla
     for (let x = w; x < setCount; x++)
       for (let y = x; y < setCount; y++) for (let z = y; z < setCount; z++) examine(w, x, y, z)
 
+  // Two of four is more than a third. The other two numbers are pinned to show that the search has not shrunk.
   expect({ tried, contradictory, fewestSlashable }).toEqual({ tried: 766_480, contradictory: 8051, fewestSlashable: 2 })
 })

@@ -6,7 +6,7 @@ import { valueOf } from '../../../test/fixtures/chandra-toueg/chandra-toueg-scri
 // Goal: pitfall L10: a process relays a message before delivering it. Method: record the order of one process's
 // actions, and let a sender crash after its first message.
 
-/** Creates a process that logs its actions, in order, to `actions`. */
+/** Creates a process that logs its actions, in order, to `actions`. Its messages go only to the list `out`. */
 function createProcess(self: NodeId, actions: string[], out: [NodeId, BroadcastMessage][] = []): ReliableBroadcast {
   const state = { ...initialBroadcastState }
   const send = (to: NodeId, message: BroadcastMessage): void => {
@@ -18,7 +18,7 @@ function createProcess(self: NodeId, actions: string[], out: [NodeId, BroadcastM
   return new ReliableBroadcast(
     env,
     ['a', 'b', 'c'],
-    ({ origin }) => actions.push(`delivers ${origin}`),
+    (value) => actions.push(`delivers ${Buffer.from(value.bytes).toString()}`),
     () => state,
   )
 }
@@ -45,14 +45,16 @@ test('a process delivers each message once', () => {
 })
 
 test('if one process delivers a message, all do, even if the sender crashed during the broadcast', () => {
-  createProcess('a', []).broadcast(valueOf('red'))
+  const sentByA: [NodeId, BroadcastMessage][] = []
   const sentByB: [NodeId, BroadcastMessage][] = []
   const actionsOfC: string[] = []
+  const a = createProcess('a', [], sentByA)
   const b = createProcess('b', [], sentByB)
   const c = createProcess('c', actionsOfC)
 
-  // Only b receives the message from a.
-  b.receive(message)
+  // a crashes after its message to b, so its message to c is lost.
+  a.broadcast(valueOf('red'))
+  for (const [to, original] of sentByA) if (to === 'b') b.receive(original)
   for (const [to, relayed] of sentByB) if (to === 'c') c.receive(relayed)
 
   expect(actionsOfC).toContain('delivers red')

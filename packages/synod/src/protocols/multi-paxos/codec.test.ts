@@ -90,6 +90,7 @@ const durable: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: type('repaired'), ...hardState, digest: fc.nat() }),
 )
 
+/** Reads what was written. A `Writer` keeps the encoded fields in `control`, and the commands' bytes in `payload`. */
 function readerOf(out: Writer): Reader {
   const payload = new Uint8Array(out.payload.flatMap((bytes) => [...bytes]))
   return new Reader(out.control.slice(0, out.length), payload)
@@ -149,12 +150,11 @@ describe('the codec', () => {
   })
 
   test('sends proposals as bulk messages, and heartbeats as urgent ones', () => {
-    const round = { ballot: { round: 1, id: 'a' }, decided: 0, stable: 0, round: 1 }
+    const accept = { type: 'accept', ballot: { round: 1, id: 'a' }, decided: 0, stable: 0, round: 1 } as const
 
-    expect(multiPaxosCodec.urgency({ type: 'accept', ...round, proposals: [] })).toBe('urgent')
-    expect(multiPaxosCodec.urgency({ type: 'accept', ...round, proposals: [{ slot: 1, value: { term: 1 } }] })).toBe(
-      'bulk',
-    )
+    // A heartbeat is an `accept` without proposals.
+    expect(multiPaxosCodec.urgency({ ...accept, proposals: [] })).toBe('urgent')
+    expect(multiPaxosCodec.urgency({ ...accept, proposals: [{ slot: 1, value: { term: 1 } }] })).toBe('bulk')
   })
 
   test('names the snapshot that a message needs', () => {

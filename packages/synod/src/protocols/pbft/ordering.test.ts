@@ -13,14 +13,17 @@ import {
 import { decidedOf } from './state.ts'
 import { signedPhase } from './statements.ts'
 
-// §4.2. In all these tests, a is the primary of view 0, and one of the four replicas may be faulty. No time passes: the
-// tests deliver messages and fire timers by hand. A vote goes to all four replicas, so it appears as four messages.
+// Tests of PBFT's normal case (Castro and Liskov 1999, §4.2). I1 and the others are numbers in verify/pitfalls.md.
 //
-// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
-// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
-// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
-// `prePrepareOf(world, signer, view, sequence, request)` signs a pre-prepare in the name of a faulty replica.
-// With disks that are synced 'by hand', a record becomes durable only at `world.sync`.
+// `pbftWorld('abcd')` creates four replicas. a is the primary of view 0, and one replica may be faulty. No time passes:
+// messages stay in flight until `deliverAll` delivers those that match its filter, or `loseAll` drops them. A vote goes
+// to all four replicas, including its sender, so it appears as four messages.
+//
+// - `tell(world, from, to, message)` hands a message straight to a replica.
+// - `world.fire(id, timer)` expires one of a replica's timers.
+// - `requestOf(world, origin, text)` is a client's request, signed by the replica that has received it.
+// - `prePrepareOf(world, signer, view, sequence, request)` signs a pre-prepare in the name of the primary.
+// - With disks that are synced 'by hand', a record becomes durable only at `world.sync`.
 
 /** Makes b accept x for sequence number 1. It has received no prepare yet, not even its own. */
 function acceptAtB(world: PbftWorld): ReturnType<typeof prePrepareOf> {
@@ -130,7 +133,8 @@ test('pitfall I26: a replica that may have forgotten a vote does not cast a diff
     return inFlight(world, 'prepare').length
   }
 
-  // The `voting` record for the first four sequence numbers is durable, so this vote does not wait for the disk.
+  // To save syncs, b has recorded with its first vote that it may vote on any sequence number up to 4, the checkpoint
+  // interval. So this vote is sent without waiting for the disk, and the crash then loses it.
   expect(order(2, 'y')).toBe(4)
 
   loseAll(world)
@@ -150,7 +154,7 @@ test('pitfall I27: a vote for another cluster, view or sequence number is not co
   const prePrepare = acceptAtB(world)
   world.deliverAll(({ from, to }) => from === 'b' && to === 'b')
 
-  // One more valid prepare would make b commit. Each of these was signed for something else.
+  // One more valid prepare would make b commit. Each of these was signed for something else, and then relabeled.
   const { signature } = signedPhase(keyOf(world, 'c', 'another cluster'), 'prepare', prePrepare)
   tell(world, 'c', 'b', { ...prePrepare, type: 'prepare', signature })
   const forOtherSequence = signedPhase(keyOf(world, 'c'), 'prepare', { ...prePrepare, sequence: 2 })
@@ -158,7 +162,10 @@ test('pitfall I27: a vote for another cluster, view or sequence number is not co
   const forLaterView = signedPhase(keyOf(world, 'c'), 'prepare', { ...prePrepare, view: 4 })
   tell(world, 'c', 'b', { ...forLaterView, view: 0 })
   const commit = signedPhase(keyOf(world, 'c'), 'commit', prePrepare)
-  tell(world, 'c', 'b', { ...commit, type: 'prepare' }, forLaterView)
+  tell(world, 'c', 'b', { ...commit, type: 'prepare' })
+
+  // A genuine prepare does not count either if it is for another view, even one in which a is the primary again.
+  tell(world, 'c', 'b', forLaterView)
 
   expect(inFlight(world, 'commit')).toEqual([])
 })
@@ -196,6 +203,7 @@ test('pitfall I30: a concurrent decision and view change do not block each other
   const world = pbftWorld('abcd')
   const prePrepare = acceptAtB(world)
 
+  // b asks for view 1, and then receives a quorum of commits from view 0.
   world.ask('b', (pbft) => pbft.resign())
   for (const id of ['a', 'c', 'd']) tell(world, id, 'b', signedPhase(keyOf(world, id), 'commit', prePrepare))
 
@@ -206,6 +214,7 @@ test('pitfall I30: a concurrent decision and view change do not block each other
 
 test('pitfall I14: messages that a lagging backup dropped are resent once its window has advanced', () => {
   const world = pbftWorld('abcd', { checkpointInterval: 1, window: 2 })
+  // Without d, every decision needs c's votes. c misses the checkpoint messages for the first two requests.
   world.crash('d')
 
   for (const text of ['1', '2']) {
@@ -291,7 +300,8 @@ test('a decision is reached again if all replicas lose power before writing it',
 
 test('a faulty primary cannot keep a replica from fetching decisions from an honest one', () => {
   const world = pbftWorld('abcd')
-  // The primary leaves c with a request to fetch as well. Then a and b both claim to be ahead of c.
+  // The faulty primary sends c a pre-prepare without its request, so c must fetch that request too. Then a and b both
+  // claim to have a decision that c lacks, and c must eventually ask both.
   tell(world, 'a', 'c', prePrepareOf(world, 'a', 0, 2, requestOf(world, 'a', 'withheld')))
 
   const askedPeers = new Set<string>()

@@ -6,10 +6,16 @@ import type { AppendEntries, RequestVote, TellTerm } from './messages.ts'
 // Goal: a member that may have forgotten a vote acknowledges nothing until that vote can elect nobody. Method: b loses
 // the end of its journal, and the test plays its peers.
 //
-// b asks its peers for _reports_ of their terms and log lengths. In its `repair` state, `hardState` becomes true once a
-// forgotten vote cannot matter, `awaiting` lists the peers that have not reported, and `through` is how far the lost
-// log reached, at most if `bounded` is true. `world.partition(group)` connects only the members of that group, and
-// `world.run` takes milliseconds.
+// b asks its peers for _reports_ of their terms, log lengths and memberships. It may acknowledge again in two cases:
+//
+// - All peers have reported. No forgotten vote can be for a later term than theirs.
+// - The leader has committed an entry beyond the length that it reported, without b's help. A quorum then has an entry
+//   that any candidate from before the loss lacked, and refuses that candidate.
+//
+// In b's `repair` state, the flag `hardState` becomes true in either case. `awaiting` lists the peers that have not
+// reported. Once `bounded` is true, `through` is the highest index that the lost log can have reached.
+//
+// `world.partition(group)` connects only the members of that group, and `world.run` takes milliseconds.
 
 /** A cluster in which a has committed two entries. b has lost its last record, and is running but isolated. */
 function withDamagedB(members: string): World {
@@ -26,13 +32,15 @@ function withDamagedB(members: string): World {
   return world
 }
 
-/**
- * A peer's report. By default it is in term 1 and has two entries. `members` has one letter for each member, and is
- * ignored if `fields` gives the memberships.
- */
+/** A peer's report. By default it is in term 1 and has two entries. `members` has one letter for each member. */
 function report(members: string, fields: Partial<TellTerm> = {}): TellTerm {
   const memberships = [{ index: 1, members: members.split('') }]
   return { type: 'tellTerm', term: 1, lastIndex: 2, memberships, ...fields }
+}
+
+/** A report that lists these memberships: the newest one that the peer knows to be committed, and any later ones. */
+function reportListing(...memberships: TellTerm['memberships']): TellTerm {
+  return report('', { memberships })
 }
 
 /** A heartbeat that announces this commit index. Its round is arbitrary. */
@@ -40,6 +48,7 @@ function heartbeat(leaderCommit: number, term = 1): AppendEntries {
   return { type: 'appendEntries', term, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit, round: 9 }
 }
 
+/** Whether b's repair is over, or has got far enough. */
 function mayAcknowledge(world: World): boolean {
   return world.state('b').repair?.hardState !== false
 }
@@ -67,6 +76,7 @@ describe('with a silent peer', () => {
   test('a report from an earlier term says nothing about the log of the leader', () => {
     const world = withDamagedB('abcde')
 
+    // c reports in term 1, and then leads term 2.
     world.raft('b').receive(report('abcde'), 'c')
     world.raft('b').receive(heartbeat(3, 2), 'c')
 
@@ -104,10 +114,11 @@ describe('with a silent peer', () => {
   })
 })
 
-test('a leader without disk space writes nothing for a report, unless the membership has changed', () => {
+test('a leader without disk space writes nothing for a report while the membership is unchanged', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   const { journal } = world.member('a')
   world.elect('a')
+  // A report needs the journal to say that the membership is committed. Write that while there is still space.
   world.raft('a').persistDecided()
   world.propose('a', 1)
   world.deliver()
@@ -132,9 +143,9 @@ test('the repair finishes if the third voter fails after its report', () => {
 
 test('the member also waits for a member of which it learns from a report', () => {
   const world = withDamagedB('abc')
-  const added = [{ index: 2, members: ['a', 'b', 'c', 'd'] }]
+  const withD = { index: 2, members: ['a', 'b', 'c', 'd'] }
 
-  world.raft('b').receive(report('abc', { memberships: added }), 'a')
+  world.raft('b').receive(reportListing(withD), 'a')
   world.raft('b').receive(report('abc'), 'c')
 
   expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['d'] })
@@ -147,17 +158,17 @@ describe('a removed member', () => {
   test('is awaited until every peer knows that its removal is committed', () => {
     const world = withDamagedB('abcd')
 
-    world.raft('b').receive(report('', { memberships: [after] }), 'a')
-    world.raft('b').receive(report('', { memberships: [before, after] }), 'c')
+    world.raft('b').receive(reportListing(after), 'a')
+    world.raft('b').receive(reportListing(before, after), 'c')
     expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['d'] })
 
-    world.raft('b').receive(report('', { memberships: [after] }), 'c')
+    world.raft('b').receive(reportListing(after), 'c')
     expect(mayAcknowledge(world)).toBe(true)
   })
 
   test('is asked about again, because a peer that has responded may since have learned of its removal', () => {
     const world = withDamagedB('abcd')
-    for (const peer of ['a', 'c']) world.raft('b').receive(report('', { memberships: [before, after] }), peer)
+    for (const peer of ['a', 'c']) world.raft('b').receive(reportListing(before, after), peer)
     world.deliver()
     const earlier = world.sent('askTerm').length
 
@@ -201,6 +212,7 @@ describe('a removed member', () => {
     world.crash('c')
     world.start('c')
 
+    // d's log is longer than c's, so only the removal can be the reason.
     expect(isGranted(world, 'd', 3)).toBe(false)
   })
 
@@ -209,6 +221,7 @@ describe('a removed member', () => {
 
     world.compact('c')
 
+    // c no longer knows d. But d's log ends where c's does, so d cannot have been added by an entry that c lacks.
     expect(isGranted(world, 'd', 2)).toBe(false)
   })
 

@@ -5,16 +5,27 @@ import { notesIn, type Thrown, type VotesNote } from '../../machine/index.ts'
 import { parseNote } from '../../machine/log/earlier-notes.ts'
 import { OutcomeGuard } from './outcome-guard.ts'
 
-// Checks the guard's file and votes in the cases that a simulated cluster rarely reaches. Each `Process` is one run of
-// member a, with its outcome file in memory. A restart is a new `Process` with the previous one's file.
+// A command is rejected if the user's `apply` throws. The `OutcomeGuard` keeps that outcome stable even if `apply`
+// changes. It records this member's outcomes in a file, which a replay must follow. The members also vote on a
+// rejection, in _notes_ in the log, and the majority gives the _verdict_. A member whose outcome contradicts the
+// verdict is _overruled_, and halts.
 //
-// Commands are numbered from 1, and the outcome of an applied one is undefined. `guard.decided(index, author, votes)`
-// delivers a peer's votes, and `guard.applied(index, commands)` says that the entry at `index` is applied, and that the
-// state now has that many commands. The message 'quarantined' stands for a halt that a restart cannot end.
+// These tests cover the cases that a simulated cluster rarely reaches. Each `Process` is one run of member a, with its
+// file in memory. A restart is a new `Process` with the previous one's file.
+//
+// Commands are numbered from 1. The outcome of a rejected one is its error, and that of an applied one is undefined.
+// The tests make the calls that a member would make:
+//
+// - `guard.decided(index, author, votes)`: the log entry at `index` has these votes of a peer.
+// - `guard.applied(index, commands)`: the entry at `index` is applied, and the state now has that many commands.
+// - `guard.snapshotAt(commands)`: a snapshot has saved the state after that many commands.
 
 const refusal: Thrown = { type: 'thrown', name: 'RangeError', message: 'no' }
 
-/** A note with votes on these commands. `voters` is the size of the cluster, as the note's author claims it. */
+/**
+ * A note with votes on these commands. `voters` is the size of the cluster as the note's author claims it. The guard
+ * believes that claim, so two votes give a verdict. Only in a Byzantine cluster does it use its own four members.
+ */
 const votesToReject = (rejected: number[], voters = 3): VotesNote => ({ type: 'votes', voters, rejected, applied: [] })
 const votesToApply = (applied: number[]): VotesNote => ({ type: 'votes', voters: 3, rejected: [], applied })
 
@@ -29,7 +40,7 @@ class Process {
     status: { committedMembership: simpleMembership(['a', 'b', 'c', 'd']), lastIndex: 0 } as EngineStatus,
   }
 
-  /** `code` is the checksum of the machine's code. */
+  /** `code` is the checksum of the machine's code. Without `isOpen`, the member is still reading its directory. */
   constructor(file?: Uint8Array, { isByzantine = false, isOpen = true, code = 1 } = {}) {
     this.file = file
 
@@ -53,8 +64,10 @@ class Process {
       self: 'a',
       ports: ports as never,
       isByzantine,
+      // The machine has only version 0.
       code: { 0: code },
       halt: (reason) => (this.halted = reason),
+      // If the wrong outcome is in a snapshot, a restart cannot help. The tests call such a halt 'quarantined'.
       contradicted: (message, isSaved) =>
         (this.halted = { code: 'diverged', message: isSaved ? 'quarantined' : message }),
     })
@@ -129,6 +142,7 @@ test('commands long before the snapshot are forgotten', () => {
   process.run(20_003, refusal)
 
   process.guard.snapshotAt(20_002)
+  // The guard forgets outcomes only once the consensus engine reports the snapshot too.
   Object.assign(process.member.status, { snapshot: { index: 20_003 } })
   process.guard.maintain()
 
@@ -145,6 +159,7 @@ test('a member whose snapshot contains an overruled command does not start', () 
   process.guard.applied(2, 1)
   expect(process.halted?.message).toContain('this member applied command 1, but a majority rejected it')
 
+  // At its start, the member loads its own snapshot, which includes command 1.
   const restarted = new Process(process.file, { isOpen: false })
   restarted.guard.snapshotAt(1)
   expect(restarted.halted?.message).toContain('quarantined')
@@ -177,6 +192,7 @@ test('a Byzantine member cannot reject a command by itself, and the others vote 
 })
 
 test('notes leave the snapshot unchanged, and malformed ones are skipped', () => {
+  // In the encoding that `entryOf` uses, a note is the JSON text of a command in session 0.
   const malformed = ['{', 'null', '{"type":"votes","rejected":1}', '{"type":"later"}']
   const others = malformed.map((text) => commandWith({ session: 0, sequence: 0, lowest: 0, text }))
   const entry = entryOf(...others, votesToReject([1]))
@@ -199,8 +215,11 @@ test.each(['5f-0a', '', 'a "b"'])('the inputs with the seed %j are read as they 
 })
 
 /**
- * Returns a member that waits for a verdict: its changed code throws at command 2, which was in its log at startup. The
- * entry has three commands, and the state counts those that are applied.
+ * Returns a member that is blocked until there is a verdict. It has restarted with changed code, which throws at
+ * command 2. That command was already in its log, so the previous code may have applied it.
+ *
+ * The entry has commands 1 to 3, and the machine's state counts those that are applied. `wake` is called when the
+ * member may continue, which it does with `machine.proceed`.
  */
 function blockedMember() {
   const previous = new Process()
@@ -242,6 +261,7 @@ test('only the deciding vote wakes a blocked member, also after the membership h
   passTime(1000, { committedMembership: simpleMembership(['a', 'c', 'e']) })
   expect(wake).not.toHaveBeenCalled()
 
+  // The vote of e is the second of three, and decides. The vote of c must not wake the member again.
   for (const author of ['e', 'c']) guard.decided(4, author, votesToReject([2]))
   expect(wake).toHaveBeenCalledOnce()
 

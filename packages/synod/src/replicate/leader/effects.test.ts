@@ -117,9 +117,9 @@ test('`perform` cannot change the effect that snapshots store', async () => {
 })
 
 test('a leader whose state is disputed aborts its effects, and begins none until that ends', async () => {
-  const signals: AbortSignal[] = []
+  const abortSignals: AbortSignal[] = []
   const perform: Perform<string> = async (_, { signal }) => {
-    signals.push(signal)
+    abortSignals.push(signal)
     await new Promise((_resolve, reject) => signal.addEventListener('abort', reject))
   }
   const { time, state } = leaderWith({ effects: ['mail'], perform })
@@ -127,11 +127,12 @@ test('a leader whose state is disputed aborts its effects, and begins none until
 
   state.enter('disputed')
   await time.runUntil(10_000)
-  expect(signals.map(({ aborted }) => aborted)).toEqual([true])
+  expect(abortSignals.map(({ aborted }) => aborted)).toEqual([true])
 
+  // No more time passes, so the effect begins again at once.
   state.enter('serving')
   await time.runUntil(10_000)
-  expect(signals.map(({ aborted }) => aborted)).toEqual([true, false])
+  expect(abortSignals.map(({ aborted }) => aborted)).toEqual([true, false])
 })
 
 test('an effect that outlives one leadership and then fails is begun again', async () => {
@@ -153,8 +154,8 @@ test('an effect that outlives one leadership and then fails is begun again', asy
 })
 
 /**
- * Runs a leader with the effects "first" and "second", one call at a time, and a timeout of 20 s. `calls` lists each call
- * of `perform` with the second in which it began.
+ * Runs a leader with the effects "first" and "second", one call at a time, and a timeout of 20 s. `calls` lists each
+ * call of `perform` with the second in which it began.
  */
 async function runFor(seconds: number, performFirst: Perform<string>) {
   const calls: string[] = []
@@ -180,6 +181,7 @@ test('an effect that keeps failing is retried with backoff, and reported', async
   expect(calls.filter((call) => call.startsWith('first'))).toEqual(
     [0, 1, 3, 7, 15, 31, 63, 123, 183].map((at) => `first ${at}`),
   )
+  // An effect is first reported at its third failure.
   expect(events[0]).toMatchObject({
     type: 'effect-failing',
     id: 1,
@@ -191,12 +193,16 @@ test('an effect that keeps failing is retried with backoff, and reported', async
 })
 
 test('an effect that hangs is reported, and lets the others run after its timeout', async () => {
-  const signals: AbortSignal[] = []
+  const abortSignals: AbortSignal[] = []
 
-  const { events, pending } = await runFor(30, async (_, { signal }) => new Promise(() => void signals.push(signal)))
+  const { events, pending } = await runFor(
+    30,
+    async (_, { signal }) => new Promise(() => void abortSignals.push(signal)),
+  )
 
   expect(events).toEqual([{ type: 'effects-blocked', ids: [1], waiting: 1 }])
-  expect(signals.map(({ reason }) => reason?.name)).toEqual(['TimeoutError', undefined])
+  // The first call of the hanging effect has timed out, and a second call is still running.
+  expect(abortSignals.map(({ reason }) => reason?.name)).toEqual(['TimeoutError', undefined])
   expect(pending).toEqual(['first'])
 })
 
@@ -206,6 +212,7 @@ test('an effect that succeeds after its timeout is not repeated', async () => {
 
   const { calls, pending } = await runFor(30, untilAborted)
 
+  // One call for each of the two effects.
   expect(calls).toHaveLength(2)
   expect(pending).toEqual([])
 })

@@ -6,8 +6,8 @@ import { sqlite, type Database } from '../index.ts'
 import { drizzle, type DrizzleDatabase } from './drizzle.ts'
 
 // Goal: during a rollout, new code runs on the old schema until the cluster switches to the new version. The new column
-// `jobs.tag` is pending until then. It must change nothing that members compare, and must not be ignored after the
-// switch.
+// `jobs.tag` is pending until then: the code knows it, but the database lacks it. A pending column must not affect the
+// checksum that members compare (`sumOf`), and must not be ignored after the switch.
 
 const schema = `CREATE TABLE jobs (id INTEGER PRIMARY KEY, title TEXT, size AS (length(title)));
   INSERT INTO jobs VALUES (1, 'a'), (2, 'b');
@@ -21,18 +21,20 @@ const jobs = sqliteTable('jobs', {
 const edits = sqliteTable('edits', { id: integer() })
 
 /** Opens a store at version 1 with the code of version 2, whose migration adds `tag` with this default. */
-function beforeSwitch(fallback = 'NULL'): Store {
-  const migrations = [schema, `DELETE FROM jobs; ALTER TABLE jobs ADD tag TEXT DEFAULT ${fallback}`]
+function beforeSwitch(defaultSql = 'NULL'): Store {
+  // SQLite adds a column whose default is an expression only to an empty table.
+  const migrations = [schema, `DELETE FROM jobs; ALTER TABLE jobs ADD tag TEXT DEFAULT ${defaultSql}`]
   const machine = sqlite({ migrations, commands: { apply }, rollout: { from: 1, to: 2, commands: {} } })
   return open(undefined, machine as never)
 }
 
+/** Runs `work` as a command, and commits it. The machine's only command, `apply`, calls the function that it gets. */
 function command<Result>(store: Store, work: (orm: DrizzleDatabase) => Result): Result {
   const call = ['apply', (db: Database) => work(drizzle(db))]
   return tentatively(store, () => store.apply(call as never, context)) as Result
 }
 
-/** Joins each job with the next one, and returns the IDs of those. */
+/** Joins each job with the next one. Returns the ID of each next job, or 'missing' if there is none. */
 function joined(orm: Pick<DrizzleDatabase, 'select'>): unknown[] {
   const next = alias(jobs, 'next')
   const rows = orm
@@ -55,8 +57,8 @@ test.each([
   [`"it's ""new"""`, `it's "new"`],
   ["('a' || 'b')", 'ab'],
   ['null', null],
-])('a pending column with the default %s reads as %s', (fallback, tag) => {
-  expect(command(beforeSwitch(fallback), (orm) => orm.select().from(jobs).get()?.tag)).toBe(tag)
+])('a pending column with the default %s reads as %s', (defaultSql, tag) => {
+  expect(command(beforeSwitch(defaultSql), (orm) => orm.select().from(jobs).get()?.tag)).toBe(tag)
 })
 
 test('a pending column with a random default is refused', () => {
@@ -64,11 +66,13 @@ test('a pending column with a random default is refused', () => {
 })
 
 test('a view that gains a column is refused', () => {
+  // The text after the default extends the migration. The view `history` selects all columns of `edits`.
   expect(() => beforeSwitch('NULL; ALTER TABLE edits ADD author')).toThrow('history.author to a view')
 })
 
 test('an update of only pending columns changes nothing that members compare', () => {
   const store = beforeSwitch()
+  // A new store gets its schema and rows only with its first command.
   command(store, () => undefined)
   const sum = sumOf(store)
 
@@ -92,6 +96,8 @@ test('an update with only unknown fields fails, as with the old code', () => {
 
 test('a database or a statement that is kept beyond the switch does not drop the new column', () => {
   const store = beforeSwitch()
+  // Keep three things from before the switch: a way to build an insert of `tag`, that insert already prepared, and a
+  // prepared statement on a table without pending columns.
   let kept!: Record<'builtLater' | 'stale' | 'unaffected', () => unknown>
   command(store, (orm) => {
     const insert = () => orm.insert(jobs).values({ tag: 'x' }).returning({ tag: jobs.tag })

@@ -13,7 +13,8 @@ import { readMigrations } from './drizzle-migrations.ts'
 import { drizzle, type DrizzleDatabase } from './drizzle.ts'
 
 // Goal: Drizzle works inside commands and queries as it does on better-sqlite3, and the migrations of drizzle-kit run
-// unchanged.
+// unchanged. A `Store` is one member's database. `perform` and `run` apply a function or SQL to it as a command, and
+// `store.state` is the read-only handle that queries get.
 
 const tenants = sqliteTable('tenants', { id: integer().primaryKey() })
 const jobs = sqliteTable('jobs', {
@@ -126,6 +127,8 @@ test('raw SQL throws the error of SQLite', () => {
 })
 
 test('defaults that are computed in JavaScript are the same on all members', () => {
+  // `wrapPlatform` makes `Date` and `crypto` deterministic inside a command. `withInputs` gives a command its time and
+  // its seed, as a member does. Both stores must therefore compute the same `id` and `at` for the two empty rows.
   wrapPlatform(nodeModules())
 
   const [one, other] = [openStore(), openStore()].map((store) =>
@@ -164,7 +167,8 @@ test('the migrations of drizzle-kit run as generated, and rebuild several tables
     return readMigrations(join(cwd, 'drizzle'))
   }
 
-  // The second migration adds NOT NULL, for which drizzle-kit rebuilds two tables.
+  // `previous` is the deployed machine, with only the first migration. The second migration adds NOT NULL, for which
+  // drizzle-kit rebuilds two tables.
   const previous = sqlite({ migrations: generate(''), apply })
   expect(generate('.notNull()')[1]?.match(/DROP TABLE/g)).toHaveLength(2)
 
@@ -176,11 +180,13 @@ test('the migrations of drizzle-kit run as generated, and rebuild several tables
 
   const store = open(folder(), sqlite({ previous, migrations: readMigrations(join(cwd, 'drizzle')), apply }))
 
+  // The store is still at version 1. Give each table one row, and then run the second and third migrations.
   for (const row of [`a VALUES (1, 'x', 'x')`, `b VALUES (1, 'y', 'x')`, 'c VALUES (1)'])
     run(store, `INSERT INTO ${row}`)
 
   tentatively(store, () => store.migrate(3, context))
 
+  // This is the product of the tables' sizes: a and b have kept their rows, and c has gained two.
   expect(run(store, 'SELECT count(*) AS n FROM a, b, c')).toEqual([{ n: 3 }])
   expect(() => run(store, 'UPDATE b SET name = NULL')).toThrow('NOT NULL')
 })

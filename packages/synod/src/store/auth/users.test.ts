@@ -14,6 +14,7 @@ import { restored, snapshotOf } from '../../../test/fixtures/store/snapshot-piec
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const put = (key: string, lease = 0n): Operation & { type: 'put' } => putOf(bytes(key), bytes('v'), { lease })
+/** As in etcd, an empty `end` selects the one key, and '\0' selects all keys from it on. */
 const remove = (key: string, end = '', prevKv = false): Operation & { type: 'deleteRange' } => ({
   type: 'deleteRange',
   key: bytes(key),
@@ -90,6 +91,7 @@ test('a deletion needs write permission on its range, and read permission if it 
 
 test('a transaction needs permission for its comparisons and both branches, at all levels', () => {
   const store = storeWithUsers()
+  // Only the key of a comparison matters here.
   const compare = (key: string) => [
     { result: 0, target: 0, key: bytes(key), rangeEnd: bytes(''), operand: undefined } as const,
   ]
@@ -135,6 +137,7 @@ test('pitfall G8: a permission that is revoked between proposing and applying do
 
 test('a password change invalidates earlier logins', () => {
   const store = storeWithUsers()
+  // A login creates a session. Its `since` identifies the password that was checked, by the revision that set it.
   const session = (id: string, since: number): Operation => ({
     type: 'session',
     id,
@@ -161,6 +164,7 @@ test('sessions expire according to the clock of a later login', () => {
   const store = storeWithUsers()
   const since = store.users.users.get('alice')?.since ?? 0
 
+  // Each session lasts 1,000 ms, so a has expired when c logs in.
   for (const [id, now] of Object.entries({ a: 0, b: 100, c: 1050 }))
     store.apply({ type: 'session', id, user: 'alice', since, now, until: now + 1000 })
 
@@ -168,6 +172,7 @@ test('sessions expire according to the clock of a later login', () => {
 })
 
 test('a range is allowed only if each of its keys is, whichever permissions cover them', () => {
+  // A range is a key and an end. The end '' selects that one key, and '\0' all keys from it on.
   const key = fc.string({ unit: fc.constantFrom('\0', 'a', 'b'), minLength: 1, maxLength: 2 })
   const end = fc.oneof(fc.constant(''), fc.constant('\0'), key)
   const ranges = fc.array(fc.tuple(key, end), { maxLength: 4 })
@@ -301,6 +306,7 @@ test('attaching keys does not rescan the lease, and one forbidden key locks the 
 test('the first check of a large lease does not scan keys that lie in one permitted range', () => {
   const original = storeWithUsers()
   applyAs(original, 'root', { type: 'leaseGrant', id: 1n, ttlSeconds: 9 })
+  // Attach the keys b0 to b499 in a shuffled order.
   for (let i = 0; i < 500; i++) applyAs(original, 'root', put(`b${(i * 7) % 500}`, 1n))
 
   for (const store of [original, restored(snapshotOf(original))]) {

@@ -27,9 +27,12 @@ function checkpointOf({ leases }: Store, time: number, id: bigint): Operation {
 
 const aKey = fc.constantFrom('a', 'b', 'c', 'd')
 /**
- * The numbers are lease IDs (0 is no lease), except that `compactBack` compacts to that many revisions before the
- * newest. `save` takes an incremental snapshot, `lead` is a new leader's claim to the leases, and `recover` skips
- * revisions.
+ * A random step. The numbers are lease IDs, and 0 is no lease. These steps need an explanation:
+ *
+ * - `compactBack` compacts to that many revisions before the newest.
+ * - `save` takes an incremental snapshot.
+ * - `lead` is a new leader's claim to the leases.
+ * - `recover` skips revisions.
  */
 const aStep = fc.oneof(
   { weight: 6, arbitrary: fc.record({ put: aKey, lease: fc.constantFrom(0, 0, 0, 1, 2) }) },
@@ -109,7 +112,8 @@ test('a snapshot and its incremental snapshots restore every readable revision',
       reclaimAll(machine.store)
       expect(restored.store.sizeInUseBytes).toBe(machine.store.sizeInUseBytes)
 
-      // Unless snapshots include the deletions of the compacted revision, only the original store has them.
+      // The original store keeps the keys that were deleted in its compacted revision. Snapshots include those only
+      // with `sharesCompactedRevision`, so otherwise the two stores may differ in their keys and total size.
       if (!machine.store.sharesCompactedRevision) return
       expect([...restored.store.keys.keys()]).toEqual([...machine.store.keys.keys()])
       expect(restored.store.sizeBytes).toBe(machine.store.sizeBytes)

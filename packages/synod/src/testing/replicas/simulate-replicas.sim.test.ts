@@ -61,6 +61,7 @@ test('the same seed gives the same run, and an error names its seed', async () =
   expect(await run()).toBe(first)
 })
 
+/** State outside the machine, which makes an `apply` that uses it nondeterministic. */
 let calls = 0
 type Mistake = Machine<{ list: number[] }, number, { list: number[] }>
 const initial = (): { list: number[] } => ({ list: [] })
@@ -124,6 +125,7 @@ test('the error of a simulation has the line at which `apply` threw', async () =
 test('pitfall G9: the member whose state differs from the majority stops, and says where', async () => {
   let made = 0
   const options = {
+    // The simulation reads this option once for each member that it starts.
     get machine() {
       const extra = ++made === 3 ? 1 : 0
       return { ...counter, apply: (state: { hits: number }) => ({ hits: state.hits + 1 + extra }) }

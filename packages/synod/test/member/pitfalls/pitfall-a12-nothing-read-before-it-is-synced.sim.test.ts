@@ -17,6 +17,7 @@ test('a read never returns less than was acknowledged, even after all machines l
       const firstReader = inTurn(1)
       const secondReader = inTurn(2)
 
+      // The cluster replicates a list of numbers. `put` returns the number's position, and `read` the whole list.
       expect(cluster.put(writer, value)).toBe(value)
       const seen = cluster.read(firstReader)
 

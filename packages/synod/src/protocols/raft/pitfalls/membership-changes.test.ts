@@ -3,8 +3,11 @@ import { World } from '../../../../test/fixtures/raft/world.ts'
 import { isJoint, simpleMembership } from '../../../core/index.ts'
 
 // A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `change` returns
-// the index of the new membership, or a refusal. `run(ms)` lets time pass, and `deliver()` only delivers messages.
-// A member ignores candidates after hearing from a leader, until `fire(id, 'lease')` ends that.
+// the index of the new membership, or a refusal. `run(ms)` lets time pass. `deliver()` delivers messages and syncs
+// disks, but fires no timer, and `reach(condition)` does the same until the condition holds. `crash` loses whatever is
+// not synced. A member ignores candidates after hearing from a leader, until `fire(id, 'lease')` ends that.
+//
+// E1 and the others are numbers in verify/pitfalls.md.
 
 // Goal: two leaders never change one membership into two with disjoint quorums (Ongaro's correction of his §4.1,
 // raft-dev, July 2015). Method: play his counterexample step by step.
@@ -26,7 +29,8 @@ describe("pitfall E1: no change before an entry of the leader's term", () => {
     world.deliver()
     expect(world.raft('s5').status.membership.voters).toEqual(['s1', 's2', 's3', 's4', 's5'])
 
-    // s2 is elected by s3 and s4, and from then on reaches s3 alone.
+    // s2 is elected by s3 and s4, and from then on reaches s3 alone. The two would be a majority of {s2, s3, s4}, so
+    // they could decide the removal of s1 if s2 accepted it.
     world.fire('s2', 'lease')
     world.fire('s3', 'lease')
     world.fire('s4', 'lease')
@@ -40,8 +44,8 @@ describe("pitfall E1: no change before an entry of the leader's term", () => {
       message: 'the leader of term 2 has not committed its first entry (3) yet',
     })
 
-    // s1 comes back with s4 and s5, a quorum of five. Had s2 and s3 decided the removal, two leaders would decide
-    // differently.
+    // s1, s4 and s5 are a majority of the five voters that s1 knows, so s1 leads again. Had s2 and s3 decided the
+    // removal, the two leaders would have decided different entries.
     world.run(10_000)
     expect(world.leader()).toBe('s1')
 
@@ -66,10 +70,11 @@ describe('pitfall E2: a change takes effect when it is appended', () => {
       expect(world.change('a', { type: 'remove', id: 'd' })).toEqual({ index: 2 })
       expect(world.raft('a').status.membership.voters).toEqual(['a', 'b', 'c'])
 
+      // a and b are a majority only of the three new voters, and that is enough to decide the change.
       world.deliver()
       expect(world.raft('b').status).toMatchObject({ decided: 2, membership: { voters: ['a', 'b', 'c'] } })
 
-      // The next change reaches no quorum. a uses it anyway, until it loses the entry in a power failure.
+      // The next change is neither sent nor synced. a uses it anyway, until it loses the entry in a power failure.
       world.partition(['a'], ['b', 'c', 'd'])
       expect(world.change('a', { type: 'remove', id: 'c' })).toEqual({ index: 3 })
       expect(world.raft('a').status).toMatchObject({
@@ -92,6 +97,7 @@ describe('pitfall E2: a change takes effect when it is appended', () => {
       world.elect('a')
       world.partition(['a'], ['b', 'c'])
       world.change('a', { type: 'remove', id: 'c' })
+      // The change reaches a's disk, but no other member.
       world.deliver()
 
       world.crash('a')
@@ -149,6 +155,8 @@ describe('pitfall E3: the joint phase', () => {
       { type: 'remove', id: 'b' },
       { type: 'remove', id: 'c' },
     )
+    // The two learners were added at indexes 2 and 3. `outgoing` has the old voters, and `autoLeave` makes the leader
+    // end the joint phase by itself.
     expect(outcome).toEqual({ index: 4 })
     expect(world.raft('a').status.membership).toMatchObject({
       voters: ['a', 'd', 'e'],
@@ -156,7 +164,7 @@ describe('pitfall E3: the joint phase', () => {
       autoLeave: true,
     })
 
-    // The followers get the entry, but their acknowledgements are lost.
+    // The followers get the entry, but their acknowledgements are lost: `cut` holds broken links as "from>to".
     world.cut.add('b>a').add('c>a').add('d>a').add('e>a')
     world.deliver()
     for (const id of ['b', 'c', 'd', 'e']) expect(isJoint(world.raft(id).status.membership)).toBe(true)
@@ -203,8 +211,7 @@ describe('pitfall E3: the joint phase', () => {
       const world = inJointPhase()
       world.crash('a')
 
-      world.fire('b', 'lease')
-      for (const id of ['c', 'd', 'e']) world.fire(id, 'lease')
+      for (const id of ['b', 'c', 'd', 'e']) world.fire(id, 'lease')
       world.fire('b', 'election')
       world.reach(() => world.state('b').role === 'leader')
       world.run(5000)
