@@ -15,20 +15,23 @@ import { until } from './fixtures/until.ts'
 
 /** A snapshot that etcd has saved. Its key "changed" has version 2. */
 const fromEtcd = gunzipSync(readFileSync(join(import.meta.dirname, '../testdata/snapshots/etcd-3.5.db.gz')))
+/** A restored member must be started with the same token. The fixtures start all members with this one. */
+const tokenFlag = ['--initial-cluster-token', 'test']
 
 test('only restored members take part in a restored cluster', async () => {
-  // The three peer ports come first, and then the three client ports.
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
   const file = join(folder.path, 'etcd.db')
   writeFileSync(file, fromEtcd)
+
+  // The three peer ports come first, and then the three client ports.
   const port = await freePorts(6)
   const names = ['a', 'b', 'c']
   const initialCluster = names.map((name, i) => `${name}=http://127.0.0.1:${port + i}`).join(',')
 
   const restore = async (name: string, dataDir: string): Promise<void> => {
     const flags = ['--name', name, '--data-dir', dataDir, '--initial-cluster', initialCluster]
-    const ended = await runHere(['snapshot', 'restore', file, ...flags, '--initial-cluster-token', 'test'])
+    const ended = await runHere(['snapshot', 'restore', file, ...flags, ...tokenFlag])
     expect(ended).toMatchObject({ code: 0, stderr: '' })
   }
   const warnings: string[] = []
@@ -82,14 +85,15 @@ test('a PBFT cluster starts from a restored state', async () => {
   for (const member of members) {
     const { signersFile = '' } = keysOf(member)
     const identity = ['--name', member.name, '--data-dir', member.directory]
-    const cluster = ['--initial-cluster', initialCluster, '--initial-cluster-token', 'test']
+    const peers = ['--initial-cluster', initialCluster, ...tokenFlag]
     const engine = ['--engine', 'pbft', '--signers-file', signersFile]
-    const ended = await runHere(['snapshot', 'restore', file, ...identity, ...cluster, ...engine])
+    const ended = await runHere(['snapshot', 'restore', file, ...identity, ...peers, ...engine])
     expect(ended).toMatchObject({ code: 0, stderr: '' })
   }
 
   await Promise.all(members.map(async (member) => member.start({ initialCluster, ...keysOf(member) })))
 
+  // One more put takes the restored key from version 2 to 3.
   const key = Buffer.from('changed').toString('base64')
   await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key, value: '' })))
   expect(await cluster.ask(2, 'KV/Range', { key })).toMatchObject({ kvs: [{ key, version: '3' }] })

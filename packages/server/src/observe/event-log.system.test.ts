@@ -20,7 +20,7 @@ interface LoggedNode {
   readonly newLines: (ms?: number, stepMs?: number) => string[]
 }
 
-/** Starts the one-member cluster of m1 with an event log, and consumes the line about its first election. */
+/** Starts the one-member cluster of m1 in term 2 with an event log, and consumes the line about its first election. */
 async function startLoggedNode(engine: EngineName = 'raft'): Promise<LoggedNode> {
   const node = await startedNode({ bcryptCost: 4 })
   const lines: string[] = []
@@ -91,6 +91,7 @@ test("a peer's problem and its recovery are logged once", async () => {
     return cluster.newLines(3000)
   })
 
+  // An unreachable peer gets no line here, because the transport already logs lost connections.
   expect(lines).toEqual(['member b has a disk that does not respond', 'member b is healthy again'])
 })
 

@@ -79,15 +79,16 @@ describe('etcd’s data directory', () => {
   })
 })
 
-// The first two are the files of PostgreSQL and ZooKeeper, and the third is a Synod member's directory one level down.
-// The others are not foreign: harmless files, what a forced new cluster leaves, and a directory that has Synod's own
-// data.
 test.each([
+  // PostgreSQL, ZooKeeper, and a Synod member's directory one level down.
   [['data/PG_VERSION'], 'other'],
   [['version-2/log.1'], 'other'],
   [['default/identity', 'default/openings'], 'synod'],
+  // Harmless files.
   [['lost+found/member/wal/x', '.snapshot/hourly/openings', 'README', 'certs/ca.crt', 'member/list.txt'], undefined],
+  // What a forced new cluster leaves behind.
   [['new-cluster/identity', 'old-cluster-1/openings'], undefined],
+  // A directory that has Synod's own data, although etcd's is there too.
   [['identity', 'member/snap/db'], undefined],
 ])('a directory with %j has foreign data of the kind %s', (names, kind) => {
   const directory = folderWith(Object.fromEntries(names.map((name) => [name, ''])))

@@ -21,6 +21,7 @@ import type { TlsSettings } from '../config/tls-settings.ts'
 //
 // `authority` is a CA that expires in 10 days. By default, it issues certificates for 127.0.0.1 that expire in 5 days;
 // `from` and `to` set the validity in days from now. `companyCa(issuer)` creates a CA below `issuer`, or else a root.
+// The logged days are rounded down, so the CA's 10 days appear as 9.
 
 const authority = new TestAuthority()
 const acceptAny: CertificateCheck = () => undefined
@@ -33,8 +34,11 @@ interface Files {
   readonly open: (purposes?: readonly Purpose[], checkCertificate?: CertificateCheck) => Credentials
 }
 
-/** Writes a certificate with its key, and a CA file. With `undefined` for `pair`, the certificate is a valid one. */
-function files(pair = authority.issue(), ca: string | undefined = authority.pem): Files {
+/**
+ * Writes a certificate and its key to a.crt and a.key, and the trusted CA to ca.crt. With `undefined` for `pair`, the
+ * certificate is a valid one.
+ */
+function writeFiles(pair = authority.issue(), ca: string | undefined = authority.pem): Files {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
   const { cert, key } = writePair(folder.path, 'a', pair)
@@ -75,19 +79,19 @@ function failure({ open }: Files, purposes?: readonly Purpose[], checkCertificat
 describe('at startup', () => {
   test('valid files are accepted silently, except for a warning shortly before expiry', () => {
     // The certificate has 40 days left, so only the CA causes a warning.
-    const long = files(authority.issue({ to: 40 }), new TestAuthority().pem)
-    long.open()
-    expect(long.logged).toEqual([expect.stringMatching(/--trusted-ca-file .* expires in 9 days/)])
+    const longLived = writeFiles(authority.issue({ to: 40 }), new TestAuthority().pem)
+    longLived.open()
+    expect(longLived.logged).toEqual([expect.stringMatching(/--trusted-ca-file .* expires in 9 days/)])
 
-    const short = files()
-    short.open()
-    expect(short.logged).toContainEqual(
+    const shortLived = writeFiles()
+    shortLived.open()
+    expect(shortLived.logged).toContainEqual(
       expect.stringMatching(/^warn: --cert-file .*a.crt expires in 4 days .*renew it/),
     )
   })
 
   test('a new certificate that lasts 30 days causes no warning', () => {
-    const fresh = files(authority.issue({ to: 30 }))
+    const fresh = writeFiles(authority.issue({ to: 30 }))
     fresh.open()
 
     expect(fresh.logged).not.toContainEqual(expect.stringContaining('--cert-file'))
@@ -104,13 +108,14 @@ describe('at startup', () => {
      * Opens the leaf with the CAs `sent` in its file. Returns the days until that file expires, and the logged lines.
      */
     const opened = (sent: Certificate[], trusted: Certificate): unknown[] => {
-      const port = files({ certificate: bundle([leaf, ...sent]), key: leaf.key }, trusted.pem)
-      const [expiry] = port.open().expiries()
-      return [Math.floor((Number(expiry?.time) - Date.now()) / 86_400_000), ...port.logged]
+      const tls = writeFiles({ certificate: bundle([leaf, ...sent]), key: leaf.key }, trusted.pem)
+      const [expiry] = tls.open().expiries()
+      return [Math.floor((Number(expiry?.time) - Date.now()) / 86_400_000), ...tls.logged]
     }
     const warning = expect.stringMatching(/^warn: the CA Middle in --cert-file .* expires in 5 days/)
 
     expect(opened([issuer, middle], root)).toEqual([5, warning])
+    // An unrelated CA is trusted, so the whole chain is needed.
     expect(opened([root, middle, issuer], companyCa())).toEqual([5, warning])
     // `middle` is not needed if the CA below it is trusted, or if the file also has its renewal.
     expect(opened([issuer, middle], issuer)).toEqual([60])
@@ -118,28 +123,28 @@ describe('at startup', () => {
   })
 
   test('a file that is missing or of the wrong kind is refused', () => {
-    const missing = files()
+    const missing = writeFiles()
     rmSync(missing.settings.key.path)
     expect(failure(missing)).toMatch(/^--key-file .*a.key cannot be read: ENOENT/)
 
-    const empty = files()
+    const empty = writeFiles()
     writeFileSync(empty.settings.certificate.path, 'nothing')
     expect(failure(empty)).toMatch(/^--cert-file .*a.crt has no certificate in PEM/)
 
-    const noKey = files()
+    const noKey = writeFiles()
     writeFileSync(noKey.settings.key.path, authority.pem)
     expect(failure(noKey)).toMatch(/^--key-file .*a.key has no private key in PEM/)
 
-    const damaged = files()
+    const damaged = writeFiles()
     writeFileSync(damaged.settings.certificate.path, authority.pem.replace(/M.{20}/, 'AAAA'))
     expect(failure(damaged)).toMatch(/^--cert-file .* has a certificate that cannot be read/)
 
-    expect(failure(files(undefined, 'nothing'))).toMatch(/^--trusted-ca-file .*ca.crt has no certificate in PEM/)
+    expect(failure(writeFiles(undefined, 'nothing'))).toMatch(/^--trusted-ca-file .*ca.crt has no certificate in PEM/)
   })
 
   test('a password-protected key is refused', () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-    const locked = files()
+    const locked = writeFiles()
     const options = { type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' } as const
     writeFileSync(locked.settings.key.path, privateKey.export(options))
 
@@ -147,52 +152,54 @@ describe('at startup', () => {
   })
 
   test('a key that belongs to another certificate is refused', () => {
-    expect(failure(files({ ...authority.issue(), key: authority.issue().key }))).toMatch(
+    expect(failure(writeFiles({ ...authority.issue(), key: authority.issue().key }))).toMatch(
       /^--key-file .*a.key is not the key of --cert-file .*a.crt/,
     )
   })
 
   test('a certificate that has expired or is not valid yet is refused, and so is an expired CA', () => {
-    expect(failure(files(authority.issue({ from: -3, to: -1 })))).toMatch(/^--cert-file .* expired on .*: renew it/)
-    expect(failure(files(authority.issue({ from: 1 })))).toMatch(/is not valid before .*check the clocks/)
+    expect(failure(writeFiles(authority.issue({ from: -3, to: -1 })))).toMatch(
+      /^--cert-file .* expired on .*: renew it/,
+    )
+    expect(failure(writeFiles(authority.issue({ from: 1 })))).toMatch(/is not valid before .*check the clocks/)
     const ended = new TestAuthority('ended', -1).pem
-    expect(failure(files(undefined, ended))).toMatch(/^--trusted-ca-file .*ca.crt expired on/)
+    expect(failure(writeFiles(undefined, ended))).toMatch(/^--trusted-ca-file .*ca.crt expired on/)
 
     // During a CA rotation, the old CA may stay next to the new one.
-    expect(failure(files(undefined, `${ended}${authority.pem}`))).toBe('accepted')
+    expect(failure(writeFiles(undefined, `${ended}${authority.pem}`))).toBe('accepted')
   })
 
   test('a peer certificate that the trusted CA did not sign is refused', () => {
     const other = new TestAuthority().pem
-    expect(failure(files(undefined, other), ['server', 'client'])).toMatch(
+    expect(failure(writeFiles(undefined, other), ['server', 'client'])).toMatch(
       /^--cert-file .* is not signed by a CA in --trusted-ca-file .*: the other members/,
     )
-    expect(failure(files(undefined, `${other}${authority.pem}`), ['server', 'client'])).toBe('accepted')
+    expect(failure(writeFiles(undefined, `${other}${authority.pem}`), ['server', 'client'])).toBe('accepted')
   })
 
   test('a certificate with the wrong purpose or host is refused', () => {
-    expect(failure(files(authority.issue({ purposes: ['client'] })))).toMatch(/is not valid for servers/)
-    expect(failure(files(authority.issue({ purposes: ['server'] })), ['server', 'client'])).toMatch(
+    expect(failure(writeFiles(authority.issue({ purposes: ['client'] })))).toMatch(/is not valid for servers/)
+    expect(failure(writeFiles(authority.issue({ purposes: ['server'] })), ['server', 'client'])).toMatch(
       /not valid for clients/,
     )
 
     const checkCertificate = hostCheck([{ host: 'kv.prod.example', flag: '--advertise-client-urls' }])
-    expect(failure(files(), ['server'], checkCertificate)).toMatch(
+    expect(failure(writeFiles(), ['server'], checkCertificate)).toMatch(
       /^--cert-file .* does not name kv.prod.example \(--advertise-client-urls\).*Its names are: 127.0.0.1$/,
     )
-    expect(failure(files(authority.issue({ hosts: ['*.prod.example'] })), ['server'], checkCertificate)).toBe(
+    expect(failure(writeFiles(authority.issue({ hosts: ['*.prod.example'] })), ['server'], checkCertificate)).toBe(
       'accepted',
     )
   })
 
   test('a CA file that holds a non-CA certificate is refused', () => {
-    expect(failure(files(undefined, authority.issue({ name: 'leaf' }).certificate))).toMatch(
+    expect(failure(writeFiles(undefined, authority.issue({ name: 'leaf' }).certificate))).toMatch(
       /^--trusted-ca-file .* contains the certificate of leaf, which is not a CA/,
     )
   })
 
   test('a world-readable key causes a warning', () => {
-    const exposed = files()
+    const exposed = writeFiles()
     chmodSync(exposed.settings.key.path, 0o644)
     exposed.open()
 
@@ -210,8 +217,8 @@ describe('while a member runs', () => {
   }
 
   test('replaced files are reloaded when all of them have stopped changing', async () => {
-    const port = files()
-    const credentials = port.open()
+    const tls = writeFiles()
+    const credentials = tls.open()
     let renewals = 0
 
     const forget = credentials.onRenewed(() => renewals++)
@@ -222,15 +229,15 @@ describe('while a member runs', () => {
 
     const next = authority.issue({ name: 'next' })
     // Between the two writes, the files do not match.
-    writeFileSync(port.settings.key.path, next.key)
+    writeFileSync(tls.settings.key.path, next.key)
     await credentials.check()
-    writeFileSync(port.settings.certificate.path, next.certificate)
+    writeFileSync(tls.settings.certificate.path, next.certificate)
     await credentials.check()
     expect(renewals).toBe(0)
     await credentials.check()
     expect(renewals).toBe(1)
     expect(credentials.options().cert).toBe(next.certificate)
-    expect(port.logged.some((line) => line.startsWith('error'))).toBe(false)
+    expect(tls.logged.some((line) => line.startsWith('error'))).toBe(false)
 
     // A listener that was removed is not called.
     forget()
@@ -239,34 +246,34 @@ describe('while a member runs', () => {
   })
 
   test('unusable files leave the old ones in effect, are reported once, and can be fixed', async () => {
-    const port = files()
-    const credentials = port.open()
+    const tls = writeFiles()
+    const credentials = tls.open()
     const before = credentials.context()
-    const errors = (): string[] => port.logged.filter((line) => line.startsWith('error'))
+    const errors = (): string[] => tls.logged.filter((line) => line.startsWith('error'))
 
     const expired = authority.issue({ from: -3, to: -1 })
-    writePair(port.directory, 'a', expired)
+    writePair(tls.directory, 'a', expired)
     for (let i = 0; i < 5; i++) await credentials.check()
     expect(credentials.context()).toBe(before)
     expect(errors()).toEqual([expect.stringMatching(/the old ones stay in effect.*--cert-file .* expired/)])
 
     // Another problem is reported again.
-    rmSync(port.settings.key.path)
+    rmSync(tls.settings.key.path)
     for (let i = 0; i < 5; i++) await credentials.check()
     expect(errors()).toHaveLength(2)
     expect(credentials.context()).toBe(before)
 
-    writePair(port.directory, 'a', authority.issue())
+    writePair(tls.directory, 'a', authority.issue())
     for (let i = 0; i < 2; i++) await credentials.check()
     expect(credentials.context()).not.toBe(before)
     expect(errors()).toHaveLength(2)
   })
 
   test('a renewal from a clock that is ahead is loaded once it is valid', async () => {
-    const port = files()
-    const credentials = port.open()
+    const tls = writeFiles()
+    const credentials = tls.open()
     const early = authority.issue({ from: 1 })
-    writePair(port.directory, 'a', early)
+    writePair(tls.directory, 'a', early)
 
     vi.useFakeTimers({ toFake: ['Date'] })
     onTestFinished(() => void vi.useRealTimers())
@@ -276,34 +283,34 @@ describe('while a member runs', () => {
     }
 
     expect(credentials.options().cert).toBe(early.certificate)
-    expect(port.logged.filter((line) => !line.startsWith('warn'))).toEqual([
+    expect(tls.logged.filter((line) => !line.startsWith('warn'))).toEqual([
       expect.stringMatching(/^error: .*is not valid before/),
       expect.stringMatching(/^info: certificates reloaded/),
     ])
   })
 
-  test('a file replaced by a rename is detected, even with the same size and modification time', async () => {
-    const port = files()
-    const credentials = port.open()
-    const other = writePair(port.directory, 'b', authority.issue())
-    renameSync(other.key, port.settings.key.path)
-    renameSync(other.cert, port.settings.certificate.path)
+  test('a file replaced by a rename is detected', async () => {
+    const tls = writeFiles()
+    const credentials = tls.open()
+    const other = writePair(tls.directory, 'b', authority.issue())
+    renameSync(other.key, tls.settings.key.path)
+    renameSync(other.cert, tls.settings.certificate.path)
 
     for (let i = 0; i < 2; i++) await credentials.check()
-    expect(port.logged).toContainEqual(expect.stringContaining('info: certificates reloaded'))
+    expect(tls.logged).toContainEqual(expect.stringContaining('info: certificates reloaded'))
   })
 
   test('a new certificate must pass the same checks as the first', async () => {
-    const port = files()
-    const credentials = port.open(['server'], hostCheck([{ host: '127.0.0.1', flag: '--listen-client-urls' }]))
-    writePair(port.directory, 'a', authority.issue({ hosts: ['10.0.0.1'] }))
+    const tls = writeFiles()
+    const credentials = tls.open(['server'], hostCheck([{ host: '127.0.0.1', flag: '--listen-client-urls' }]))
+    writePair(tls.directory, 'a', authority.issue({ hosts: ['10.0.0.1'] }))
 
     for (let i = 0; i < 2; i++) await credentials.check()
-    expect(port.logged).toContainEqual(expect.stringMatching(/^error: .*does not name 127.0.0.1/))
+    expect(tls.logged).toContainEqual(expect.stringMatching(/^error: .*does not name 127.0.0.1/))
   })
 
   test('name restrictions apply in addition to the CA check', () => {
-    const { settings } = files()
+    const { settings } = writeFiles()
     const limited = (limits: Partial<TlsSettings>, name: string): string | undefined => {
       const credentials = new Credentials({ ...settings, ...limits }, ['server'], acceptAny, silent)
       const { x509 } = authority.parsed({ name, hosts: [`${name}.example`] })
@@ -318,7 +325,7 @@ describe('while a member runs', () => {
   })
 
   test('a certificate with an empty subject is accepted', () => {
-    const { settings } = files()
+    const { settings } = writeFiles()
     const nameless = new X509Certificate(withoutSubject)
     const refusal = (limits: Partial<TlsSettings>): string | undefined =>
       new Credentials({ ...settings, ...limits }, ['server'], acceptAny, silent).refuses(nameless)
@@ -330,7 +337,7 @@ describe('while a member runs', () => {
 })
 
 test('a TLS 1.2 client cannot renegotiate, before or after a renewal', async () => {
-  const credentials = files().open()
+  const credentials = writeFiles().open()
   const server = createServer(credentials.options())
   onTestFinished(() => void server.close())
   credentials.onRenewed(() => server.setSecureContext(credentials.options()))
@@ -366,7 +373,8 @@ test('all unreadable files are reported at once', () => {
 })
 
 test('peers are identified by host only if the member starts without a name in its certificate, and never with PBFT', () => {
-  const { settings, directory } = files()
+  // A certificate can name its member, besides its hosts. The default one has only the host 127.0.0.1.
+  const { settings, directory } = writeFiles()
   const config = configFor('m1', {
     initialCluster: 'm1=https://127.0.0.1:2380',
     peerCertFile: settings.certificate.path,
@@ -378,6 +386,7 @@ test('peers are identified by host only if the member starts without a name in i
   unnamed.close()
   expect(unnamed.peers?.identifiesByHost).toBe(true)
 
+  // A member that starts with a named certificate requires names, and refuses a renewal without one.
   writePair(directory, 'a', authority.issue({ members: ['m1'] }))
   const errors: string[] = []
   const named = openCredentials(config, { ...silent, error: (message) => void errors.push(message) })
@@ -387,14 +396,17 @@ test('peers are identified by host only if the member starts without a name in i
   named.reload()
   expect(errors).toEqual([expect.stringContaining('names no member')])
 
+  // Without a name, the certificate must have the host of the member's peer URL.
   writePair(directory, 'a', authority.issue({ hosts: ['localhost'] }))
   expect(() => openCredentials(config, silent)).toThrow('does not name 127.0.0.1')
 })
 
 describe('certificate revocation lists', () => {
   test('are read from PEM and DER, and other files are refused', () => {
-    // The body of the second PEM list, in which the issuer "ca" revokes the serial numbers 01 and 80FF.
-    const der = Buffer.from(revocationLists.split('-----')[6] ?? '', 'base64')
+    // In the second PEM list, the issuer "ca" revokes the serial numbers 01 and 80FF. Each list has four runs of
+    // dashes, so that list's body follows the sixth.
+    const secondBody = revocationLists.split('-----')[6] ?? ''
+    const der = Buffer.from(secondBody, 'base64')
     for (const file of [Buffer.from(revocationLists), der])
       expect(readRevocations(file)).toEqual(new Map([['ca', new Set([1n, 0x80ffn])]]))
 
@@ -405,7 +417,7 @@ describe('certificate revocation lists', () => {
 
   test('refuse a certificate once the file lists it, and stay in effect if the file is damaged', async () => {
     const root = companyCa()
-    const { settings, directory } = files(undefined, root.pem)
+    const { settings, directory } = writeFiles(undefined, root.pem)
     const revocations = { flag: '--client-crl-file', path: join(directory, 'revoked') }
     const open = (): Credentials => new Credentials({ ...settings, revocations }, ['server'], acceptAny, silent)
     expect(open).toThrow(/^--client-crl-file .* cannot be read/)
@@ -429,22 +441,24 @@ describe('certificate revocation lists', () => {
 
 test('an endless file is refused', () => {
   const revocations = { flag: '--client-crl-file', path: '/dev/zero' }
-  expect(() => new Credentials({ ...files().settings, revocations }, ['server'], acceptAny, silent)).toThrow(
+  expect(() => new Credentials({ ...writeFiles().settings, revocations }, ['server'], acceptAny, silent)).toThrow(
     '--client-crl-file /dev/zero has more than 100 MB',
   )
 })
 
 test('a self-signed certificate can be its own CA file, unlike one that a CA issued', () => {
   const { pem, key } = new Certificate({})
-  expect(failure(files({ certificate: pem, key }, pem), ['server', 'client'])).toBe('accepted')
-  expect(failure(files(undefined, authority.issue().certificate))).toContain('which is not a CA certificate')
+  expect(failure(writeFiles({ certificate: pem, key }, pem), ['server', 'client'])).toBe('accepted')
+  expect(failure(writeFiles(undefined, authority.issue().certificate))).toContain('which is not a CA certificate')
 })
 
+// An application must not be able to connect as a member. If the peer port may trust an application's certificate, the
+// only difference is that a member's is valid for both usages: as a server and as a client.
 test("a peer needs both usages if the clients' CA may descend from the peers' CA", () => {
   const root = companyCa()
   const peerCa = companyCa(root)
   const { pem, key } = new Certificate({ names: ['127.0.0.1'] }, peerCa)
-  const { settings, directory } = files({ certificate: pem, key }, peerCa.pem)
+  const { settings, directory } = writeFiles({ certificate: pem, key }, peerCa.pem)
   const certFile = settings.certificate.path
   const keyFile = settings.key.path
   const trustedCaFile = join(directory, 'clients')
@@ -479,7 +493,7 @@ test("a peer needs both usages if the clients' CA may descend from the peers' CA
 })
 
 test('at a restart, a certificate that is out of date is logged and used', () => {
-  const { settings } = files(authority.issue({ from: -3, to: -1 }))
+  const { settings } = writeFiles(authority.issue({ from: -3, to: -1 }))
   const errors: string[] = []
   const log = { ...silent, error: (message: string) => void errors.push(message) }
 

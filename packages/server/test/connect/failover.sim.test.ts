@@ -89,6 +89,7 @@ test('a simulated member keeps its SQLite database off the real disk, and throug
     commands: { add: (db) => db.prepare('INSERT INTO jobs DEFAULT VALUES').run().lastInsertRowid },
   })
   await withLedger('', async (world) => {
+    // A snapshot is taken every 5 entries, so there are some by the time of the power failure.
     const options = { node: 'a', members: { a: 'a:7000' }, data: 'no/such/folder', insecure: true, snapshotEntries: 5 }
     const clients = { listen: 'a:8000', insecure: true }
     await world.process('a', async () => replicate({ ...options, clients, machine: database }))
@@ -172,6 +173,7 @@ test('an idle client follows the replacement of the only member that it was give
     const { commands } = connect<typeof machine>(['a:8000'])
     await commands.add('one')
 
+    // Member b starts a second after it was added, and the client stays idle until a has left.
     ledger.start('b', 'ab', { joinsAfter: 4000 })
     await sleep(90_000)
 

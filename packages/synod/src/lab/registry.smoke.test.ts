@@ -15,6 +15,7 @@ test.each(ownSubjects.map(({ subject }) => subject))('$name survives short runs 
 
   const outcomes = plans.map((plan) => simulate(subject, plan))
 
+  // `judged` means that the run reached its end, where the final checks are made.
   for (const [i, outcome] of outcomes.entries())
     expect(outcome, `seed ${seeds[i]}`).toMatchObject({ violation: undefined, judged: true })
 

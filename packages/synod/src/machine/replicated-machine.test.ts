@@ -9,6 +9,9 @@ import type { Machine, Operation, Outcome } from './index.ts'
 //
 // A member opens a _session_, and numbers its commands in it, so that a retry is recognized. The calls below read
 // `log.command(session, sequence, command)`. The outcome is undefined for a command that the session no longer accepts.
+//
+// A machine's `apply` returns the new state, which is also the command's answer. It may instead return
+// `reply(state, answer, effects)`. Effects are numbered from 1, and kept until they are recorded as `performed`.
 
 /** Applies each operation to one machine, as its own log entry. */
 class Log<State, Command, Result> {
@@ -88,7 +91,8 @@ test('pitfall G1: a retried command gets its first response, and changes nothing
   expect(log.command(session, 3, -1)).toEqual(thrown)
 
   // Once the proposer waits for no command below 4, a late copy is not applied.
-  log.command(session, 4, 0, 4)
+  const lowest = 4
+  log.command(session, 4, 0, lowest)
   expect(log.command(session, 2, 1)).toBeUndefined()
   expect(log.state).toBe(6)
 })
@@ -133,6 +137,7 @@ test.each([1, 7, 100_000])('a snapshot in parts of %i bytes has sessions, effect
   const copy = new Log(machine)
   const session = log.open()
   for (const [at, name] of ['é', 'b', long].entries()) log.command(session, at + 1, name)
+  // Each command has requested an effect. Only the first is performed.
   log.apply({ type: 'performed', effect: 1 })
 
   log.copyTo(copy, partBytes)
@@ -143,9 +148,12 @@ test.each([1, 7, 100_000])('a snapshot in parts of %i bytes has sessions, effect
     [3, { greet: long }],
   ])
 
+  // The copy recognizes retries.
   expect(copy.command(session, 2, 'b')).toEqual({ type: 'answer', answer: 'b' })
   // Only short responses are kept in snapshots.
   expect(copy.command(session, 3, long)).toEqual({ type: 'forgotten' })
+
+  // Both give the next session the same number, and the retries have added nothing.
   expect(copy.open()).toBe(log.open())
   expect(copy.state.size).toBe(3)
 })
@@ -200,6 +208,7 @@ test.each([
   expect(log.state).toBe(7)
 })
 
+// A state must be _plain_, that is, JSON must preserve it. Each row has the expected error, and a state that is not.
 test.each<[string, unknown]>([
   ['state is undefined', undefined],
   ['state.jobs[0].at is an object of the class Date', { jobs: [{ at: new Date(0) }] }],
@@ -225,6 +234,7 @@ test('a state built from parts of the previous one is plain', () => {
   const a = { n: 1 }
   const b = { n: 2 }
   const c = { n: 3 }
+  // Command i sets the state to `states[i]`. The shared objects are dropped, reordered and added again.
   const states = [[a, b, c], [b, c], [c, b], [c, a, b], [{ n: 4, less: undefined }], [], null, 'text', [null]]
   const log = new Log({ initial: (): unknown => [a], apply: (_: unknown, i: number) => states[i] })
   const session = log.open()
@@ -239,6 +249,7 @@ test('an effect that a snapshot would change is refused like an error of `apply`
   expect([log.state, log.machine.state.effects.size]).toEqual([0, 0])
 })
 
+// A _rich_ value is one beyond JSON, such as a Set, a Date or a bigint.
 test('rich results and effects survive a snapshot, but only those of strict commands', () => {
   const machine = {
     initial: () => 0,
@@ -255,7 +266,7 @@ test('rich results and effects survive a snapshot, but only those of strict comm
   log.copyTo(copy, 5)
 
   expect([...copy.machine.state.effects.values()]).toEqual([{ at, cents: 5n }])
-  // Retries get the stored outcomes.
+  // Retries get the stored outcomes. The second command was not strict, so its Set was left out of the snapshot.
   expect(copy.command(session, 1, null)).toMatchObject({ type: 'answer', answer: new Set([at]) })
   expect(copy.command(session, 2, null)).toEqual({ type: 'forgotten' })
 })
@@ -264,6 +275,7 @@ type Hits = { readonly hits: number; readonly list: number[] }
 const noHits = (): Hits => ({ hits: 0, list: [] })
 const ownSnapshotFormat = { snapshot: (state: unknown) => [state], restore: ([state]: readonly unknown[]) => state }
 
+/** Each row has a part of the expected error, and a mistaken `apply`. The last two modify the frozen state. */
 const mistakes: [string, (state: Hits) => unknown][] = [
   ['must not be async', async (state) => state],
   ['must not be async', async () => Promise.reject(new Error('not left unhandled'))],

@@ -44,7 +44,8 @@ class Leader {
 test('members that keep being overtaken get their turn', () => {
   const winners = new Leader().compete(7, 'a', 'b', 'c')
 
-  // Member a always asks first. After it has overtaken b and c three times, each of them gets a round.
+  // Member a always asks first. In round 1, b and c begin to wait, and in rounds 2 to 4 they are overtaken. Then each
+  // of them gets a round.
   expect(winners).toBe('aaaabca')
 })
 

@@ -8,16 +8,21 @@ import { readPeerMessage, writePeerMessage, type PeerMessage } from './peer-mess
 
 /** The engine's codec, which these messages do not use. */
 const codec = { message: () => undefined, readMessage: () => 'none' }
-const id = fc.string({ maxLength: 16 })
-const contact = fc.string({ maxLength: 40 })
+const memberId = fc.string({ maxLength: 16 })
+const text = fc.string({ maxLength: 40 })
 const count = fc.maxSafeNat()
 
 const change: fc.Arbitrary<MembershipChange> = fc.oneof(
-  fc.record({ type: fc.constantFrom('addVoter' as const, 'addLearner' as const, 'update' as const), id, contact }),
-  fc.record({ type: fc.constantFrom('demote' as const, 'remove' as const), id }),
-  fc.record({ type: fc.constant('promote' as const), id, contact }, { requiredKeys: ['type', 'id'] }),
+  fc.record({
+    type: fc.constantFrom('addVoter' as const, 'addLearner' as const, 'update' as const),
+    id: memberId,
+    contact: text,
+  }),
+  fc.record({ type: fc.constantFrom('demote' as const, 'remove' as const), id: memberId }),
+  fc.record({ type: fc.constant('promote' as const), id: memberId, contact: text }, { requiredKeys: ['type', 'id'] }),
 )
 
+/** The request `change`, or one of its responses: `changing` if it is accepted, and `unchanged` if it is refused. */
 const changeMessage: fc.Arbitrary<PeerMessage<string>> = fc.oneof(
   fc.record({ type: fc.constant('change' as const), term: count, id: count, changes: fc.array(change) }),
   fc.record({ type: fc.constant('changing' as const), id: count, index: count }),
@@ -25,7 +30,7 @@ const changeMessage: fc.Arbitrary<PeerMessage<string>> = fc.oneof(
     type: fc.constant('unchanged' as const),
     id: count,
     code: fc.constantFrom(...changeRefusals),
-    message: contact,
+    message: text,
   }),
 )
 

@@ -18,8 +18,8 @@ import { kindFeatures, versionsFeature } from './upgrade/versions.ts'
 // Goal: a Byzantine member can propose only its own commands. It cannot use another member's session or name, or send
 // bytes that halt the others. Method: call the machine directly, and tell it who proposed each command.
 //
-// `log.decide(proposer, ...operations)` returns false if the filter skips the entry. `open(member, opening)` opens a
-// session in the member's nth run, and `add(session, sequence, text)` is a command that adds the number in its text.
+// A member opens a _session_, and numbers its commands in it. Each voter publishes a list of _features_, which say what
+// its release and its version of the machine support.
 
 const adder = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
 
@@ -34,7 +34,7 @@ class Log {
     this.machine = standaloneMachine(machine, { filter: this.filter })
   }
 
-  /** Applies a member's entry, and returns whether its operations had an effect. */
+  /** Applies a member's entry. Returns false if the filter skips it. */
   decide(proposer: string, ...operations: readonly Uint8Array[]): boolean {
     let isApplied = false
     const contexts = operations.map((): MachineContext => ({
@@ -61,8 +61,9 @@ function framed(operations: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(parts))
 }
 
+/** Opens a session. `opening` numbers the member's starts. Sessions are numbered from 1, in the order of opening. */
 const open = (member: string, opening = 1): Uint8Array => bytesOf({ type: 'open', member, opening })
-/** A command. Sessions are numbered from 1, in the order in which they were opened. */
+/** A command that adds the number in `text`. */
 const add = (session: number, sequence: number, text = '1'): Uint8Array =>
   bytesOf(commandWith({ session, sequence, text }))
 
@@ -96,8 +97,8 @@ test('a Byzantine member can neither impersonate others nor close their sessions
   // It cannot record an effect as performed.
   expect(log.decide('b', bytesOf({ type: 'performed', effect: 1 }))).toBe(false)
 
-  // It cannot evict a's session by opening many of its own, in many entries or in one.
-  // All members together can have fewer than 1,100 sessions.
+  // It cannot evict a's session by opening many of its own, in many entries or in one. The machine keeps only 1,000
+  // sessions, so 1,100 would be enough for that.
   for (let i = 0; i < 1100; i++) log.decide('b', open('b'))
   expect(log.decide('b', ...Array.from({ length: 1100 }, () => open('b', 2)))).toBe(false)
   expect(log.decide('a', add(1, 1))).toBe(true)
@@ -116,9 +117,10 @@ test('malformed operations halt no member', () => {
 
   // The first ends within an operation's length, and the second claims a length beyond its end.
   const malformedEntries = [Uint8Array.of(1), Uint8Array.of(255, 255, 255, 255, 1)]
+  const unusedIndex = 9
   for (const entry of malformedEntries) {
-    log.filter.decided(9, 'b')
-    log.machine.apply(9, entry, undefined)
+    log.filter.decided(unusedIndex, 'b')
+    log.machine.apply(unusedIndex, entry, undefined)
   }
 
   expect(log.machine.state.storage.state).toBe(0)
@@ -163,12 +165,14 @@ function supporting(...versions: readonly (readonly number[])[]): Membership {
   return simpleMembership(['a', 'b', 'c', 'd'], Object.fromEntries(contacts))
 }
 
+/** Switches the cluster to a version of the machine. `kind` says how that version stores its state. */
 const upgrade = (version: number, kind = 'plain'): Uint8Array => bytesOf({ type: 'upgrade', version, time: 0, kind })
 
 test('a Byzantine member cannot switch the version, or send a time, before all voters support it', () => {
   const log = new Log(versioned({ ...adder, version: 1, previous: adder }))
   log.membership = supporting([0, 1], [0, 1, 9], [0, 1], [0])
   log.decide('b', open('b'), add(1, 1))
+  // A command that carries a time is accepted only after the switch.
   const timed = bytesOf(commandWith({ sequence: 2, text: '1', time: 5 }))
 
   // Member d lacks version 1, and only b has version 9.
@@ -188,6 +192,8 @@ test('a Byzantine member cannot switch the version, or send a time, before all v
 })
 
 test('a Byzantine member cannot halt a new cluster with a command before its first version', () => {
+  // A new cluster's state has version 0, but this member's code has only version 1, so a command would halt it. Only b
+  // claims to run version 0, and b may be lying.
   const log = new Log(versioned({ ...adder, version: 1 }))
   log.membership = supporting([1], [0], [1], [1])
 
@@ -206,8 +212,12 @@ test('a Byzantine member cannot split two releases with a strict command', () =>
   log.membership = withFeatures()
   log.decide('b', open('b'))
 
-  // A command's text begins with "~" if it is rich, and with a space if it is strict. While d runs an earlier release, all
-  // members act as it does: they skip what is not JSON, and accept a state of -0.
+  // Later releases mark a command by the first character of its text:
+  //
+  // - "~" marks a _rich_ command, which may have values beyond JSON.
+  // - A space marks a _strict_ command, which is rejected if it leaves a state such as -0.
+  //
+  // While d runs an earlier release, all members act as d does. They skip "~5", which is not JSON, and accept " -0".
   expect(log.decide('b', add(1, 1, '~5'))).toBe(false)
   log.decide('b', add(1, 2, '7'), add(1, 3, ' -0'))
   expect(log.machine.state.storage.state).toBe(-0)
@@ -218,7 +228,12 @@ test('a Byzantine member cannot split two releases with a strict command', () =>
   expect(log.machine.state.storage.state).toBe(5)
 })
 
-// The features that members of each kind publish.
+// The cluster's _level_ says which of Synod's formats and rules are in force. Raising it finalizes an upgrade of Synod,
+// and needs the support of all voters and the consent of most. Below are the features of four kinds of voter:
+//
+// - `upgraded` supports level 2, and consents to it.
+// - `holding` supports it too, but its operator withholds consent.
+// - `atLevel0` and `atLevel1` run earlier releases, which support only that level.
 const offer = { versions: [0], consentedLevel: 2, runtime: 'Node.js', keyRetention: 1 }
 const upgraded = featuresOf(new MachineCode(adder), offer)
 const holding = featuresOf(new MachineCode(adder), { ...offer, consentedLevel: 0 })
@@ -235,6 +250,7 @@ function levelAfterRaise(level: number, ...voters: string[][]): number {
   return log.machine.state.level
 }
 
+// The raise is prevented by two holding voters of four, or by a single voter that has left for an earlier release.
 test.each([1, 2])('a Byzantine member cannot finalize level %i while it is held, or a voter has left', (level) => {
   expect(levelAfterRaise(level, upgraded, upgraded, holding, holding)).toBe(0)
   expect(levelAfterRaise(level, upgraded, upgraded, upgraded, atLevel0)).toBe(0)
@@ -252,11 +268,13 @@ test('a Byzantine member cannot halt the others with a level that none of them k
   const contacts = { a: features(upgraded), b: features(upgraded), c: features(upgraded) }
   log.membership = simpleMembership(['a', 'b', 'c', 'd'], { ...contacts, d: features(['level:99', ...upgraded]) })
 
+  // The cluster first reaches level 2, so the next operation is encoded for that level.
   log.decide('d', bytesOf({ type: 'raise', level: 2 }))
 
   expect(log.decide('d', bytesAt(2, { type: 'raise', level: 99 }))).toBe(false)
 })
 
+// A command may have an idempotency key, or the ID of an external client. Both need level 1.
 test('keys and clients are refused before the upgrade is finalized, and if they are malformed', () => {
   const log = new Log()
   let sequence = 0

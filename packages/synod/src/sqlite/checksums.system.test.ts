@@ -9,6 +9,12 @@ import { present } from '../core/index.ts'
 import { isSame, type ExtraSumsKeeper } from '../machine/index.ts'
 
 // Goal: the checksums of two members differ if their rows do, and not because of commits, restarts or Node.js versions.
+//
+// Members compare a _digest_ of their databases, with `isSame`. Besides the main checksum, `sum`, it has two `extra`
+// ones for what `sum` omits: one for migrations, and a _running_ one that each command updates.
+//
+// `open()` gives a store with the tables `t`, whose column `v` is unique, and `loose`. `followedBy(sql)` is version 2
+// of its machine, with that migration. `run` applies SQL as a command, and `save` commits to the file.
 
 const keeperOf = (store: Store) => store as Store & ExtraSumsKeeper
 const digestOf = (store: Store) => ({
@@ -54,16 +60,18 @@ test.each([
   'CREATE TABLE u AS SELECT $n AS v; ALTER TABLE loose RENAME TO old; ALTER TABLE u RENAME TO loose',
   'CREATE TRIGGER g AFTER DELETE ON t BEGIN INSERT INTO loose VALUES ($n); END; DELETE FROM t',
 ])('a difference is found after the migration %s', (sql) => {
+  // Members run the same migration text, so the difference comes from the time: `unixepoch()` is n.
   const digestWith = (n: number) => digestOf(migrated(sql.replace('$n', 'unixepoch()'), undefined, 1000 * n))
 
   expect(isSame(digestWith(1), digestWith(1))).toBe(true)
   expect(isSame(digestWith(1), digestWith(2))).toBe(false)
 })
 
+// The second row violates UNIQUE. FAIL keeps the first row, so the digests differ. ABORT keeps nothing.
 test.each([
   ['FAIL', false],
   ['ABORT', true],
-])('only the rows that INSERT OR %s keeps after an error are compared', (resolution, expected) => {
+])('only the rows that INSERT OR %s keeps after an error are compared', (resolution, areEqual) => {
   const digestWith = (n: number) => {
     const store = open()
     const sql = `INSERT OR ${resolution} INTO t (v) VALUES (${n}), (${n})`
@@ -73,10 +81,10 @@ test.each([
     return digestOf(store)
   }
 
-  expect(isSame(digestWith(1), digestWith(2))).toBe(expected)
+  expect(isSame(digestWith(1), digestWith(2))).toBe(areEqual)
 })
 
-const indexes = `${virtual('rtree (id, a, b, +v)')}; CREATE VIRTUAL TABLE f USING fts5 (v)`
+const virtualTables = `${virtual('rtree (id, a, b, +v)')}; CREATE VIRTUAL TABLE f USING fts5 (v)`
 /**
  * Statements that fill, change and mostly empty both virtual tables. The order of insertion affects only their layout.
  */
@@ -93,32 +101,34 @@ const fill = (order: string): string[] => [
 ]
 
 test('the checksums depend neither on the layout of indexes, nor on commits, restarts and lost transactions', () => {
-  const steady = migrated(indexes)
+  const steady = migrated(virtualTables)
   for (const sql of fill('ASC')) run(steady, sql)
 
   // The other member inserts in reverse, loses a transaction and rolls back a command after each statement, and
   // restarts once.
   const directory = folder()
-  let store = migrated(indexes, directory)
+  let store = migrated(virtualTables, directory)
   for (const [at, sql] of fill('DESC').entries()) {
     run(store, sql)
 
-    // SQLite ignores the byte order mark, and ends the transaction.
+    // A command must not say OR ROLLBACK. This one hides it behind a byte order mark, which SQLite ignores. The value 1
+    // already exists, so SQLite ends the whole transaction.
     expect(() => run(store, 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (char(0)), (1)')).toThrow('UNIQUE')
     store.apply((db) => db.prepare('DELETE FROM x').run(), context)
     store.rollback()
 
     save(store, at + 1)
-    if (at !== 3) continue
-    store.close()
-    store = open(directory, followedBy(indexes))
+    if (at === 3) {
+      store.close()
+      store = open(directory, followedBy(virtualTables))
+    }
   }
 
   expect(digestOf(store)).toEqual(digestOf(steady))
 })
 
 test('a migration that is rolled back leaves the checksums unchanged', () => {
-  const store = open(undefined, followedBy(`${indexes}; INSERT INTO f VALUES ('a')`))
+  const store = open(undefined, followedBy(`${virtualTables}; INSERT INTO f VALUES ('a')`))
   run(store, 'INSERT INTO t (v) VALUES (char(0))')
   const before = digestOf(store)
 
@@ -144,6 +154,7 @@ test('an empty blob neither causes nor hides a difference on Node.js 24', () => 
     return digestOf(store)
   }
 
+  // The main checksums differ between the versions of Node.js, but the digests as a whole still match.
   expect(digestWith(1, true).sum).not.toBe(digestWith(1, false).sum)
   expect(isSame(digestWith(1, true), digestWith(1, false))).toBe(true)
   expect(isSame(digestWith(1, true), digestWith(2, true))).toBe(false)
@@ -151,18 +162,20 @@ test('an empty blob neither causes nor hides a difference on Node.js 24', () => 
 
 test('after an earlier release has written the database, the running checksum is compared from its reset on', () => {
   const directory = folder()
-  const steady = migrated(indexes)
-  const before = migrated(indexes, directory)
+  const steady = migrated(virtualTables)
+  const before = migrated(virtualTables, directory)
   run(steady, `INSERT INTO f VALUES ('a')`)
   save(before, 1)
   before.close()
 
-  // An earlier release applies the same command, and removes the space that marks the checksums as up to date.
+  // An earlier release applies the same command, without updating the running checksum. It also removes a space in
+  // `synod_state.migrations`, by which this release marks its checksums as up to date.
   const earlier = new DatabaseSync(join(directory, 'state.sqlite'))
   earlier.exec(`INSERT INTO f VALUES ('a'); UPDATE synod_state SET migrations = trim(migrations)`)
   earlier.close()
 
-  const upgraded = open(directory, followedBy(indexes))
+  // The running checksum is now unknown, and so is not compared.
+  const upgraded = open(directory, followedBy(virtualTables))
   expect(isSame(digestOf(upgraded), digestOf(steady))).toBe(true)
 
   for (const store of [steady, upgraded]) keeperOf(store).resetRunningSum()
@@ -175,9 +188,10 @@ test('after an earlier release has written the database, the running checksum is
 })
 
 test('a change that is too large for a session makes the checksum unknown, and stops nothing', () => {
+  // An SQLite session records the changes from which the running checksum is computed.
   const sessions = vi.spyOn(DatabaseSync.prototype, 'createSession')
   onTestFinished(() => sessions.mockRestore())
-  const store = migrated(indexes, folder())
+  const store = migrated(virtualTables, folder())
   vi.spyOn(sessions.mock.results.at(-1)?.value, 'changeset').mockImplementation(() => {
     throw new Error('out of memory')
   })
@@ -186,5 +200,6 @@ test('a change that is too large for a session makes the checksum unknown, and s
   expect(keeperOf(store).lacksRunningSum).toBe(true)
 
   keeperOf(store).resetRunningSum()
-  expect(keeperOf(store).extraSums()[1]).toBe(0)
+  const [, runningSum] = keeperOf(store).extraSums()
+  expect(runningSum).toBe(0)
 })

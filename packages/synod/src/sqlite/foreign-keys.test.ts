@@ -39,6 +39,7 @@ function expectIntact(store: Store): void {
 test.each(['CASCADE', 'SET NULL', 'SET DEFAULT', 'RESTRICT', 'NO ACTION'])(
   'a rebuild keeps the rows with %s',
   (action) => {
+    // The table is rebuilt twice: with foreign keys switched off, and then with them on.
     const store = openBefore(`${off} ${rebuild()} PRAGMA foreign_keys=ON; ${rebuild()}`, action)
 
     migrate(store)

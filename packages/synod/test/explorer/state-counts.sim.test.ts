@@ -22,6 +22,7 @@ const statesMaxOf: Readonly<Record<string, number>> = {
 }
 
 test('every row of the page belongs to a registered model', () => {
+  // In that section, each row begins with its bounds as flags, which end at two spaces.
   const ownSection = page.slice(page.indexOf('## Our own'), page.indexOf('## With a bug'))
   const rows = ownModels.flatMap((model) => publishedCounts(page, model))
 

@@ -87,6 +87,7 @@ it('a member that has met a peer waits for it, even if its log no longer names t
   cluster.start('a')
   cluster.run(2000)
 
+  // The record that added b is lost, so a sees itself as the only voter. It still waits for a repair.
   expect(cluster.node('a').halted).toBeUndefined()
   expect(cluster.present('a').status).toMatchObject({ repairing: true, membership: { voters: ['a'] } })
 })

@@ -5,8 +5,17 @@ import { VolumeCluster } from '../fixtures/member/volume-cluster.ts'
 
 // Goal: with the operator's consent, a cluster continues after its volumes were restored, and otherwise says what it
 // needs. Method: whole members in the simulator. reverted-majority-campaign.sim.test.ts draws the other cases.
-// `copyVolumes` copies the disks one after the other, `restoreVolumes` stops the members and puts the copies back, and
-// `startAccepting` starts members with the option `acceptRevertedMajority`. `operate` runs the cluster with writes.
+//
+// A member's peers remember a _watermark_, which says how far it has synced its journal. From that, the member notices
+// that it runs on an older copy of its volume, which is called a _revert_. Its peers normally repair it. If a majority
+// is reverted, the members need the option `acceptRevertedMajority`, and then hold a _recovery election_.
+//
+// - `copyVolumes(ids, spacingMs)` copies the disks one after the other, during writes. Watermarks are saved every 5
+//   seconds. The default spacing is longer, so that a later copy reveals the revert of an earlier one.
+// - `restoreVolumes` stops all members, and puts the copies back.
+// - `startAccepting` restarts members with the option, by default all of them.
+// - `operate(ms)` runs the cluster with writes. `takesWrites(ms)` does so until one is acknowledged, if any is.
+// - `missingAt(id, writes)` returns the writes that the member has not applied.
 
 const recoveredLine = 'the cluster has recovered from a reverted majority'
 
@@ -38,6 +47,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('restored members name the option, and continue once every voter runs with it', () => {
     const cluster = started(engine)
     cluster.copyVolumes(['a', 'b', 'c'])
+    // c's copy is the last one, so it has all of these writes.
     const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
     cluster.operate(300)
     cluster.restoreVolumes()
@@ -87,18 +97,22 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.hasRecovered).toBe(false)
   })
 
-  // In Multi-Paxos any member can win, and it has c's log before the others hear from it.
+  // Under Raft, c wins the recovery election, so the others can hear from it as the leader before they have its log.
+  // Multi-Paxos has no such moment: any member can win, and the winner has c's log before the others hear from it.
   const moments = engine === 'raft' ? ['voted', 'heard from it'] : ['voted']
   test.each(moments)('the others wait for the newest copy if its member crashes once they have %s', (moment) => {
     const cluster = withNewestCopyAtC(engine)
     cluster.startAccepting()
 
-    const isReached = (id: NodeId): boolean => {
+    const hasReachedMoment = (id: NodeId): boolean => {
       const status = cluster.member(id)?.status
-      return generationOf(status?.term ?? 0) > 0 && (moment === 'voted' || status?.leader !== undefined)
+      // A term's generation is 0 until the first recovery election.
+      const hasVoted = generationOf(status?.term ?? 0) > 0
+      return hasVoted && (moment === 'voted' || status?.leader !== undefined)
     }
-    for (let ms = 0; ms < 5000 && !(isReached('a') && isReached('b')); ms++) cluster.run(1)
+    for (let ms = 0; ms < 5000 && !(hasReachedMoment('a') && hasReachedMoment('b')); ms++) cluster.run(1)
 
+    // No follower is under repair, and yet a lacks some of c's writes.
     const newest = [...present(cluster.machines.get('c'), 'c runs').operations]
     expect(cluster.followers().filter((id) => cluster.present(id).status.repairing)).toEqual([])
     expect(cluster.missingAt('a', newest)).not.toEqual([])
@@ -136,12 +150,15 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
   test('the option does nothing if the others can repair a member, or one is missing', () => {
     const cluster = started(engine)
+    // Only a is reverted, so b and c can repair it.
     cluster.copyVolumes(['a'])
     cluster.operate(6000)
     cluster.restoreVolumes()
 
     cluster.startAccepting()
     cluster.operate(4000)
+
+    // With c missing, a and b elect a leader in the ordinary way.
     cluster.kill('c')
     cluster.startAccepting(['a', 'b'])
 
@@ -156,7 +173,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.copyVolumes(['a', 'b'], 0)
     cluster.operate(6000)
     cluster.restoreVolumes()
-    // Without c, the other two cannot notice their revert.
+    // Only c knows watermarks beyond the copies. Without c, a and b cannot notice their revert, and commit new writes.
     cluster.start('a')
     cluster.start('b')
     cluster.operate(1500)

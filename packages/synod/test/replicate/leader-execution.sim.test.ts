@@ -42,6 +42,7 @@ test('other code starts after a power failure, although a key has just repeated 
   const after = collections(schema, { execution: 'leader', commands: { refuse, build: () => 'new' } })
 
   await simulateReplicas({ machine: before, seeds: 1, disturbances: false }, async (replicas) => {
+    // The second order has the same idempotency key, so it gets the stored rejection.
     const order = async () => replicas.replica('a').commands.refuse(undefined, { key: 'order' })
     await expect(order()).rejects.toThrow('sold out')
     await replicas.sleep(3000)

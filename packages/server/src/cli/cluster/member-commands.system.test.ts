@@ -276,6 +276,7 @@ test('cluster dev reports a removed member, and does not treat it as a failure',
   expect(again.stdout).toContain('m2 was removed from the cluster and has exited')
   expect(again.stdout).toMatch(/m1 .*pid \d+[^]*m3 .*pid \d+/)
   expect(again.stdout).not.toMatch(/m2 .*pid/)
+  // Each member has two ports, so these are the client ports of m1 and m3.
   expect(again.stdout).toContain(`status --endpoints 127.0.0.1:${port},127.0.0.1:${port + 4}\n`)
   again.signal('SIGINT')
   expect((await again.ended()).code).toBe(0)

@@ -27,8 +27,8 @@ type Behavior = (apply: () => Applied, store: Store) => Applied
 const key = encodeUtf8('k')
 const write = (store: Store, value: string): void => void store.apply(putOf(key, encodeUtf8(value)))
 
-/** A client whose four endpoints serve `store`. The first handles its first write as `first` says. */
-function clientOf(store: Store, first: Behavior): Client {
+/** A client whose four endpoints serve `store`. When m1 first gets a write, `behavior` handles it. */
+function clientOf(store: Store, behavior: Behavior): Client {
   const endpoints = ['m1', 'm2', 'm3', 'm4'].map((url) => ({ url }))
   const checked = <Result extends object>(result: Result | StoreError): Result => {
     if (!('code' in result)) return result
@@ -51,7 +51,7 @@ function clientOf(store: Store, first: Behavior): Client {
       const apply = (): Applied => checked(store.apply(txn)) as Applied
       const misbehaves = endpoint === endpoints[0] && !hasMisbehaved
       if (misbehaves) hasMisbehaved = true
-      const result = misbehaves ? first(apply, store) : apply()
+      const result = misbehaves ? behavior(apply, store) : apply()
       return { header: { revision: result.revision }, succeeded: result.succeeded }
     },
   }
@@ -88,11 +88,11 @@ test.each<[string, Behavior, string]>([
   ['a member that writes the key and does not answer', appliesAndTimesOut, 'v'],
   ['another client that is faster', otherClientWritesFirst, 'v'],
   ['another client that writes the key at once afterwards', otherClientWritesAfterwards, 'other'],
-])('the write is applied exactly once with %s', async (_, first, finalValue) => {
+])('the write is applied exactly once with %s', async (_, behavior, finalValue) => {
   const store = new Store()
   write(store, 'before')
 
-  const put = await agreedPut(clientOf(store, first), putOf(key, encodeUtf8('v')), timeoutMs)
+  const put = await agreedPut(clientOf(store, behavior), putOf(key, encodeUtf8('v')), timeoutMs)
 
   expect(put).toMatchObject({ written: { value: encodeUtf8('v') }, agreeing: 4, asked: 4 })
   const defaultRange = readRange(new ProtoReader(new Uint8Array()))

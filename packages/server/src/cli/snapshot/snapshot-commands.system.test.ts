@@ -114,8 +114,9 @@ describe('a saved snapshot', () => {
       const server = await despiteSpawns(async () => startServer(config, silent))
       const client = new EtcdClient(port)
       try {
-        const first = { key: base64('key 1'), value: base64('v'.repeat(100)), createRevision: '3' }
-        expect(await client.call('KV/Range', { key: base64('key 1') })).toMatchObject({ kvs: [first] })
+        // A new store has revision 1, so the second key was created at revision 3.
+        const saved = { key: base64('key 1'), value: base64('v'.repeat(100)), createRevision: '3' }
+        expect(await client.call('KV/Range', { key: base64('key 1') })).toMatchObject({ kvs: [saved] })
         expect(await client.call('KV/Put', { key: base64('new'), value: '' })).toMatchObject({
           header: { revision: String(revision) },
         })

@@ -15,17 +15,25 @@ import { CorruptionCheck } from './corruption-check.ts'
 
 // Goal: a member halts if, and only if, a majority of the voters has other data. Method: one member on fake timers, to
 // which the test reports the hashes of the others. The last test corrupts a member of a real cluster.
+//
+// A _check_ goes through the log. One member proposes a `hashRequest`, whose field `check` is a random ID. Every member
+// then hashes its store, and proposes a `hashReport` with that ID.
 
 const key = encodeUtf8('key')
-/** The hash of a store after one put of `key`. Members of other releases compute it too, so it must never change. */
+/**
+ * The hash of a store after one put of `key`, which takes it from revision 1 to 2. Members of other releases compute
+ * the hash too, so it must never change.
+ */
 const intact = { revision: 2, hash: 1568257304 }
 const damaged = { revision: 2, hash: 7 }
+/** The ID of a check that the member under test has not requested. */
+const foreignCheck = 5n
 
-/** Member 1 of three voters, on simulated time. The test plays the other members. */
+/** Member 1 of three voters, on simulated time. It starts as the leader, with intact data. */
 class CheckedMember {
   readonly replica = new ImmediateReplica(hexadecimal(1n), simpleMembership([1n, 2n, 3n].map(hexadecimal)))
   readonly member: LocalMember
-  readonly check: CorruptionCheck
+  readonly checker: CorruptionCheck
   readonly proposed: Operation[] = []
   readonly errors: string[] = []
   halt: Halt | undefined
@@ -37,19 +45,19 @@ class CheckedMember {
     const identity = { cluster: hexadecimal(9n), self: replica.self }
     const parts = { identity, replica, machine: replica.machine, applied: () => replica.index }
     this.member = new LocalMember(parts, config.engine ?? 'raft')
-    this.check = new CorruptionCheck(this.member, { ...configFor('m1'), directory, ...config })
-    replica.machine.observe(this.check, { checked: (operation) => void this.proposed.push(operation) })
+    this.checker = new CorruptionCheck(this.member, { ...configFor('m1'), directory, ...config })
+    replica.machine.observe(this.checker, { checked: (operation) => void this.proposed.push(operation) })
     this.member.store.apply(putOf(key, key))
 
     onTestFinished(() => {
-      this.check.stop()
+      this.checker.stop()
       vi.useRealTimers()
     })
   }
 
   async start(): Promise<this> {
     const log = { ...silent, error: (message: string) => void this.errors.push(message) }
-    void this.check.start(log, (halt) => (this.halt = halt)).then(() => (this.isServing = true))
+    void this.checker.start(log, (halt) => (this.halt = halt)).then(() => (this.isServing = true))
     await vi.advanceTimersByTimeAsync(1000)
     return this
   }
@@ -75,12 +83,16 @@ test('a restarted member starts a check, serves meanwhile, and passes with one o
   const local = await new CheckedMember(folder.path).start()
 
   expect(local.proposed).toMatchObject([{ type: 'hashRequest' }, { type: 'hashReport', member: 1n, ...intact }])
-  expect([local.isServing, local.check.passedAt]).toEqual([true, 0])
+  expect(local.isServing).toBe(true)
+  expect(local.checker.passedAt).toBe(0)
 
   await local.receiveReport(2n, intact)
   await local.receiveReport(3n, damaged)
 
-  expect([local.halt, local.check.differing, local.check.passedAt > 0]).toEqual([undefined, 1, true])
+  expect(local.halt).toBeUndefined()
+  expect(local.checker.passedAt).toBeGreaterThan(0)
+  // The damaged member 3 is counted and logged, but raises no alarm.
+  expect(local.checker.differing).toBe(1)
   expect(local.errors).toEqual([expect.stringMatching(/0003 has hash 7 at revision 2.*the majority agrees/)])
   expect(local.member.alarms()).toEqual([])
 })
@@ -95,10 +107,10 @@ test('only a majority of the voters, in the same check, can stop a member', asyn
   await local.receiveReport(2n, damaged)
   await local.receiveReport(4n, damaged)
   await local.receiveReport(1n, damaged)
-  await local.receiveReport(3n, damaged, 5n)
+  await local.receiveReport(3n, damaged, foreignCheck)
   await local.receiveReport(3n, { ...damaged, revision: 3 })
 
-  expect([local.halt, local.check.passedAt]).toEqual([undefined, 0])
+  expect([local.halt, local.checker.passedAt]).toEqual([undefined, 0])
   expect(local.errors[0]).toContain('no majority agrees yet')
 
   await local.receiveReport(3n, damaged)
@@ -110,15 +122,18 @@ test('after a failed check, a member serves again only when a new check has pass
   const before = await new CheckedMember(folder.path).start()
   for (const member of [2n, 3n]) await before.receiveReport(member, damaged)
 
-  // The member restarts. A check that it has not requested may be an old one from its log, and does not count.
+  // The member has halted, and left the file `diverged` in its folder. It restarts without a leader, so it cannot
+  // request a check yet.
   const local = new CheckedMember(folder.path, { corruptionChecks: { atStartup: false, intervalMs: Infinity } })
   local.replica.leader = undefined
   await local.start()
 
-  local.member.store.apply({ type: 'hashRequest', check: 5n })
+  // A check that it has not requested may be an old one from its log, so passing that one does not count.
+  local.member.store.apply({ type: 'hashRequest', check: foreignCheck })
   await local.receiveReport(2n, intact)
   expect(local.isServing).toBe(false)
 
+  // With a leader, it requests a second check at once, and a third after 10 seconds without reports.
   local.replica.leader = hexadecimal(2n)
   await vi.advanceTimersByTimeAsync(15_000)
   expect([local.isServing, local.requests.length]).toEqual([false, 3])
@@ -150,12 +165,14 @@ test('the hash is of the state at the request, takes many ticks, and releases th
   using folder = temporaryFolder()
   const local = await new CheckedMember(folder.path).start()
   const { store } = local.member
+  // These puts take the store to revision 12, and are too large to hash in one step.
   for (let i = 0; i < 10; i++) store.apply(putOf(key, new Uint8Array(200_000)))
   const expected = new StateHash(store, store.revision).finish()
 
   const step = vi.spyOn(StateHash.prototype, 'step')
   onTestFinished(() => step.mockRestore())
 
+  // The second request ends the first check. The store then changes, before any hashing has been done.
   for (const check of [5n, 6n]) store.apply({ type: 'hashRequest', check })
   store.apply(putOf(key, key))
   store.apply({ type: 'compact', revision: store.revision, physical: false })
@@ -171,12 +188,13 @@ test('with PBFT, reports stop nobody, since they could be forged', async () => {
   using folder = temporaryFolder()
   const local = await new CheckedMember(folder.path, { engine: 'pbft' }).start()
 
-  local.member.store.apply({ type: 'hashRequest', check: 5n })
+  local.member.store.apply({ type: 'hashRequest', check: foreignCheck })
   for (const member of [2n, 3n]) await local.receiveReport(member, damaged)
 
-  expect([local.halt, local.isServing, local.requests]).toEqual([undefined, true, [5n]])
+  expect([local.halt, local.isServing, local.requests]).toEqual([undefined, true, [foreignCheck]])
 })
 
+/** Damages the stored value of `key` in place. */
 function flipBit(store: Store): void {
   const found = store.range(rangeOf(key))
   const value = present(found.type === 'range' ? found.kvs[0]?.value : undefined, 'the key exists')
@@ -208,13 +226,15 @@ test('a member with a flipped bit stops while the others go on, and returns once
   const other = cluster.members.findIndex(({ running }) => running) + 1
   await cluster.until(async () => 'header' in (await cluster.ask(other, 'KV/Put', { key: btoa('later') })))
 
-  // The damage is still there after the first restart, as if it were in a snapshot.
+  // The damage is still there after the first restart, as if it were in a snapshot. To imitate that, the bit is flipped
+  // again just before the checker starts. The mock works only once, so the inner call runs the real `start`.
   vi.spyOn(CorruptionCheck.prototype, 'start').mockImplementationOnce(async function (this: CorruptionCheck, ...all) {
     flipBit((Reflect.get(this, 'member') as LocalMember).store)
     return this.start(...all)
   })
   await expect(stopped.start()).rejects.toThrow('its data is corrupt')
 
+  // The second restart rebuilds the store from the intact disk.
   await stopped.start()
   expect(cluster.members.map(({ running }) => running)).toEqual([true, true, true])
 })

@@ -14,6 +14,10 @@ import { WatchStream } from './watch-stream.ts'
 
 // Goal: the guarantees of watch streams that go beyond single responses. Method: a third-party client over real
 // connections, and a stream whose client reads only when the test says so.
+//
+// `startedNode()` is a member's API and store without a disk or peers. Its `etcd.watches` has the member's streams, and
+// `etcd.watches.watches` is the store's side of them, whose `work()` does one step of delivery. A new store has
+// revision 1, so the first put has revision 2. A progress response has the watch ID -1.
 
 function opened(
   node: OneNode,
@@ -92,7 +96,7 @@ async function settle(): Promise<void> {
 }
 
 describe('a client that does not read', () => {
-  test('buffers 256 KiB plus one response, and misses no event', async () => {
+  test('gets only one more response, and misses no event', async () => {
     const node = await startedNode()
     const client = new EtcdClient(node.port)
     onTestFinished(() => client.close())
@@ -103,11 +107,12 @@ describe('a client that does not read', () => {
     call.isFull = true
     for (let i = 0; i < 60; i++) await client.call('KV/Put', put(`${i}`, 'x'.repeat(60_000)))
     await settle()
+    // Only the first value has been sent, and the other 59 are not buffered.
     expect(call.bytes).toBeLessThan(70_000)
     expect(call.isPaused).toBe(true)
     expect(node.etcd.watches.watches.pendingEvents).toBe(0)
 
-    // The client reads one response at a time.
+    // The client reads one response at a time. Each has about 1 MiB of events.
     for (let reads = 0; reads < 10; reads++) {
       const before = call.bytes
       stream.writable()
@@ -206,6 +211,7 @@ test('a client that reconnects after a restart and a compaction learns which wat
   const node = await new RealNode().start()
   onTestFinished(async () => node.stop())
   const before = new EtcdClient(node.port)
+  // These puts have the revisions 2 to 21.
   for (let i = 0; i < 20; i++) await before.call('KV/Put', put('a'))
   before.close()
 
@@ -219,10 +225,11 @@ test('a client that reconnects after a restart and a compaction learns which wat
   expect(await stream.next()).toMatchObject({ created: true })
   expect(await stream.next()).toMatchObject({ canceled: true, compactRevision: '10' })
 
+  const newestRevision = 21
   for (const startRevision of [10, 11]) {
     stream.send(create('a', { startRevision }))
     expect(await stream.next()).toMatchObject({ created: true })
-    expect(Object(await stream.next()).events).toHaveLength(22 - startRevision)
+    expect(Object(await stream.next()).events).toHaveLength(newestRevision - startRevision + 1)
   }
   stream.cancel()
 })
@@ -231,7 +238,8 @@ test('pitfall G6: entries replayed after a start are not reported as new events'
   const node = await startedNode()
   const { client, stream } = opened(node)
 
-  // The log is being replayed, and the read completes only after that.
+  // The member is still replaying its log, so a new watch first waits for a read. Three old puts are replayed before
+  // that read completes.
   node.replica.machine.hasCaughtUp = false
   const { machine } = node.replica
   const read = machine.read.bind(machine)
@@ -245,7 +253,7 @@ test('pitfall G6: entries replayed after a start are not reported as new events'
 
   machine.read = read
   await client.call('KV/Put', put('a', 'new'))
-  expect(await stream.next()).toMatchObject({ events: [{ kv: { value: 'bmV3' } }] })
+  expect(await stream.next()).toMatchObject({ events: [{ kv: { value: btoa('new') } }] })
 })
 
 test('without a leader, only the streams that require one end', async () => {
@@ -303,20 +311,26 @@ describe('a revision that takes many steps', () => {
   const received = ({ sent }: SlowCall): string[] =>
     sent.flatMap(({ events }) => events.map(({ kv }) => Buffer.from(kv.key).toString()))
 
+  // `fragment` says whether the client accepts fragments. In a response, that field means that more fragments follow.
   test.each([
-    { fragment: false, flags: [false] },
-    { fragment: true, flags: [true, false] },
-  ])('is buffered as bytes, and arrives in one response or in fragments: $fragment', async ({ fragment, flags }) => {
-    const { node, call } = await watchDeletion({ fragment })
-    const { watches } = node.etcd.watches
+    { fragment: false, moreFollows: [false] },
+    { fragment: true, moreFollows: [true, false] },
+  ])(
+    'is buffered as bytes, and arrives in one response or in fragments: $fragment',
+    async ({ fragment, moreFollows }) => {
+      const { node, call } = await watchDeletion({ fragment })
+      const { watches } = node.etcd.watches
 
-    while (watches.work()) expect(watches.pendingEvents).toBeLessThan(5000)
+      // The events are encoded step by step, so far fewer than all 10,000 are ever held as objects.
+      while (watches.work()) expect(watches.pendingEvents).toBeLessThan(5000)
 
-    expect(call.sent.slice(1).map((response) => response.fragment)).toEqual(flags)
-    expect([received(call), watches.eventsTotal]).toEqual([keys, keys.length])
-    // Joining the parts would block the event loop for as long as the revision is large.
-    expect(call.largestPart).toBeLessThan(call.bytes / 2)
-  })
+      // The first response only confirms the watch.
+      expect(call.sent.slice(1).map((response) => response.fragment)).toEqual(moreFollows)
+      expect([received(call), watches.eventsTotal]).toEqual([keys, keys.length])
+      // The response is sent as several buffers. Joining them would block the event loop for too long.
+      expect(call.largestPart).toBeLessThan(call.bytes / 2)
+    },
+  )
 
   test('is delivered once to a client that stops reading midway', async () => {
     const { node, call, stream } = await watchDeletion({})

@@ -139,6 +139,7 @@ describe('access control', () => {
 
     const root = await ask(node, 'auth/authenticate', { name: 'root', password: 'secret' })
     const asRoot = { authorization: (JSON.parse(root.text) as { token: string }).token }
+    // These reports are only for root. The statuses are those for an anonymous caller, the reader and root.
     for (const name of ['leases', 'users', 'backups', 'maintenance/load']) {
       const statuses = await Promise.all(
         [{}, asReader, asRoot].map(async (as) => (await ask(node, name, {}, as)).status),
@@ -163,6 +164,7 @@ describe('the store', () => {
     expect((await ask(node, 'kv/txn', txn)).status).toBe(403)
 
     const writable = await startedNode({ console: 'write' })
+    // The console writes only with `kv/txn`. All other calls that change something stay forbidden.
     expect((await ask(writable, 'kv/txn', txn)).status).toBe(200)
     for (const name of ['kv/put', 'kv/compaction', 'cluster/member/remove', 'auth/disable', 'maintenance/snapshot', ''])
       expect((await ask(writable, name)).status, name).toBe(403)
@@ -196,8 +198,9 @@ describe('the store', () => {
 
   test('a folder is skipped without reading its contents', async () => {
     const node = await startedNode()
-    const folders = ['a/', 'a/deep/', 'b/', 'c']
-    const keys = folders.flatMap((at) => Array.from({ length: 300 }, (_, i) => `${at}${i}`))
+    // Each prefix gets 300 keys, such as a/0 and c299. The last prefix is not a folder.
+    const prefixes = ['a/', 'a/deep/', 'b/', 'c']
+    const keys = prefixes.flatMap((prefix) => Array.from({ length: 300 }, (_, i) => `${prefix}${i}`))
     for (let i = 0; i < keys.length; i += 100) {
       const puts = keys.slice(i, i + 100).map((key) => ({ request_put: { key: base64(key) } }))
       expect((await askHttp(node.port, 'POST', '/v3/kv/txn', JSON.stringify({ success: puts }))).status).toBe(200)
@@ -207,19 +210,22 @@ describe('the store', () => {
     const names = (rows: readonly { readonly key: string }[]): string[] =>
       rows.map(({ key }) => Buffer.from(key, 'base64').toString())
 
-    const all = await list(page, '')
-    expect(names(all.rows).slice(0, 4)).toEqual(['a/', 'b/', 'c0', 'c1'])
-    expect(all.count).toBe(1200)
+    const firstPage = await list(page, '')
+    expect(names(firstPage.rows).slice(0, 4)).toEqual(['a/', 'b/', 'c0', 'c1'])
+    expect(firstPage.count).toBe(1200)
     // The 1,200 keys took only three requests.
     expect(page.asked).toHaveLength(3)
 
-    const next = await list(page, '', all.next)
-    expect(new Set([...names(all.rows), ...names(next.rows)]).size).toBe(all.rows.length + next.rows.length)
+    // The second page repeats no row of the first.
+    const secondPage = await list(page, '', firstPage.next)
+    const bothPages = [...firstPage.rows, ...secondPage.rows]
+    expect(new Set(names(bothPages)).size).toBe(bothPages.length)
     expect(names((await list(page, base64('a/de'))).rows)).toEqual(['a/deep/'])
-    expect((await listPages(page, '', 2)).rows).toEqual([...all.rows, ...next.rows])
+    expect((await listPages(page, '', 2)).rows).toEqual(bothPages)
 
-    // The last argument is the number of pages, of 500 keys each, to search.
+    // A search ignores case. Its last argument is the number of pages to fill, with 200 matches each.
     expect(names((await searchKeys(page, '', 'EEP/299', 1)).rows)).toEqual(['a/deep/299'])
+    // Of the 600 keys in a/, the first 300 do not match, so the first page is full after 500.
     expect(await searchKeys(page, base64('a/'), 'deep', 1)).toMatchObject({
       count: 600,
       searched: 500,
@@ -236,7 +242,8 @@ describe('the store', () => {
     await put(node, 'k', '3')
 
     const newest = { key: base64('k'), value: base64('3'), version: '3', mod_revision: '5', create_revision: '2' }
-    const { versions } = await versionsOf(pageOf(node), newest, 9)
+    const versionsMax = 9
+    const { versions } = await versionsOf(pageOf(node), newest, versionsMax)
     expect(versions.map(({ value }) => atob(value ?? ''))).toEqual(['3', '2', '1'])
   })
 })
@@ -275,6 +282,7 @@ describe('reports', () => {
       { id: b, condition: 'lagging', lag: 3, sizeBytes: 9 },
     ]
 
+    // The members are a, b and the node itself.
     expect(JSON.parse((await ask(node, 'cluster')).text)).toMatchObject({
       members: [{ condition: 'unreachable' }, { entriesBehind: 3, sizeBytes: 9 }, { condition: 'healthy' }],
       history: [{ silent: [a], unhealthy: { [b]: 'is falling behind' } }],

@@ -16,8 +16,13 @@ import { writeArtefactFile } from '../simulate/artefact-file.ts'
 import { findProtocol, protocolNamed } from '../simulate/protocols.ts'
 
 // Opens the page that `synod play` serves in a real browser, under its content security policy. The URL's fragment
-// selects what it shows: `s` is a lesson, `step` one of its pages (99 is past the last), `t` a time in free play,
-// `challenge` its challenge, and `r` a shared run. The cluster's members are named a, b, c, and `.lit` is a highlight.
+// selects what the page shows:
+//
+// - `s=NAME` is a lesson, and `step=N` one of its pages. `step=99` is past the last page.
+// - `t=MS` is a time in the lesson's free play, and `challenge` is the lesson's challenge.
+// - `r=…` is a shared run, and `file` is the replay file that was given to the command.
+//
+// The cluster's members are named a, b and c. Highlighted elements have the class `lit`.
 
 const web = join(import.meta.dirname, '../../../../web')
 const site = join(import.meta.dirname, '../../../dist/site')
@@ -127,9 +132,11 @@ describe.each(screens)('on $name', (screen) => {
 
     for (const name of assigned) {
       await page.evaluate(`location.hash = 's=${name}'`)
+      // The header links to the current lesson, so this waits until the lesson has loaded.
       await page.locator(`header a[href^="#s=${name}&"]`).waitFor({ state: 'attached' })
       expect(await page.evaluate(playSteps), name).toEqual([])
 
+      // Click every answer of the quiz, and then go on to free play.
       await page.evaluate(`document.querySelectorAll('.quiz button').forEach((answer) => answer.click())`)
       expect(await accessibilityViolations(page), name).toEqual([])
       await page.keyboard.press('ArrowRight')
@@ -145,6 +152,8 @@ describe.each(screens)('on $name', (screen) => {
 
   test('a student solves a challenge', async () => {
     const page = await open('#s=a-leader-is-lost&step=99', screen)
+
+    // The link to the source code leads to an anchor that exists.
     const source = await page.getByRole('link', { name: 'raft/election.ts' }).getAttribute('href')
     expect(await (await fetch(`${address}${source}`)).text()).toContain(`id="${source?.split('#')[1]}"`)
 
@@ -173,9 +182,11 @@ describe.each(screens)('on $name', (screen) => {
   })
 
   test('the replay file of an exercise opens with the mistake on screen', async () => {
-    const [name, , edits = {}] = classicMistakes['counts a duplicate vote'] ?? []
-    const checks = checksOf(raft, 1).filter((check) => check.name === name)
-    const failure = await firstFailure(checks, solutionOf('raft', edits))
+    // Plant a classic mistake in the solution of the Raft exercise, and run the check that finds it.
+    const [checkName, , mistakenEdits = {}] = classicMistakes['counts a duplicate vote'] ?? []
+    const seeds = 1
+    const checks = checksOf(raft, seeds).filter((check) => check.name === checkName)
+    const failure = await firstFailure(checks, solutionOf('raft', mistakenEdits))
 
     const page = await open('', screen)
     const buffer = Buffer.from(failure?.replay ?? '')
@@ -307,6 +318,7 @@ test('a lesson that loads slowly says so, and a failure is explained on screen',
   onTestFinished(() => page.close())
   await page.goto(address)
 
+  // Hold back the request for the Raft code until the page says that it is loading, and then fail the request.
   await page.route(/raft-subject/, async (route) => {
     await page.getByText('Loading…').waitFor()
     await route.abort()
@@ -315,6 +327,7 @@ test('a lesson that loads slowly says so, and a failure is explained on screen',
   await page.locator('li a[href="#s=figure-8"]').click()
   const note = page.getByText('Part of the playground could not be loaded')
   await note.waitFor()
+  // The note is not above the top of the screen.
   await expect.poll(async () => (await note.boundingBox())?.y).toBeGreaterThan(-1)
 })
 
@@ -326,6 +339,7 @@ test('the manual opens, and all of its links lead to a file', async () => {
   const manual = join(site, 'manual')
   for (const name of readdirSync(manual).filter((file) => file.endsWith('.html'))) {
     const html = readFileSync(join(manual, name), 'utf8')
+    // The content security policy would block an inline style.
     expect(html).not.toContain(' style="')
     for (const [, path = ''] of html.matchAll(/ (?:href|src)="([^"#:]+)["#]/g))
       expect(existsSync(join(manual, path)), `${name}: ${path}`).toBe(true)
@@ -362,6 +376,7 @@ test('the browser and the command line compute the same trace for each protocol'
 
   for (const [protocol, name] of byProtocol) {
     await page.goto(`${address}#s=${name}&t=1000`)
+    // The header links to the current lesson, so this waits until the lesson has loaded.
     await page.locator(`header a[href="#s=${name}"]`).waitFor()
     const { plan, trace } = readArtefact(await saved(page))
     expect(protocolNamed(protocol).run(plan).trace.hash, name).toBe(trace)
@@ -414,7 +429,7 @@ test('synod play shows a run of a user’s protocol that shares its name with a 
   const protocol = await findProtocol(module)
   const plan = protocol.draw(1, { nodes: 3, duration: 2000, without: 'all' })
   const artefact = { plan, violation: undefined, trace: protocol.run(plan).trace.hash }
-  // A file without a recording, as releases before recordings wrote it, needs the module.
+  // A replay file may contain a recording of the run. Without one, the protocol's module is needed to show the run.
   writeArtefactFile(file, artefact)
 
   const command = synod(['play', file, '--protocol', module, '--no-open'])
@@ -425,8 +440,10 @@ test('synod play shows a run of a user’s protocol that shares its name with a 
   await page.getByRole('rowheader', { name: 'promises' }).waitFor()
   const decision = await heading(page)
   expect(decision).toMatch(/ decides (red|green|blue)/)
+  // The page shows no note and no banner.
   expect(await page.locator('.note, .banners').allTextContents()).toEqual(['', ''])
 
+  // If the page opens the file by itself, it lacks the module, and names the command to use.
   await page.locator('input[type=file]').setInputFiles(file)
   await expect.poll(() => page.locator('.note').textContent()).toContain('npx synod play run.json --protocol')
 

@@ -30,10 +30,10 @@ function nearEndOf(disk: VirtualDisk): number {
   const text = Buffer.from(disk.files.get(journal)?.bytes ?? []).toString('latin1')
   // Each record begins with the magic bytes SYNR, and has the length of its payload in the four bytes at offset 12.
   const records = [...text.matchAll(/SYNR/g)].map(({ index }) => index)
-  // Marks and commit records have no payload.
-  const withCommands = records.filter((at) => text.slice(at + 12, at + 16) !== '\0\0\0\0')
+  // Skip the records without a payload, which hold no entries.
+  const withPayload = records.filter((at) => text.slice(at + 12, at + 16) !== '\0\0\0\0')
 
-  const thirdFromLast = present(withCommands.at(-3), 'b has written records')
+  const thirdFromLast = present(withPayload.at(-3), 'b has written records')
   const offsetInRecord = 60
   return thirdFromLast + offsetInRecord
 }
@@ -82,6 +82,7 @@ test('state that was never persisted is a violation', () => {
 })
 
 test("a fault on another member's disk does not excuse a halt", () => {
+  // While b's syncs begin to fail, a's disk has only a megabyte free.
   const elsewhere = { type: 'fullDisk', at: 1000, for: 4000, node: 'a', spare: 1_000_000 } as const
   const fail = (disk: VirtualDisk): void => {
     disk.sync = (_, done) => done(new DiskError('io', 'it is gone'))
@@ -95,7 +96,8 @@ test("a fault on another member's disk does not excuse a halt", () => {
 
 test('a member may halt on a bad block that an earlier write should have repaired', () => {
   const refuse = (disk: VirtualDisk): void => {
-    // This flag tells the simulator that the disk has refused a write to such a block.
+    // Suppose that b has rewritten a bad block, but the disk put that write in the wrong place. This flag tells the
+    // simulator that a later write has failed on the block, which is still bad. That excuses the halt below.
     disk.hasRefusedMissed = true
     disk.sync = (_, done) => done(new DiskError('io', 'it is gone'))
   }
@@ -104,7 +106,7 @@ test('a member may halt on a bad block that an earlier write should have repaire
 })
 
 test('faults never destroy a synced write together with all evidence of it', () => {
-  // The faults need exact timing, which an older replay file keeps when members change.
+  // The faults need exact timing. A plan from a seed would lose it whenever the code changes, so a replay file is used.
   const file = new URL('../log-engine/testdata/raft-misdirected-write.json', import.meta.url)
   const { plan } = readArtefact(readFileSync(file, 'utf8'))
 

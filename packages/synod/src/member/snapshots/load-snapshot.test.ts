@@ -18,10 +18,10 @@ function fileOf(pieces: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * Loads the file with reads whose lengths cycle through `portions`. `steps` is how often the sink's `prepare` asks to
- * be called again. The result has the bytes that the sink received, and the tick of each call to `prepare`.
+ * Loads the file with reads whose lengths cycle through `portions`. The sink's `prepare` asks `extraSteps` times to be
+ * called again. The result has the bytes that the sink received, and the tick of each call to `prepare`.
  */
-function load(file: Uint8Array, portions: readonly number[], steps = 0) {
+function load(file: Uint8Array, portions: readonly number[], extraSteps = 0) {
   const due: (() => void)[] = []
   let tick = 0
   const disk = {
@@ -35,7 +35,7 @@ function load(file: Uint8Array, portions: readonly number[], steps = 0) {
     write: (bytes) => void result.bytes.push(...bytes),
     prepare: () => {
       result.ticks.push(tick)
-      return result.ticks.length <= steps
+      return result.ticks.length <= extraSteps
     },
     finish: () => {
       result.finished = true

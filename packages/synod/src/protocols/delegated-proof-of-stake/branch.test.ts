@@ -10,6 +10,12 @@ import { genesisOf } from './state.ts'
 
 // Goal: turns, elections and schedule changes are determined by a branch's blocks. Method: a chain of unsigned blocks
 // in which every producer takes its turn.
+//
+// The producers in a branch's `schedule` take turns, one per slot. The stakeholders x, y and z elect them with votes,
+// called `choices`. An elected schedule waits in `next` until the block that elected it is irreversible.
+//
+// A block becomes irreversible in two stages. It is `proposed` once over two thirds of the producers have confirmed it,
+// and `irreversible` once as many have shown that they know this. Both fields are heights.
 
 const genesis = { time: 0, balances: {}, stakes: { x: 3, y: 2, z: 2 }, schedule: ['a', 'b', 'c', 'd'] }
 const options = { ...defaultDelegatedProofOfStakeOptions, genesis, producers: 4 }
@@ -20,13 +26,15 @@ const root: TreeEntry<Block, Branch> = { ...firstBranch(options), block: first, 
 function extend(parent: typeof root, content: Partial<Block> = {}): typeof root | undefined {
   const slot = content.slot ?? parent.block.slot + 1
   const producer = producerOf(slot, parent) ?? ''
+  // A block confirms the heights from `confirmsFrom` up to its own. The default continues from its producer's
+  // previous block.
   const confirmsFrom = (parent.last[producer]?.height ?? 0) + 1
   const block = { ...first, id: `${slot}`, parent: parent.block.id, slot, producer, confirmsFrom, ...content }
   const branch = branchAfter(parent, block, options)
   return branch && { ...branch, block, height: parent.height + 1, arrival: parent.arrival + 1 }
 }
 
-/** A stakeholder's vote for producers. */
+/** A stakeholder's vote for producers. Each holder numbers its votes from 1, with `sequence`. */
 function choice(holder: string, producers: string, sequence = 1): Choice {
   return { holder, producers: producers.split(' '), sequence, signature: new Uint8Array() }
 }
@@ -35,33 +43,39 @@ test('pitfall N22: a missed turn is skipped without shifting later turns', () =>
   const firstBlock = present(extend(root), "it is b's turn")
 
   expect(firstBlock.block.producer).toBe('b')
+  // c misses slot 2. Slot 3 still belongs to d, so c cannot take it. Nor can b use slot 1 again.
   expect(extend(firstBlock, { slot: 3 })?.block.producer).toBe('d')
   expect(extend(firstBlock, { slot: 3, producer: 'c' })).toBe(undefined)
   expect(extend(firstBlock, { slot: 1, producer: 'b' })).toBe(undefined)
 })
 
 test('pitfall N22: a new schedule starts once the block that proposes it is irreversible', () => {
+  // a has the least stake behind it, so e takes its seat.
   const choices = [choice('x', 'b c d e'), choice('y', 'a b c e')]
   let entry = present(extend(root, { choices }), 'it contains two choices')
   expect(entry.next).toEqual({ height: 1, schedule: ['b', 'c', 'd', 'e'] })
 
-  const schedules: string[] = []
+  const states: { irreversible: number; schedule: string }[] = []
   for (let height = 2; height <= 6; height++) {
     entry = present(extend(entry), 'it is valid')
-    schedules.push(`${entry.irreversible} ${entry.schedule.join('')}`)
+    states.push({ irreversible: entry.irreversible, schedule: entry.schedule.join('') })
   }
 
-  expect(schedules).toEqual(['0 abcd', '0 abcd', '0 abcd', '1 bcde', '1 bcde'])
+  const waiting = { irreversible: 0, schedule: 'abcd' }
+  const begun = { irreversible: 1, schedule: 'bcde' }
+  expect(states).toEqual([waiting, waiting, waiting, begun, begun])
 })
 
 test('the old producers make nothing irreversible after the block that replaces them', () => {
   const choices = [choice('x', 'e f g h'), choice('y', 'e f g h')]
-  // b has reached height 3 on another branch, so the first block that passes both stages lies above the election.
+  // The election is at height 1. The first two producers have already confirmed the heights up to 3 on another branch,
+  // so their blocks here confirm nothing. As a result, the first block that passes both stages lies above the election.
   let entry = present(extend(root, { choices, confirmsFrom: 4 }), 'it contains two choices')
   entry = present(extend(entry, { confirmsFrom: 4 }), 'it is valid')
 
   while (entry.next !== undefined) entry = present(extend(entry), 'it is valid')
 
+  // The new producers start from the election all the same. `term` is the height at which they were elected.
   expect(entry).toMatchObject({ term: 1, proposed: 1, irreversible: 1 })
   expect(entry.confirmations.flat()).toEqual([])
 })
@@ -70,6 +84,7 @@ test('votes that arrive while a schedule waits are counted when it begins', () =
   let entry = present(extend(root, { choices: [choice('x', 'a b c e'), choice('y', 'a b c e')] }), 'it is valid')
   entry = present(extend(entry, { choices: [choice('x', 'a b c f', 2), choice('y', 'a b c f', 2)] }), 'it is valid')
 
+  // `term` is 0 until a new schedule begins.
   while (entry.term === 0) entry = present(extend(entry), 'it is valid')
 
   expect(entry.schedule).toEqual(['a', 'b', 'c', 'e'])
@@ -77,13 +92,17 @@ test('votes that arrive while a schedule waits are counted when it begins', () =
 })
 
 test('a vote counts only once, and only from a stakeholder', () => {
+  // A second vote needs the next sequence number.
   expect(extend(root, { choices: [choice('x', 'a'), choice('x', 'b')] })).toBe(undefined)
   expect(extend(root, { choices: [choice('x', 'a'), choice('x', 'b', 2)] })?.choices['x']?.producers).toEqual(['b'])
+
+  // a has no stake, and there are only four seats.
   expect(extend(root, { choices: [choice('a', 'a')] })).toBe(undefined)
   expect(extend(root, { choices: [choice('x', 'a b c d e')] })).toBe(undefined)
 })
 
 test('pitfall N4: an equivocating producer is barred once, and cannot be elected again', () => {
+  /** A proof that the producer has signed two blocks for one slot. `branchAfter` does not verify it. */
   const caught = (producer: string): Equivocation => ({ producer, slot: 1, blocks: [first, first] })
 
   expect(extend(root, { equivocations: [caught('a'), caught('a')] })).toBe(undefined)

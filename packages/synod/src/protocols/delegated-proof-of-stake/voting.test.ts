@@ -12,7 +12,14 @@ import {
 import type { Durable } from './messages.ts'
 
 // Goal: a vote that `elect` has accepted takes effect. Method: e holds all the stake, and produces no blocks itself.
+//
+// Nodes have one-letter names, so `vote(world, 'e', 'abcf')` makes e call `elect` for the producers a, b, c and f. A
+// `turn` is the time for one block. In a node's state, votes are called choices.
 
+/**
+ * Starts the nodes a to f, of which a, b, c and d produce blocks. Slots before `safeElectionsFrom` follow the election
+ * rules of earlier releases, so Infinity selects those rules throughout.
+ */
 function started(safeElectionsFrom = 0): Producers {
   const world = startProducers('abcdef', { ...chainOptions('abcd', { e: 1 }), safeElectionsFrom })
   world.runFor(2.5 * turn)
@@ -44,6 +51,7 @@ test('a vote is sent again after its messages were lost and its holder restarted
 
 test('a vote returns to the chain after a reorganization, while its holder is down', () => {
   const world = started()
+  // The vote gets into a block on a's branch only. The other three producers build the branch that wins.
   world.partition(['a', 'e'])
   vote(world, 'e', 'abcf')
   world.runFor(8 * turn)
@@ -59,6 +67,7 @@ test('a vote returns to the chain after a reorganization, while its holder is do
 
 test('a holder that has lost its disk can vote before it has fetched its earlier votes', () => {
   const world = started()
+  // The chain gets two votes, which e then forgets with its disk.
   vote(world, 'e', 'abcd')
   vote(world, 'e', 'abce')
   world.runFor(12 * turn)

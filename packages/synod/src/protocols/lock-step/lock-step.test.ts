@@ -140,6 +140,7 @@ test('a node buffers no more messages per sender and round than an honest node s
   for (let i = 0; i < 100; i++)
     world.ask('a', (node) => node.receive({ type: 'said', instance: 'roll', round: 1, message: 'y' }, 'c'))
 
+  // Only the rounds 1 and 2 exist, and each sender may send one message in each.
   expect(world.node('a').state.heard.map(({ round, from }) => `${round}${from}`)).toEqual(['1b', '2b', '1c'])
 })
 

@@ -7,21 +7,35 @@ import { commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-mem
 
 // Rare orders of events during repairs, membership changes and startups. Each test describes its own.
 //
-// `OneMember` is member a, whose peers the test plays. `campaign()` and `promise(from)` make it the leader.
-// `accept(from, round, valuesBySlot, decidedSlot)` and `accepted(from, slots)` deliver messages, `settle()` delivers
-// its own, and `take(type)` removes and returns those that it has sent. Other tests apply journal records directly,
-// with `fold` or, as at startup, `restore`. `state.claimed` is the decided slot according to those records.
+// `OneMember` is member a of the voters a, b and c. The test plays its peers:
+//
+// - `campaign()` and `promise(from)` make it the leader.
+// - `accept(from, round, valuesBySlot, decidedSlot)` and `accepted(from, slots)` deliver a peer's message.
+// - `settle()` delivers its messages to itself, and `take(type)` removes and returns those that it has sent.
+//
+// A value with only a `term` is a no-op. A new membership takes effect `alpha` slots after the slot that holds it.
+//
+// Other tests apply journal records directly: with `fold`, as a running member does, or with `restore`, as at startup.
+//
+// - The journal consists of segments. A segment's _head_ is a `checkpoint` record, whose `last` is the log's last slot.
+// - A `snapshot` record allows the log to be dropped up to its `through`. `state.compacted` is the last dropped slot.
+// - `state.claimed` is the last decided slot according to the records.
+// - A member that has lost records is _under repair_ until its peers have restored them. `state.repair` is set
+//   meanwhile, and a `repaired` record ends the repair.
 
 const { membership } = new OneMember().state.activeMembership
 /** The fields that every record has. */
 const hardState = { promised: { round: 1, id: 'b' }, decided: 0 }
+/** A repair of the slots up to 6. It is not yet `known` what else was lost, because no peer has responded. */
+const repairThrough6 = { through: 6, known: false, round: undefined, awaiting: [], told: [], members: [] }
 
-// The leader promotes d in the same event in which e's addition is decided. The promotion must not drop e.
+// A new voter starts as a learner, and the leader promotes it once it has caught up. Here the leader promotes d in the
+// same event in which e's addition is decided. The promotion must not drop e.
 test('a membership change builds on the one that has just been decided', () => {
   const member = new OneMember()
   member.campaign()
   member.promise('b')
-  member.accepted('b', [1])
+  member.accepted('b', [1]) // Decides the new leader's first value.
 
   expect(member.paxos.change([{ type: 'addVoter', id: 'd', contact: '' }])).toEqual({ index: 2 })
 
@@ -36,6 +50,7 @@ test('a membership change builds on the one that has just been decided', () => {
   member.receive('d', { type: 'accepted', ballot, slots: [], decided: 2, round })
   member.accepted('b', [3])
 
+  // Every membership from slot 3 on has e, both among the adopted ones and in the log. The first two precede e.
   for (const placed of member.state.memberships.slice(2)) expect(membersOf(placed.membership)).toContain('e')
   const fromSlot3 = member.state.log.filter((accepted) => accepted !== undefined).slice(2)
   for (const { value } of fromSlot3) {
@@ -71,11 +86,10 @@ test('a log that was rebuilt after the loss of its snapshot is restored without 
     }) as const
   const snapshotAt = (index: number) =>
     ({ type: 'snapshot', ...hardState, snapshot: { index, term: 1, membership }, through: index }) as const
-  const lost = { through: 6, known: false, round: undefined, awaiting: [], told: [], members: [] }
 
-  // The records of the repair, ending with a digest of the rebuilt log.
+  // The records since the loss. A `repaired` record has a digest of the rebuilt log, so that log is built first.
   const writer = initialState()
-  const begun = { ...checkpoint, memberships, repair: lost }
+  const begun = { ...checkpoint, memberships, repair: repairThrough6 }
   const since = [begun, snapshotAt(2), accepted(3, 4, 5, 6)]
   for (const record of since) fold(writer, record)
   const repaired = { type: 'repaired', ...hardState, decided: 6, digest: digestOf(writer) } as const
@@ -89,12 +103,18 @@ test('a log that was rebuilt after the loss of its snapshot is restored without 
 
 // A segment's head says how long the discarded log was. That must survive the loss of a record before the head.
 test('a segment head restores the length of a discarded log', () => {
-  const repair = { through: 6, known: false, round: undefined, awaiting: [], told: [], members: [] }
   const memberships = [{ index: 0, membership }]
   const state = initialState()
 
   loseRecords(state)
-  restore(state, { type: 'checkpoint', ...hardState, last: 0, snapshot: undefined, memberships, repair })
+  restore(state, {
+    type: 'checkpoint',
+    ...hardState,
+    last: 0,
+    snapshot: undefined,
+    memberships,
+    repair: repairThrough6,
+  })
 
   expect(state.repair).toMatchObject({ known: false, through: 6 })
 })
@@ -130,6 +150,7 @@ test('the decided slot in a segment head is ignored, because its values may not 
   fold(state, { ...checkpoint, decided: 2, last: 2, memberships })
   expect(state.claimed).toBe(0)
 
+  // The same field is believed in any other record. A `hard` record has nothing else.
   fold(state, { type: 'hard', ...hardState, decided: 1 })
   expect(state.claimed).toBe(1)
 })
@@ -171,9 +192,11 @@ test('a member under repair does not report its decisions', () => {
   expect(member.take('accepted').map(({ decided }) => decided)).toEqual([0, 0])
 })
 
-// A power failure tore off the record that a change is decided, but left a segment head that knows of the change. If
-// the member used that membership at first, d would look removed once the member has started.
+// Slot 9 adds the voter d. A power failure tore off the record that slot 9 is decided, but left a segment head that
+// lists the new membership. The member must not report that membership while it reads its journal. It goes back to the
+// old one when it starts, and d would then look removed.
 test('a member uses the same membership before and after it starts', () => {
+  // `OneMember` starts at once, so only its environment is borrowed, for an engine that has not started.
   const { paxos, options } = new OneMember()
   const member = new MultiPaxos(paxos.env, options)
   const before = simpleMembership(['a', 'b', 'c'])

@@ -14,14 +14,23 @@ import {
 import { Audit, type Contradiction } from './audit.ts'
 import { firstViewOf } from './configuration.ts'
 import type { Durable } from './messages.ts'
+import { defaultPbftOptions } from './options.ts'
 import { primaryOf } from './quorums.ts'
 import { newViewStatement, signedPhase } from './statements.ts'
 
 // Goal: when honest replicas decide differently, their journals identify at least f + 1 faulty replicas and no honest
 // one.
 // Method: two of four replicas are faulty, and undo a decision in each of the two possible ways.
+//
+// The faulty replicas are a and b, whose messages the test writes and signs itself. a is the primary of view 0, and b
+// of view 1.
+//
+// - `keyOf(world, id)` gives a replica's signing key, and `tell(world, from, to, ...messages)` delivers messages.
+// - `requestOf(world, origin, text)` is a signed request.
+// - `prePrepareOf(world, primary, view, sequence, request)` is a primary's signed proposal.
 
 function newAudit(world: PbftWorld): Audit {
+  // An audit only verifies signatures, so it needs no replica's key.
   const { env, options } = keyOf(world, '')
   return new Audit({ env, options, groups: new Map([[0, { replicas: world.ids }]]) })
 }
@@ -38,7 +47,10 @@ function auditOf(
   return audit.contradictions
 }
 
-/** Sends votes from a and b to a single honest replica, which then decides the proposal. */
+/**
+ * Makes the honest replica `id` decide a proposal. It gets a prepare from `backup`, the faulty replica that is not the
+ * primary, then its own messages, and then commits from both faulty replicas.
+ */
 function decide(world: PbftWorld, id: string, proposal: ReturnType<typeof prePrepareOf>, backup: string): void {
   tell(world, backup, id, signedPhase(keyOf(world, backup), 'prepare', proposal))
   world.deliverAll(({ from, to }) => from === id && to === id)
@@ -56,7 +68,7 @@ function decideAtC(world: PbftWorld): void {
 /** They then start view 1 as if nothing was prepared, and make d decide another request at the same number. */
 function undoAtD(world: PbftWorld): void {
   const viewChanges = ['a', 'b', 'd'].map((signer) => emptyViewChange(world, signer, 1))
-  const signature = keyOf(world, 'b').env.sign(newViewStatement('', { view: 1, viewChanges }))
+  const signature = keyOf(world, 'b').env.sign(newViewStatement(defaultPbftOptions.instance, { view: 1, viewChanges }))
   tell(world, 'b', 'd', { type: 'newView', view: 1, viewChanges, prePrepares: [], signature })
 
   const request = requestOf(world, 'd', 'y')
@@ -90,6 +102,7 @@ test('detects two votes for the same view and sequence number', () => {
 
 test.each(['x', 'y'])("a forged vote for %s in a faulty replica's journal hides no evidence", (forgedText) => {
   const world = pbftWorld('abcd')
+  // a has really signed both y and z for one sequence number. The audit first sees a vote with the wrong signature.
   const prePrepareFor = (text: string) => prePrepareOf(world, 'a', 0, 1, requestOf(world, 'a', text))
   const y = prePrepareFor('y')
   const z = prePrepareFor('z')
@@ -109,7 +122,7 @@ test('detects a view-change message that omits a request that its signer committ
   // The status timer writes the decisions to the journals.
   for (const id of ['c', 'd']) world.fire(id, 'status')
 
-  // a's journal has its view-change message with altered content.
+  // The faulty a also hands in its view-change message with altered content. That must not hide the genuine one.
   const genuine = emptyViewChange(world, 'a', 1)
   const altered = { ...genuine, stable: { ...genuine.stable, sequence: 32 } }
   const contradictions = auditOf(world, ['c', 'd'], [{ type: 'viewChange', viewChange: altered }])
@@ -159,6 +172,7 @@ test('honest replicas are never accused, despite message loss, view changes and 
 test('after a membership change, the audit checks the new primaries and does not require earlier votes to be reported', () => {
   const world = pbftWorld('abcde')
   const { env, options } = keyOf(world, '')
+  // Each configuration is a group of replicas, and has its own range of views.
   const first = { replicas: ['a', 'b', 'c', 'd', 'e'] }
   const later = { replicas: ['b', 'c', 'd', 'e'] }
   const groups = new Map([first, later].entries())

@@ -6,6 +6,9 @@ import { isExplained, watchConflicts, type Conflict } from './accountability.ts'
 import type { ProofOfStakeOptions } from './options.ts'
 
 // Goal: a conflict is excused only as far as Casper's theorem goes. Method: two networks that never meet finalize apart.
+//
+// A conflict says how much of the `total` stake is `guilty` of contradictory votes, and how much has `leaked`, that is,
+// was taken from validators for not voting.
 
 const four = ['a', 'b', 'c', 'd']
 const stake = 32_000_000
@@ -31,6 +34,7 @@ test('validators that vote on both sides are guilty, and nobody else is', () => 
 })
 
 test('a leak explains a conflict only by the amount that has leaked', () => {
+  // Neither half is a quorum until the other half's stake has leaked away. The low quotient makes that quick.
   const conflict = conflictBetween(['a', 'b'], ['c', 'd'], { slotsPerEpoch: 2, leakQuotient: 30 })
 
   expect(conflict.guilty).toBe(0)

@@ -26,6 +26,7 @@ test('random runs violate no invariant, and recover', () => {
   const counts = playSeeds(100, () => ({}))
 
   const faults = ['crash', 'partition']
+  // A read ends as `answered` or as `dropped`. `installed` counts the snapshots that members got from a peer.
   const operations = ['proposed', 'read', 'answered', 'dropped', 'compaction', 'installed', 'transfer']
   for (const situation of [...faults, ...operations]) expect(counts[situation] ?? 0, situation).toBeGreaterThan(10)
 })
@@ -39,7 +40,8 @@ test('a member whose disk is damaged violates no invariant, and is repaired', ()
   expect(counts['records lost'] ?? 0).toBeGreaterThan(20)
   expect(counts['snapshot lost'] ?? 0).toBeGreaterThan(0)
 
-  // The remaining repairs wait for a leader of a later term, which a cluster without faults never elects.
+  // `whole` counts the runs whose damaged member ends fully repaired. In the other runs, the repair waits for a
+  // leader of a later term, which a cluster without faults never elects.
   expect(counts['whole'] ?? 0).toBeGreaterThan(seeds * 0.8)
 })
 
@@ -47,6 +49,8 @@ test('a member whose disk is damaged violates no invariant, and is repaired', ()
 test('random membership changes violate no invariant', () => {
   const counts = playSeeds(100, (seed) => ({ changes: true, damage: seed % 4 === 0 }))
 
+  // `joint` and `left` count entering and leaving a joint membership. A membership is `taken back` when a member
+  // returns to an earlier one.
   const changes = ['changed', 'joint', 'left', 'promoted', 'taken back', 'installed']
   const refusals = ['too-early', 'pending', 'exists', 'unknown-member', 'not-learner']
   for (const situation of [...changes, ...refusals]) expect(counts[situation] ?? 0, situation).toBeGreaterThan(5)
@@ -68,9 +72,11 @@ test('the state is one plain object: a member continues normally with a copy of 
   }
 
   const leader = present(world.leader(), 'there is a leader')
-  expect(world.propose(leader, 5000)).toBe(true)
+  const commandNumber = 5000
+  expect(world.propose(leader, commandNumber)).toBe(true)
 
   world.run(1000)
 
-  for (const { machine } of world.members.values()) expect(machine.commands.at(-1)).toBe(`${leader}5000`)
+  // A command's text is its proposer and its number.
+  for (const { machine } of world.members.values()) expect(machine.commands.at(-1)).toBe(`${leader}${commandNumber}`)
 })

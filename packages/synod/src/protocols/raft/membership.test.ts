@@ -17,6 +17,10 @@ import { expectRecorded } from '../../../test/fixtures/scripts/test-scripts.ts'
 // Goal: memberships change by the rules of Ongaro §4.1 and §4.3. Method: the scripts in testdata/membership list
 // changes with their recorded results. They cover the 58 cases of etcd's confchange tests, and more about learners.
 // Random changes then check two general properties.
+//
+// A _simple_ change alters at most one voter. A _joint_ change may alter more: the cluster enters a joint membership,
+// which needs majorities of both the new `voters` and the `outgoing` ones, and later leaves it.
+
 const folder = new URL('testdata/membership/', import.meta.url)
 const etcdCounterparts = [
   'contacts.txt',
@@ -30,7 +34,7 @@ const etcdCounterparts = [
   'simple-up-and-down.txt',
 ]
 
-/** Parses one step of a script, such as `a=voter` or `a=joining@contact`. */
+/** Parses a step such as `a=voter` or `a=joining@contact`: a member, what it becomes, and optionally its address. */
 function stepOf(word: string): MembershipStep {
   const found = /^(?<id>[a-z])=(?<become>voter|learner|joining|gone|same)(@(?<contact>\w+))?$/.exec(word)?.groups
   const { id = '', become = '', contact } = found ?? {}
@@ -51,6 +55,7 @@ function stepOf(word: string): MembershipStep {
   }
 }
 
+/** Performs one line of a script: `simple STEPS`, `leave`, or a joint change with an optional `auto` and its steps. */
 function perform(membership: Membership, [verb, ...words]: readonly string[]): NextMembership {
   if (verb === 'leave') return leaveJoint(membership)
   if (verb === 'simple') return simpleChange(membership, words.map(stepOf))
@@ -58,6 +63,10 @@ function perform(membership: Membership, [verb, ...words]: readonly string[]): N
   return enterJoint(membership, autoLeave, words.slice(autoLeave ? 1 : 0).map(stepOf))
 }
 
+/**
+ * Returns a result as the scripts record it. Its second line lists all members, each with the number of the change that
+ * added it, as in `followed: a since 1, b since 2`.
+ */
 function describeMembership(membership: Membership, since: ReadonlyMap<NodeId, number>): string {
   const { voters, outgoing, learners, learnersNext, joining, autoLeave, contacts } = membership
   const lists = { voters, outgoing, learners, 'learners next': learnersNext, joining }
@@ -70,19 +79,19 @@ function describeMembership(membership: Membership, since: ReadonlyMap<NodeId, n
   return `${parts.join('; ')}\nfollowed: ${followed.join(', ')}`
 }
 
-/** Plays a script, and returns it with each line's result. `since` has the line at which each member was added. */
+/** Plays a script, and returns it with each change's result. `since` has the change in which each member was added. */
 function play(text: string): string {
   let membership = simpleMembership([])
   const since = new Map<NodeId, number>()
-  let line = 0
+  let changeNumber = 0
 
   return playBlocks(text, (verb, words) => {
     const next = perform(membership, [verb, ...words])
-    line++
+    changeNumber++
     if (!isImpossible(next)) {
       membership = next
       for (const id of since.keys()) if (!membersOf(next).includes(id)) since.delete(id)
-      for (const id of membersOf(next)) if (!since.has(id)) since.set(id, line)
+      for (const id of membersOf(next)) if (!since.has(id)) since.set(id, changeNumber)
     }
 
     return [isImpossible(next) ? `impossible: ${next.message}` : describeMembership(next, since)]
@@ -95,6 +104,7 @@ describe('each scripted change has its recorded result', () => {
   test.each(files)('%s', (name) => expectRecorded(folder, name, play))
 
   test("etcd's 58 cases have their counterparts", () => {
+    // In a script, a line of dashes separates each change from its result.
     const cases = (name: string): number => readFileSync(new URL(name, folder), 'utf8').split('\n----\n').length - 1
     expect(etcdCounterparts.map(cases).reduce((sum, count) => sum + count)).toBe(58)
     expect(files).toEqual(expect.arrayContaining(etcdCounterparts))
@@ -115,9 +125,9 @@ const step: fc.Arbitrary<MembershipStep> = fc.oneof(
 const steps = fc.array(step, { minLength: 1, maxLength: 8 })
 
 /** Starts with one voter, and applies each step that is a valid simple change. */
-function grown(first: readonly MembershipStep[]): Membership {
+function grown(growth: readonly MembershipStep[]): Membership {
   let membership = simpleMembership(['a'], { a: '1' })
-  for (const single of first) {
+  for (const single of growth) {
     const next = simpleChange(membership, [single])
     if (!isImpossible(next)) membership = next
   }
@@ -126,8 +136,8 @@ function grown(first: readonly MembershipStep[]): Membership {
 
 test('a sequence of simple changes has the same result as one joint change', () => {
   fc.assert(
-    fc.property(steps, steps, (before, change) => {
-      const start = grown(before)
+    fc.property(steps, steps, (growth, change) => {
+      const start = grown(growth)
       let stepwise: NextMembership = start
       for (const single of change) if (!isImpossible(stepwise)) stepwise = simpleChange(stepwise, [single])
       // Skip sequences that leave no voter at some point.
@@ -142,6 +152,7 @@ test('a sequence of simple changes has the same result as one joint change', () 
 })
 
 test('every allowed change gives a valid membership, whose quorums intersect those of the previous one', () => {
+  /** Every set of members that has a majority of the voters, and of the outgoing voters if there are any. */
   const quorums = ({ voters, outgoing }: Membership): NodeId[][] => {
     const all = [...new Set([...voters, ...outgoing])]
     const isQuorum = (some: NodeId[]): boolean =>
@@ -160,8 +171,8 @@ test('every allowed change gives a valid membership, whose quorums intersect tho
   }
 
   fc.assert(
-    fc.property(steps, steps, fc.boolean(), (before, change, auto) => {
-      const start = grown(before)
+    fc.property(steps, steps, fc.boolean(), (growth, change, auto) => {
+      const start = grown(growth)
       const joint = enterJoint(start, auto, change)
       const atOnce = simpleChange(start, change)
       for (const next of [joint, atOnce]) {

@@ -11,6 +11,12 @@ import { Signals } from '../signals.ts'
 import { ReplicaState, type StateName } from '../states.ts'
 import { Timers } from './timers.ts'
 
+// Goal: a leader fires a timer when it is due, and otherwise writes as little as possible. Method: a fake member on
+// manual time, which records the operations that `Timers` submits.
+//
+// A leader does not trust its wall clock unchecked. It submits a `clock` operation, to which its peers respond with
+// their own time. The result of that check is valid for 10 minutes. A `fire` operation fires the timers that are due.
+
 const minute = 60_000
 
 interface Scenario {
@@ -22,7 +28,7 @@ interface Scenario {
 
 /**
  * Runs a leader for 30 minutes in this state, with one timer. Returns the type of each operation that it submits, with
- * the minute.
+ * the minute, as in `fire 15`.
  */
 async function writtenWhile(stateName: StateName, { dueAt, wallClock = (now) => now }: Scenario): Promise<string[]> {
   const time = new ManualTime()
@@ -42,7 +48,7 @@ async function writtenWhile(stateName: StateName, { dueAt, wallClock = (now) => 
     async submit(operation: Operation) {
       written.push(`${operation.type} ${time.now() / minute}`)
 
-      // A `fire` operation removes the timer. A `clock` request gets the same time from member b.
+      // Imitate the effect. Member b responds to `clock` with the test's time, and `fire` removes the timer.
       if (operation.type === 'clock')
         signals.noteDecided.emit({ index: 1, origin: 'b', note: { ...operation, time: time.now() } })
       else machine.system.timers.pending.deleteFirst()

@@ -10,6 +10,10 @@ import type { Watch, WatchEvent, WatchReader, WatchRequest } from './watches.ts'
 // Goal: a watch receives each change in its interval once, in order, and in complete revisions, whatever happens to its
 // member and however slow its reader is. Method: random writes, compactions and snapshots that skip revisions, with
 // readers that pause and resume, checked against a record of all changes.
+//
+// A watch covers the keys from `key` up to `rangeEnd`. An empty `rangeEnd` means that one key, and "\0" means no upper
+// limit. `from` is the first revision, or 0 for the next one. A new store has revision 1, so the first put has 2.
+// `watches.work()` does one step of delivery, and returns true if more remains.
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const put = (key: string, value = ''): Extract<Operation, { type: 'put' }> => putOf(bytes(key), bytes(value))
@@ -57,10 +61,14 @@ interface Watcher {
   readonly reader: Reader
 }
 
+/** A compaction frees nothing by itself. `reclaim` then frees the history, this many pages at a time. */
+const pagesPerReclaim = 2
+
 /** A member under test, and a second one that never lags and supplies its snapshots. */
 class World {
   readonly machine = new ReplicatedStore()
   private readonly ahead = new ReplicatedStore()
+  // The callback would schedule `work`, but the tests call that themselves.
   readonly watches = new Watches(this.machine.store, () => {})
   /** The operations that the member under test has missed while it was cut off. */
   private readonly missed: Operation[] = []
@@ -80,13 +88,13 @@ class World {
 
   apply(operation: Operation): void {
     this.ahead.store.apply(operation)
-    this.ahead.store.reclaim(2)
+    this.ahead.store.reclaim(pagesPerReclaim)
     if (this.isCutOff) {
       this.missed.push(operation)
       return
     }
     this.machine.store.apply(operation)
-    this.machine.store.reclaim(2)
+    this.machine.store.reclaim(pagesPerReclaim)
   }
 
   cutOff(): void {
@@ -123,6 +131,7 @@ class World {
     while (this.watches.work()) continue
   }
 
+  /** Makes one of the readers stop taking events. Any number selects one. */
   pause(at: number): void {
     const watcher = this.watchers[at % this.watchers.length]
     if (watcher !== undefined) watcher.reader.isReady = false
@@ -153,12 +162,12 @@ class World {
 function expectNext(reader: Reader, events: readonly WatchEvent[], through: number): void {
   expect(reader.isReady).toBe(true)
   const revisions = events.map(({ kv }) => kv.modRevision)
-  expect(revisions).toEqual(revisions.toSorted((watcher, other) => watcher - other))
+  expect(revisions).toEqual(revisions.toSorted((a, b) => a - b))
   expect(revisions[0]).toBeGreaterThan(reader.through)
   expect(revisions.at(-1)).toBeLessThanOrEqual(through)
 }
 
-/** Checks that every current watch has all its events, because progress notifications rely on that. */
+/** Checks that each watch that claims to be current has all its events. Progress notifications rely on that. */
 function expectNoneEarly(world: World): void {
   for (const watcher of world.watchers)
     if (world.watches.isCurrent(watcher.watch)) expect(watcher.reader.received).toEqual(world.wanted(watcher))
@@ -173,7 +182,8 @@ function expectComplete(world: World): void {
     const { received, oldest } = watcher.reader
     if (oldest === undefined) {
       expect(received).toEqual(world.wanted(watcher))
-      expect(world.watches.isCurrent(watcher.watch)).toBe(watcher.from <= world.store.revision + 1)
+      const startsInFuture = watcher.from > world.store.revision + 1
+      expect(world.watches.isCurrent(watcher.watch)).toBe(!startsInFuture)
     } else {
       // It has received everything before the compacted events, and nothing after them.
       expect(received).toEqual(world.wanted(watcher).slice(0, received.length))
@@ -195,7 +205,7 @@ function applying(operation: Operation): Step {
   return (world) => world.apply(operation)
 }
 
-/** Starts a watch now if `back` is 0, and otherwise that many revisions in the past, or in the future. */
+/** Starts a watch `back` revisions in the past. A negative `back` is in the future, and 0 is now. */
 const aNewWatch = fc
   .record({
     key: aKey,
@@ -206,6 +216,7 @@ const aNewWatch = fc
   .map(({ key, end, back, puts }): Step => {
     return (world) => {
       const from = back === 0 ? 0 : Math.max(0, world.store.revision - back)
+      // A watch wants puts, deletions or both, but never neither.
       world.watch(key, end, from, { puts, deletions: !puts || back > 5 })
     }
   })
@@ -262,6 +273,7 @@ test('all watches share one event object per change, whether live or from the hi
   world.apply(put('a', 'new'))
   world.work()
 
+  // The two live watches get the new put, and the other two get all four puts.
   expect(delivered).toHaveLength(1 + 1 + 4 + 4)
   // The live watches share one event, and those that started in the past share another four.
   expect(new Set(delivered).size).toBe(5)
@@ -277,6 +289,7 @@ test('a long history is read in steps, and a revision is never split', () => {
   while (world.watches.work()) steps++
 
   expect(steps).toBeGreaterThan(5)
+  // A step reads 2,048 changes at most, plus the rest of a revision of up to 100. This bound leaves room to spare.
   expect(Math.max(...reader.batches)).toBeLessThan(4096 + 100)
   expectComplete(world)
 })
@@ -306,6 +319,7 @@ test('events that pile up before a step are dropped and reread', () => {
 
   for (let i = 0; i < 2500; i++) world.apply(put('a', `${i}`))
 
+  // There would be 50 × 2,500 pending events, but the limit is 100,000.
   expect(world.watches.pendingEvents).toBeLessThanOrEqual(100_000)
   expectComplete(world)
 })
@@ -387,6 +401,8 @@ test.each<[string, (world: World) => void]>([
   expect(world.store.log.pinned).toBe(false)
 })
 
+// One revision deletes 3,000 keys and puts one, and the store is compacted at that revision. `pages` is how much
+// history is then reclaimed. Only an upgraded store writes snapshots in the new format, which keeps that revision.
 test.for([
   { state: 'not reclaimed', pages: 0, events: 3001 },
   { state: 'reclaimed in part', pages: 4, events: 3001 },

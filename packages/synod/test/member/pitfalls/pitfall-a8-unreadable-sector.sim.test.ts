@@ -10,6 +10,9 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
 // the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
 // whether `until` became true. `agree()` runs until all members have the same list.
+//
+// The journal's files are called segments. A segment's first block is its head, and its last block is a copy of the
+// head. The records lie in between, followed by zeros. `disk.spoil(file, offset)` makes one block unreadable.
 
 const blockBytes = 4096
 
@@ -27,15 +30,15 @@ function setUp(puts: number): Setup {
   return { cluster, id: present(cluster.followers()[0], 'somebody follows') }
 }
 
-/** Returns the newest file of this kind, and where its data ends, not counting the copy of a segment's head. */
-function newestFile({ cluster, id }: Setup, kind: string): { name: string; end: number } {
+/** Returns the newest file with this prefix that is not all zeros, and where its data ends. */
+function newestFile({ cluster, id }: Setup, prefix: string): { name: string; end: number } {
   const files = [...cluster.node(id).disk.files].filter(
-    ([name, { bytes }]) => name.startsWith(kind) && bytes.some((byte) => byte > 0),
+    ([name, { bytes }]) => name.startsWith(prefix) && bytes.some((byte) => byte > 0),
   )
-  const [name, { bytes }] = present(files.toSorted(([a], [b]) => (a < b ? -1 : 1)).at(-1), `there is a ${kind}`)
+  const [name, { bytes }] = present(files.toSorted(([a], [b]) => (a < b ? -1 : 1)).at(-1), `there is a ${prefix}`)
 
-  const records = bytes.subarray(0, kind === 'journal-' ? -blockBytes : undefined)
-  return { name, end: records.findLastIndex((byte) => byte !== 0) + 1 }
+  const withoutHeadCopy = prefix === 'journal-' ? bytes.subarray(0, -blockBytes) : bytes
+  return { name, end: withoutHeadCopy.findLastIndex((byte) => byte !== 0) + 1 }
 }
 
 /** Starts the member with one peer that needs its vote, and then with both. Returns the errors that it logged. */
@@ -58,7 +61,7 @@ function startAndRepair({ cluster, id }: Setup): string[] {
   return cluster.logs.slice(firstLogLine).filter((line) => line.startsWith(`${id} error`))
 }
 
-/** Restarts the repaired member with only one peer, so that electing a leader needs its vote. */
+/** Restarts the repaired member with only one peer, so that an election needs its vote. Returns the logged errors. */
 function restartWithOnePeer({ cluster, id }: Setup): string[] {
   const firstLogLine = cluster.logs.length
 
@@ -81,7 +84,7 @@ const cannotRead = 'part of the journal is unreadable: replace the disk'
 test.each([
   { where: 'in the middle of its journal', at: (end: number) => [(blockBytes + end) / 2] },
   { where: 'at its last record', at: (end: number) => [end - 1] },
-  // In the cases above, a lost record may have its header in a readable block.
+  // In the cases above, a lost record may have its header in a readable block. Here, no trace of any record is left.
   { where: 'under every record', at: blocksAfterHead },
 ])('a member with an unreadable sector $where does not vote until its peers have repaired it', ({ at }) => {
   // These writes are too few for a snapshot, so the journal holds all the data.
@@ -90,7 +93,8 @@ test.each([
   for (const offset of at(end)) expect(setup.cluster.node(setup.id).disk.spoil(name, offset)).toBe(true)
 
   const errors = startAndRepair(setup)
-  // The read errors must reveal the loss. The recorded length of the journal may too, but it can be out of date.
+  // A member can also notice a loss from the recorded length of its journal, but that length can be out of date. So the
+  // read errors alone must reveal the loss, and the error about the length must not appear.
   expect(errors.filter((line) => line.includes('the end of the journal is lost'))).toEqual([])
   expect(errors).toEqual(
     expect.arrayContaining([

@@ -8,6 +8,8 @@ import { readEtcdDeployment } from './read-deployment.ts'
 
 // Goal: doctor sees the arguments and variables that etcd gets, and reports what it cannot read. Method: sample files.
 // `npm run deployment:check` also compares the result with the real systemd's.
+//
+// A result's `unresolved` lists the settings whose values cannot be known from the files alone.
 
 /** Reads this text as the file of `--etcd`, on a machine without installed units. */
 function read(text: string): EtcdDeployment {
@@ -19,7 +21,8 @@ function warningsOf({ findings }: EtcdDeployment): string[] {
 }
 
 test('a manifest gives flags and variables, with the paths of the host', () => {
-  // This has variables from the Pod's fields, an escaped `$`, many aliases, a merge key and an empty second document.
+  // The manifest has variables from the Pod's fields, an escaped `$` (`$$`), many YAML aliases (`*name`), a merge key
+  // (`<<`) and an empty second document. The Pod's IP address is known only once it runs.
   const pod = read(`---
 kind: Pod
 metadata: { name: &name a, finalizers: [${'*name,'.repeat(150)}] }
@@ -46,6 +49,8 @@ spec:
     findings: [],
     memoryBytes: 1.5 * 2 ** 30,
   })
+
+  // `locate` translates a path in the container to one on the host. /database is not inside the volume at /data.
   expect(['/data/a', 'data', '/database'].map(pod.locate)).toEqual(['/mnt/etcd/a', '/mnt/etcd', '/database'])
 })
 
@@ -68,15 +73,17 @@ test('an environment file is read as systemd reads it, and no line is skipped si
 })
 
 test('a unit is read with its drop-ins and environment files, whichever of them is named', () => {
-  // The drop-in b.conf in etc hides the one in lib, and replaces the unit's command.
+  // The drop-in b.conf in etc hides the one in lib, and replaces the unit's command. In a unit, `%H` is the host name,
+  // `$ARGS` is split into words, and `${ARGS}` is not.
   const folder = folderWith({
     'lib/etcd.service': '[Service]\nEnvironment=ETCD_NAME=%H ETCD_A=unit\nExecStart=/usr/bin/etcd --replaced',
     'lib/etcd.service.d/b.conf': '[Service]\nEnvironment=ETCD_HIDDEN=yes',
     'etc/etcd.service.d/b.conf': '[Service]\nExecStart=\nExecStart=-etcd $ARGS --c=${ARGS}\n--lost=1\nMemoryMax=1G',
     etcd: 'ETCD_A=file\nARGS=--a --b\nexport ETCD_B=1',
   })
-  const files = `[Service]\nEnvironmentFile=-${folder}/%p\nEnvironmentFile=-${folder}/missing`
-  writeFileSync(join(folder, 'lib/etcd.service.d/a.conf'), files)
+  // Another drop-in names the environment files. `%p` is the unit's name, etcd, and `-` allows a file to be missing.
+  const dropIn = `[Service]\nEnvironmentFile=-${folder}/%p\nEnvironmentFile=-${folder}/missing`
+  writeFileSync(join(folder, 'lib/etcd.service.d/a.conf'), dropIn)
 
   // The unit's name with and without its suffix, the unit's file, and its environment file.
   for (const name of ['etcd', 'etcd.service', join(folder, 'lib/etcd.service'), join(folder, 'etcd')]) {
