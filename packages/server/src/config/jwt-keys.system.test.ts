@@ -38,6 +38,7 @@ const authToken = (options: string): string => `jwt,sign-method=${options.replac
 
 test.each([
   'HS256,priv-key=secret',
+  // Any file that is long enough and is not public can serve as a shared secret, even a private key.
   'HS512,priv-key=rsa.key',
   'RS256,priv-key=rsa.key,pub-key=rsa.pub',
   'PS512,priv-key=rsa.key',
@@ -77,7 +78,7 @@ test.each([
   expect(read).toThrow(message)
 })
 
-test('doctor reports the same fault', async () => {
+test('doctor also reports an empty key file', async () => {
   const args = ['--data-dir', join(folder.path, 'data'), '--auth-token', authToken('HS256,priv-key=empty')]
   expect(await runHere(['doctor', ...args])).toMatchObject({ code: 1, stdout: expect.stringContaining('is empty') })
 })

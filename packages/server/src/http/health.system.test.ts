@@ -94,6 +94,7 @@ describe('/livez and /readyz', () => {
     [true, 'the log of this member is being repaired'],
     [false, 'the permissions were being changed'],
   ])('a member that refuses serializable reads says so, and stays live (repairing: %s)', async (repairing, reason) => {
+    // The member may have missed a change to the permissions, and has no leader from which it could catch up.
     node.replica.leader = undefined
     node.replica.machine.hasCaughtUp = false
     node.replica.repairing = repairing
@@ -157,7 +158,8 @@ describe('a separate metrics port', () => {
     for (const path of ['/v3/kv/range', '/v3/kv/put', '/v3beta/kv/range']) expect(await status('POST', path)).toBe(404)
 
     await node.web.drain(100)
-    // While a test in another thread starts a process, that has a copy of the socket until its program is loaded.
+    // The port may not close at once. If a test in another thread is starting a child process, the child holds a copy
+    // of the listening socket until its program is loaded.
     await expect.poll(async () => status('GET', '/livez').then(String, String)).toContain('ECONNREFUSED')
   })
 

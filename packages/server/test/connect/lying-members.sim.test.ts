@@ -47,27 +47,27 @@ class Observations {
    * rejected: the machine throws for an entry that starts with "bad".
    */
   async call(author: string, client: JournalClient, options?: CallOptions): Promise<string | undefined> {
-    const caller = `${author} ${++this.calls}`
+    const callId = `${author} ${++this.calls}`
     const operation = pick(['append', 'append', 'count'] as const)
-    const text = Math.random() < 0.15 ? `bad ${caller}` : caller
+    const text = Math.random() < 0.15 ? `bad ${callId}` : callId
 
-    this.recorder.invoke(caller, performance.now(), operation)
+    this.recorder.invoke(callId, performance.now(), operation)
     const calling =
       operation === 'append' ? client.commands.append(text, options) : client.queries.count(undefined, options)
     const response = await calling.catch(asResponse)
-    this.record(caller, response)
+    this.record(callId, response)
     if (operation === 'append') this.appends.set(text, { author, response })
 
     const isExpected = typeof response === 'number' || (text.startsWith('bad') && response.message === 'a bad entry')
-    return isExpected ? undefined : `${operation} of ${caller}: ${String(response)}`
+    return isExpected ? undefined : `${operation} of ${callId}: ${String(response)}`
   }
 
-  private record(caller: string, response: Response): void {
+  private record(callId: string, response: Response): void {
     const now = performance.now()
 
-    if (response instanceof Rejected) this.recorder.rejected(caller, now, response.message)
-    else if (response instanceof Unknown) this.recorder.unknown(caller, now, response.message)
-    else this.recorder.ok(caller, now, response)
+    if (response instanceof Rejected) this.recorder.rejected(callId, now, response.message)
+    else if (response instanceof Unknown) this.recorder.unknown(callId, now, response.message)
+    else this.recorder.ok(callId, now, response)
   }
 }
 
@@ -99,7 +99,8 @@ async function startMembers(cluster: JournalCluster, members: string, liars: str
 }
 
 /**
- * The liars' addresses come first, so that a client prefers them. Each liar has a second one, to try to count twice.
+ * The liars' addresses come first, so that a client prefers them. Each liar also listens at a second address, where it
+ * tries to have its response counted twice.
  */
 function connectThroughLiars(author: string, { liars, correct }: Conspiracy, timeout: number): JournalClient {
   const addresses = [...addressesOf(liars), ...addressesOf(liars, liarPorts.second), ...addressesOf(correct)]
@@ -171,7 +172,8 @@ async function scenario(world: World, cluster: JournalCluster, { members, liars,
   const clients = authors.map((author) => ({ author, client: connectThroughLiars(author, conspiracy, 3000) }))
   const callers = clients.flatMap((caller) => Array.from({ length: callersPerAuthor }, () => caller))
 
-  // Only the reader's own commands wait until its subscription has begun, so send one before the other clients start.
+  // The reader must see every event, so its subscription must begin before anybody appends. A client's own commands
+  // wait for its subscription, so send one that changes nothing (`reflect`), and wait for the result.
   const events: unknown[] = []
   const reader = connectThroughLiars('alice', conspiracy, 60_000)
   const reading = readEvents(reader, events)
@@ -185,7 +187,7 @@ async function scenario(world: World, cluster: JournalCluster, { members, liars,
   await world.heal()
   await cluster.untilReady(members)
 
-  // A command with an unknown outcome may still be applied after this query.
+  // A command with an unknown outcome may still be applied after this query, so there may be more events than entries.
   const entries = await reader.queries.all()
   expect(entries, 'the result of the query').toEqual(expect.any(Array))
 
@@ -200,7 +202,9 @@ async function scenario(world: World, cluster: JournalCluster, { members, liars,
 }
 
 async function expectTrueResponses(seed: number, setup: Setup): Promise<void> {
-  await withJournal('', async (world, cluster) => scenario(world, cluster, setup), { seed })
+  // The scenario starts the members itself.
+  const noMembers = ''
+  await withJournal(noMembers, async (world, cluster) => scenario(world, cluster, setup), { seed })
 }
 
 const seeds = Array.from({ length: Number(process.env['LIAR_SEEDS'] ?? 2) }, (_, index) => index + 1)
@@ -214,7 +218,8 @@ test.each(seeds)('one liar misleads no client while correct members and links fa
   await expectTrueResponses(seed, { members: 'abcd', liars: 'abcd'.charAt((seed - 1) % 4), faultsMs: 6000 })
 })
 
-// Seven members are slow, so only every eighth seed runs, and the default one has no further faults.
+// Seven members are slow to simulate, so only the seeds 1, 9, 17 and so on run, and alternate between two pairs of
+// liars. Seed 1, which runs by default, has only the calm rounds.
 test.each(seeds.filter((seed) => seed % 8 === 1))('two liars among seven mislead no client (seed %i)', async (seed) => {
   await expectTrueResponses(seed, {
     members: 'abcdefg',

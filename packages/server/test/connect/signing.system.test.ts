@@ -49,7 +49,7 @@ test('a backup from a directory verifies and applies the signed commands in its 
   expect(await restored.queries.all()).toEqual(entries)
 })
 
-/** The lock of a running member is a socket. */
+/** Leaves out the lock of the running member, which is a socket and cannot be copied. */
 function isCopied(path: string): boolean {
   return !lstatSync(path).isSocket()
 }

@@ -72,13 +72,16 @@ describe('paths', () => {
     ['//t.T/Echo', 'unknown service /t.T'],
     ['/T.T/Echo', 'unknown service T.T'],
     ['/t.T/Echo?x=1', 'unknown method Echo?x=1 for service t.T'],
+    // The error text is percent-encoded, which turns % into %25.
     ['/t.T/%45cho', 'unknown method %2545cho for service t.T'],
     ['/__proto__/x', 'unknown service __proto__'],
   ])('%s matches no route, and fails with code 12 before its body is read', async (path, text) => {
     const { server, port } = await start()
     const wire = dial(port)
 
-    const ping = frame(FrameType.ping, 0, 0, Buffer.alloc(8))
+    const noFlags = 0
+    const connectionStreamId = 0
+    const ping = frame(FrameType.ping, noFlags, connectionStreamId, Buffer.alloc(8))
     wire.socket.write(Buffer.concat([hello, open(1, path), ping]))
     // The response must precede the acknowledgment of the PING, although no body was sent.
     const frames = await wire.until((seen) => seen.some(({ type }) => type === FrameType.ping))
@@ -159,6 +162,7 @@ describe('the first bytes', () => {
         outgoing.end(Buffer.alloc(length))
       })
 
+    // Node's default agent keeps the connection open, and uses it for the second request too.
     expect(await post(3_000_000)).toBe('POST /x 3000000')
     expect(await post(10)).toBe('POST /x 10')
   })

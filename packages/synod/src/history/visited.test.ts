@@ -31,7 +31,8 @@ test('each configuration is added once, despite hash collisions and table growth
     // A hash with only two values forces collisions.
     const hash = members.size % 2
     const isNew = visited.add(setOf(96, members), hash, setOf(0, []), state)
-    if (isNew === known.has(text)) wrong.push(text)
+    const shouldBeNew = !known.has(text)
+    if (isNew !== shouldBeNew) wrong.push(text)
     known.add(text)
   }
 

@@ -7,23 +7,30 @@ import { Connection } from './connection.ts'
 
 // Goal: an error that SQL can cause fails one statement, and the commands that share its transaction are kept.
 //
-// `open` starts a storage with the table `t`, whose unique column `v` is listed by `values`. `followedBy(sql)` is a
-// machine with a second migration, which `reset(2)` or `migrate(2, …)` runs. `run` applies SQL as a command, and `perform`
-// a function. `tentatively` keeps a change unless it throws. `save(store, index)` commits the shared transaction.
+// A store applies many commands in one SQLite transaction, which `save(store, index)` commits. The fixture provides:
+//
+// - `open`, which starts a store at version 1. It has a table `t` with a unique column `v`, which `values` lists.
+// - `followedBy(sql)`, a machine whose version 2 adds this migration. `store.migrate(2, …)` upgrades to that version,
+//   and `store.reset(2)` starts afresh at it.
+// - `run`, which applies SQL as a command, and `perform`, which applies a function.
+// - `tentatively`, which keeps a change unless it throws.
+// - `sumOf`, the checksum of the database.
 
 const largest = 2n ** 63n - 1n
-const counter = 'CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, v UNIQUE); INSERT INTO a (v) VALUES (0)'
+/** Creates a table whose IDs come from a sequence. The sequence is exhausted once it reaches `largest`. */
+const sequenceTable = 'CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, v UNIQUE); INSERT INTO a (v) VALUES (0)'
+/** Creates a full-text index, and corrupts it by deleting a row that it never had. */
 const brokenIndex = `CREATE VIRTUAL TABLE f USING fts5 (v, content = ''); INSERT INTO f (rowid, v) VALUES (1, 'a');
   INSERT INTO f (f, rowid, v) VALUES ('delete', 7, 'z')`
 /** On `brokenIndex`, SQLite answers this query with an error of corruption, and rolls back the whole transaction. */
 const ranked = `SELECT * FROM f ('a') ORDER BY rank`
-/** SQLite ignores the byte order mark, and ends the transaction. */
+/** SQLite ignores the byte order mark before ROLLBACK, so a conflict in this statement ends the whole transaction. */
 const rollingBack = 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (1)'
 
 // Each case has the failing SQL, the migration that prepares it, and a part of the error.
 test.each([
-  ['INSERT INTO a (v) VALUES (1)', `${counter}; UPDATE sqlite_sequence SET seq = ${largest}`, 'AUTOINCREMENT'],
-  [`INSERT OR IGNORE INTO a VALUES (${largest}, 0), (NULL, 1)`, counter, 'AUTOINCREMENT'],
+  ['INSERT INTO a (v) VALUES (1)', `${sequenceTable}; UPDATE sqlite_sequence SET seq = ${largest}`, 'AUTOINCREMENT'],
+  [`INSERT OR IGNORE INTO a VALUES (${largest}, 0), (NULL, 1)`, sequenceTable, 'AUTOINCREMENT'],
   [ranked, brokenIndex, 'rebuild the index'],
   [rollingBack, '', 'UNIQUE'],
 ])('only its own command is rejected by %s', (sql, migration, reason) => {
@@ -39,7 +46,7 @@ test.each([
 })
 
 test('a migration that exhausts a sequence fails alone', () => {
-  const migration = `${counter}; UPDATE sqlite_sequence SET seq = ${largest}; INSERT OR IGNORE INTO a (v) SELECT v FROM t`
+  const migration = `${sequenceTable}; UPDATE sqlite_sequence SET seq = ${largest}; INSERT OR IGNORE INTO a (v) SELECT v FROM t`
   const store = open(folder(), followedBy(migration))
   run(store, 'INSERT INTO t (v) VALUES (1)')
 
@@ -63,7 +70,8 @@ test('a read that ruins the transaction fails alone, and the unsaved commands ar
   run(store, 'INSERT INTO t (v) VALUES (1)')
   save(store, 1)
 
-  // These unsaved commands are hard to repeat. One reuses a buffer, and keeps the rows of a statement that fails.
+  // When a transaction is lost, the store repeats its unsaved commands. The next three are hard to repeat exactly. The
+  // first reuses a buffer, and keeps the rows that a statement has inserted before it failed.
   perform(store, (db) => {
     const named = { v: new Uint8Array(1) }
     for (const byte of [1, 2]) {
@@ -73,7 +81,7 @@ test('a read that ruins the transaction fails alone, and the unsaved commands ar
     expect(() => db.prepare('INSERT OR FAIL INTO t (v) VALUES (2), (1)').run()).toThrow('UNIQUE')
   })
 
-  // One is rejected, and one draws random numbers.
+  // The second is rejected, and the third draws random numbers.
   expect(() => run(store, 'INSERT OR FAIL INTO t (v) VALUES (3), (1)')).toThrow('UNIQUE')
   let draws = 0
   const drawing = { ...context, random: () => ++draws / 10 }
@@ -88,7 +96,7 @@ test('a read that ruins the transaction fails alone, and the unsaved commands ar
 
 test('a full disk fails a read alone, but is a failure of the storage in a command', () => {
   using db = new DatabaseSync(':memory:')
-  db.exec(counter)
+  db.exec(sequenceTable)
   const connection = new Connection(db, { mayLackSpace: () => true })
   const sqliteFull = 13
   const runOutOfSpace = (): never => {
@@ -96,10 +104,12 @@ test('a full disk fails a read alone, but is a failure of the storage in a comma
   }
   connection.begin()
 
+  // `query` and `write` prepare the SQL, and call the given function to run it.
   expect(() => connection.query('read', context, 'SELECT 1', runOutOfSpace)).toThrow(/^database or disk is full/)
   expect(() => connection.check()).not.toThrow()
 
-  expect(() => connection.write(context, 'SELECT 1', runOutOfSpace, 0)).toThrow(StorageFailure)
+  const parameterBytes = 0
+  expect(() => connection.write(context, 'SELECT 1', runOutOfSpace, parameterBytes)).toThrow(StorageFailure)
 })
 
 test('temporary files go to the directory of a database that is open', () => {

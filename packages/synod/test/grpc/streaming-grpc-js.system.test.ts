@@ -72,6 +72,7 @@ describe('grpc-js and our server', () => {
 
     expect(seen.length).toBe(50)
 
+    // Echo fails if a message has exactly three bytes.
     const failing = js.makeBidiStreamRequest('/t.S/Echo', unchanged, unchanged)
     const failed = new Promise<ServiceError>(
       (resolve) => void failing.on('error', (error) => resolve(error as ServiceError)),
@@ -120,6 +121,7 @@ describe('grpc-js and our server', () => {
     }
 
     expect(total).toBe(12 * mebibyte)
+    // The server sends 1 MiB at a time, and never had much more than one message waiting.
     expect(handlers.mostUnsent).toBeLessThan(1.5 * mebibyte)
   })
 

@@ -6,17 +6,27 @@ import { HealthCluster as Cluster, timeout } from '../fixtures/health-cluster.ts
 // Goal: a cluster that is overloaded, restarting or partly connected can still be operated, and keeps its quorum.
 // Method: whole members on virtual disks and links.
 //
-// `timeout` is the election timeout, and `check(n, load)` runs a load for n of them. `cut.add('a>b')` drops the
-// messages from a to b. `seenBy(id)` returns a member's view: how many more failures the cluster tolerates, and the
-// condition of each member that is not healthy. A membership change has succeeded if its outcome has an `index`.
+// `timeout` is the election timeout. The cluster has these helpers:
+//
+// - `check(n, load)` lets n election timeouts pass, and calls `load` before each.
+// - `puts(1, 5, at)` writes the values 1 to 5 through the member that `at` returns, by default the leader.
+// - `cut.add('a>b')` drops the messages from a to b.
+// - `seenBy(id)` returns a member's view: how many more failures the cluster tolerates, and the condition of each
+//   member that is not healthy.
+// - `change(id, change)` asks a member to change the membership. The outcome has an `index` if that has succeeded.
+//
+// A state machine is slowed down through `stepsPerEntry`, the number of milliseconds that it needs for each entry.
 
-/** Slows down these members' state machines, and writes at `writer` until they count as lagging. */
+/**
+ * Slows down these members' state machines, and keeps writing through `writer`. A member counts as lagging only once
+ * its lag has grown over several health checks, so the load lasts for many election timeouts.
+ */
 function overload(cluster: Cluster, slow: readonly NodeId[], writer: NodeId): void {
   for (const id of slow) cluster.machineOf(id).stepsPerEntry = timeout / 2
   cluster.check(13, () => cluster.puts(1, 5, () => writer))
 }
 
-/** Stops the leader gracefully. Returns the successor, if one takes over without an election timeout. */
+/** Stops the leader gracefully, and returns its successor. The wait is too short for an ordinary election. */
 function stopLeader(cluster: Cluster): NodeId {
   const leader = cluster.leading
   cluster.act(leader, () => cluster.present(leader).stop(() => undefined))
@@ -33,12 +43,13 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.cut.add(`${first}>${second}`)
     cluster.run(7 * timeout)
 
+    // Without the leader, the two followers would be no quorum. Without one of the followers, the rest would be.
     expect(cluster.change(leader, { type: 'remove', id: leader })).toMatchObject({ detail: { code: 'loses-quorum' } })
     expect(cluster.change(leader, { type: 'remove', id: first })).toHaveProperty('index')
     expect(cluster.write(second)).toBeTypeOf('number')
   })
 
-  test('a voter that reaches only the leader is the one reported, and does not succeed it', () => {
+  test('a voter that reaches only the leader is reported as partitioned, and is not chosen as successor', () => {
     const cluster = new Cluster(engine, { members: ['a', 'b', 'c', 'd', 'e'] })
     const [first = '', ...others] = cluster.followers()
 
@@ -101,6 +112,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const [id = '', voter = ''] = cluster.followers()
     cluster.change(leader, { type: 'demote', id })
 
+    // Either the learner is slow, or both voters are. The requests go through a member that is not slow.
     const learnerLags = lagging === 'learner'
     const writer = learnerLags ? leader : id
     overload(cluster, learnerLags ? [id] : [leader, voter], writer)
@@ -128,6 +140,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.puts(1, 20)
     cluster.run(2 * timeout)
 
+    // `first` is behind, but is still considered healthy. So only its progress speaks against it.
     expect(cluster.seenBy(cluster.leading)).toEqual({ tolerance: 1 })
     expect(stopLeader(cluster)).toBe(second)
   })
@@ -145,6 +158,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
       cluster.puts(1, 3, () => cluster.members.findLast((id) => id !== leader) ?? '')
     })
 
+    // Leadership does move, but stops moving after at most one handover for each member.
     expect(leaders.length).toBeGreaterThan(1)
     expect(leaders.length).toBeLessThanOrEqual(1 + cluster.members.length)
   })

@@ -22,7 +22,7 @@ function clusterWith(multiPaxosMembers: readonly NodeId[]): TallyCluster {
   return cluster
 }
 
-/** Returns the contents of the member's `peers` file. */
+/** Returns the contents of the member's `peers` file, where it records the disk ID of each peer that it accepts. */
 function peersFileOf(cluster: TallyCluster, id: NodeId): string {
   return new TextDecoder().decode(cluster.node(id).disk.files.get('peers')?.bytes)
 }

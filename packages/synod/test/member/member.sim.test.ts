@@ -4,13 +4,16 @@ import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
 import { tallyOperation } from '../../src/testing/tally-machine.ts'
 
 // Goal: a member keeps its basic promises to clients, also when leaders change and disks fail. Method: three Raft
-// members in the simulator. Their state machine is a list of numbers: `put` appends one and returns its position, and
-// `read` returns the list. The pitfalls in the titles are described in docs/contribute/pitfalls.md.
+// members in the simulator. The pitfalls in the titles are described in docs/contribute/pitfalls.md.
 //
-// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
-// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
-// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
-// `agree()` runs until all members have the same list.
+// The members of a `TallyCluster` replicate a list of numbers. The cluster has these helpers:
+//
+// - `put(member, number, timeout?)` appends a number, and returns its position or the failure.
+// - `puts(from, to)` appends a range of numbers, by default at the leader.
+// - `read(member)` returns the list.
+// - `present(id)` returns a running member. Its `submit` and `read` do not wait, but report to callbacks.
+// - `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+// - `agree()` runs until all members have the same list.
 
 const nodes = ['a', 'b', 'c']
 const ignored = { applied: () => undefined, failed: () => undefined, readable: () => undefined }
@@ -37,6 +40,8 @@ describe('a member', () => {
   })
 
   it('proposes a second command once it is as large as the first, or the first is decided', () => {
+    // A member batches operations into commands, and each command is one log entry. Slow syncs keep the commands
+    // undecided for 50 ms.
     cluster.startAll()
     cluster.run(500)
     for (const id of nodes) cluster.node(id).disk.faults.syncTime = 50
@@ -65,6 +70,7 @@ describe('a member', () => {
     const leader = cluster.leader() ?? 'a'
     const [follower = 'b'] = cluster.followers()
 
+    // Submit in quick succession, so that the requests are at different stages when the leader dies.
     const answers: (number | Failure)[] = []
     for (let value = 1; value <= 20; value++) {
       const context = {
@@ -120,6 +126,7 @@ describe('a member', () => {
       readable: () => undefined,
     }
 
+    // At most 5,000 operations may wait, and none completes while the member is isolated.
     for (let value = 1; value <= 5_010; value++) cluster.present(follower).submit(tallyOperation(value), context)
     cluster.run(10)
 
@@ -235,6 +242,7 @@ describe('a member', () => {
     cluster.kill(away)
     cluster.puts(1, 1500, () => here)
 
+    // Until it has installed the snapshot, the member is connected for only 7 ms at a time.
     cluster.start(away)
     for (let i = 0; i < 200 && cluster.present(away).applied === 0; i++) {
       cluster.run(7)
@@ -244,6 +252,7 @@ describe('a member', () => {
     }
 
     expect(cluster.agree()).toBe(true)
+    // The interruptions have caused few elections, if any.
     const leader = cluster.leader() ?? 'a'
     expect(cluster.present(leader).status.term).toBeLessThan(5)
   })
@@ -251,7 +260,7 @@ describe('a member', () => {
   it('pitfall A11: a half-written snapshot does not prevent a restart', () => {
     cluster.startAll()
 
-    // Cut the power of the first six members that write to a snapshot file.
+    // Cut the power of a member when it writes a snapshot, which it does under a temporary name. Do that six times.
     let cuts = 0
     cluster.onDisk = (node, operation) => {
       if (operation !== 'write' || !node.disk.files.has('snapshot-aside') || cuts > 5) return
@@ -295,7 +304,7 @@ describe('a member', () => {
 
 describe('disk faults', () => {
   it('a full disk rejects writes, allows reads and votes, and recovers automatically', () => {
-    const cluster = new Cluster({ disk: () => ({}) })
+    const cluster = new Cluster()
     cluster.startAll()
     cluster.puts(1, 20)
 
@@ -345,6 +354,7 @@ describe('disk faults', () => {
     cluster.run(100)
     cluster.kill(victim)
 
+    // Damage four bytes inside a record that has intact records after it.
     const journal = cluster.node(victim).disk.files.get('journal-0000000001')?.bytes ?? new Uint8Array(0)
     const at = recordOffsetAt(journal, 0.7)
     cluster.node(victim).disk.corrupt('journal-0000000001', at + 60, 4)
@@ -387,6 +397,7 @@ describe('disk faults', () => {
 
     cluster.kill(victim)
     const snapshot = [...cluster.node(victim).disk.files.keys()].find((name) => /^snapshot-\d/.test(name)) ?? ''
+    // Damage eight bytes at offset 60.
     cluster.node(victim).disk.corrupt(snapshot, 60, 8)
 
     cluster.start(victim)
@@ -427,6 +438,7 @@ describe('disk faults', () => {
     cluster.startAll()
     cluster.kill('a')
 
+    // Start a member of the cluster …ff on the disk of a, whose cluster has the ID …c1.
     const stranger = new Cluster({ options: { cluster: '00000000000000ff' } })
     Object.assign(stranger.node('a'), { disk: cluster.node('a').disk })
     stranger.start('a')

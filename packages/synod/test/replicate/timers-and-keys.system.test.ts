@@ -6,12 +6,17 @@ import { sqlite } from '../../src/sqlite/index.ts'
 import { crash } from '../fixtures/replicate/crash.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
-// Goal: keys, timers and events survive a restart and both kinds of backup. Method: one member on real files.
+// Goal: idempotency keys, timers and events survive a restart and both kinds of backup. Method: one member on real
+// files, with a folder for each case:
+//
+// - `old` is the original data directory.
+// - `saved` is restored from a backup that the running member has written.
+// - `recovered` is restored from a backup that was made from `old`, after a crash.
 //
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`.
 
-/** A timer ticks until the test ends, so one is pending in every backup. */
+/** Emits each command as an event. The command `tick` schedules itself again, so a timer is pending in every backup. */
 function apply(_: unknown, command: string, { now, schedule, emit }: CommandContext): Date {
   if (command === 'tick') schedule('tick', now + 30, 'tick')
   emit(command)
@@ -43,12 +48,14 @@ test.each(kinds)('keys, timers and events are restored with %s', async (_kind, m
   // The saved backup is started twice, so that its restored state also goes through a restart.
   for (const folder of ['old', 'saved', 'saved', 'recovered']) {
     const member = await cluster.start(optionsIn(folder))
-    // Without a position, the next event comes from the timer.
+    /** Returns the first event after this position, or else the next new event. */
     const nextEvent = async (after?: string) => (await member.subscribe({ after }).next()).value.event
 
+    // The key is remembered, so the command returns its original result.
     expect(await member.propose('first', { key: 'k' })).toEqual(result)
+    // The old events are still there, and the timer still produces new ones.
     expect([await nextEvent(start), await nextEvent()]).toEqual(['first', 'tick'])
-    // The saved backup was made before the position `later`.
+    // The saved backup was made before the position `later`. In the other folders, a tick follows that position.
     expect(await nextEvent(later).catch(({ detail }) => detail.code)).toBe(
       folder === 'saved' ? 'position-unknown' : 'tick',
     )

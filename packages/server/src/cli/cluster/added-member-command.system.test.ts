@@ -74,6 +74,7 @@ describe('the command that starts a member', () => {
       member(2n, 'm2', ['http://localhost:2382'], ['http://localhost:2381']),
     ])
 
+    // The search starts at the peer port, 2378, and the ports up to 2382 are taken.
     expect(config.clientAddresses).toMatchObject([{ host: '127.0.0.1', port: 2383 }])
     expect(config.state).toBe('existing')
     expect(config.warnings).toEqual([])
@@ -118,6 +119,7 @@ describe('the command that starts a member', () => {
       member(5n, 'nowhere', []),
     ])
 
+    // A member whose name is missing or taken is listed by its ID. One without a reachable address is left out.
     const known = Object.fromEntries(config.cluster.members.map(({ name, peerUrl }) => [name, peerUrl]))
     expect(known).toEqual({
       twin: 'http://127.0.0.1:1',

@@ -107,6 +107,7 @@ test.each(['', ' --user root:wrong'])(
       const { code, stdout, stderr } = await synod(`${command}${user}`)
       expect(code).toBe(1)
       expect(stdout + stderr).toMatch(/--user|authentication failed/)
+      // The output neither takes the member for dead, nor shows its name (m1) or the stored value (v).
       expect(stdout + stderr).not.toMatch(/silent|no response|does not respond|start it|m1|^v$/m)
     }
   },

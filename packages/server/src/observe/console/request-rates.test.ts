@@ -2,7 +2,7 @@ import { MethodCounts } from 'synod/internal/grpc'
 import { expect, test } from 'vitest'
 import { RequestRates } from './request-rates.ts'
 
-/** The gRPC status code of a successful call. `ended` takes a call's code and its duration in seconds. */
+/** The gRPC status code of a successful call. */
 const ok = 0
 
 test('the rates cover unary requests that do not wait for a lock, for ten minutes', () => {
@@ -21,9 +21,12 @@ test('the rates cover unary requests that do not wait for a lock, for ten minute
     rates.record()
   }
 
-  // Two puts succeed in the first interval of five seconds, and none in the second.
+  // Two puts take 0.25 s and 0.75 s. The other calls take a minute, but must not count.
   for (const seconds of [0.25, 0.75]) put.ended(ok, seconds)
   for (const method of waiting) method.ended(ok, 60)
+
+  // A sample is due every five seconds, so the first step takes none. The first sample has both puts: 0.4 per second,
+  // with a mean latency of 500 ms.
   for (const ms of [500, 4500, 5000]) advance(ms)
   expect(rates.samples()).toEqual([
     { ago: 5000, perSecond: 0.4, latencyMs: 500 },

@@ -11,6 +11,9 @@ import { silent } from '../../../test/fixtures/one-node.ts'
 // Goal: few calls are measured under load, and the estimates are still right. Method: random numbers come from a fixed
 // sequence, and handlers respond at once. A sample's weight is the number of events that it stands for.
 
+/** With this precision, `toBeCloseTo(1)` allows an error of about 16%. */
+const roughly = 0.5
+
 beforeEach(() => {
   // A Lehmer generator (MINSTD).
   let state = 1
@@ -36,7 +39,7 @@ test('a sampler measures few of many events, and all of them again when they bec
   // Of 100,000 events, about 100 a second are sampled, and more in the first second, when the rate is still unknown.
   const weights = Array.from({ length: 10 }, () => runSecond(10_000)).flat()
   expect(weights.length).toBeLessThan(1700)
-  expect(weights.reduce((sum, weight) => sum + weight) / 100_000).toBeCloseTo(1, 0.5)
+  expect(weights.reduce((sum, weight) => sum + weight) / 100_000).toBeCloseTo(1, roughly)
 
   // After one quiet second, up to 100 events a second are all sampled.
   runSecond(1)
@@ -61,7 +64,7 @@ test('one range among many reads of single keys is counted exactly', async () =>
   const sum = new LoadTables()
   for (const slice of etcd.load.requests.last(60, performance.now()).slices) sum.addAll(slice)
   const [hot, all] = sum.report().prefixes ?? []
-  expect((hot?.requests ?? 0) / 5000).toBeCloseTo(1, 0.5)
+  expect((hot?.requests ?? 0) / 5000).toBeCloseTo(1, roughly)
   // The range over all keys has a request of 6 bytes, and a response of 10.
   expect(all).toMatchObject({ prefix: bytes(''), requests: 1, bytes: 16 })
 })

@@ -55,7 +55,8 @@ test('functions that a module has saved follow the seed', async () => {
 })
 
 test('a timer is the receiver of its callback, and has the same number in every run', async () => {
-  // The first seed runs twice, and `determinism: 'fail'` rejects if the logged number differs between the runs.
+  // A test with several seeds runs its first seed twice. With `determinism: 'fail'`, it rejects if those two runs log
+  // different numbers.
   await simulateCluster({ ...alone, seeds: 2, determinism: 'fail' }, async (world) => {
     const callback = vi.fn<(value: string) => void>()
     const timer = setTimeout(callback, 1, 'value')
@@ -87,7 +88,8 @@ test('an error in a microtask fails the seed', async () => {
 
 test('the members of replicate() agree on the random values that a command draws', async () => {
   const members = { a: 'a:7000', b: 'b:7000' }
-  // The first command stores the random values, and each command returns what its member has stored.
+  // The state is a text, which each member's own `apply` fills with random values at the first command. A proposal
+  // returns the state of the member that made it.
   const apply = (ids: string): string =>
     ids || `${globalThis.crypto.randomUUID()} ${crypto.randomUUID()} ${Math.random()}`
   const machine = { initial: () => '', apply }

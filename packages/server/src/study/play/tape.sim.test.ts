@@ -10,12 +10,13 @@ import { recordTape } from './tape.ts'
 // a tape. `withTape` adds one to the text of a replay file, and `checkRun` throws if the playground could not show a
 // file.
 
-// This protocol has the name of a built-in one, and different settings.
+// This protocol has the name of a built-in one, but different settings, so the built-in one must not stand in for it.
 const subject = await subjectOfFile(join(import.meta.dirname, '../../../../../examples/paxos.ts'))
 const plan = drawPlan(subject, 1, { nodes: 3, duration: 2000, without: 'all' })
 const trace = simulate(subject, plan).trace.hash
 const withoutRecording = writeArtefact({ plan, violation: undefined, trace })
-const tape = recordTape(subject, plan, Infinity)
+const noSizeLimit = Infinity
+const tape = recordTape(subject, plan, noSizeLimit)
 
 test('a replay file with a recording is accepted without its module, and still holds the plan', () => {
   expect(tape?.trace).toBe(trace)
@@ -42,7 +43,7 @@ test.each([
 test('a restarted node is not shown with the state that it lost', () => {
   const withCrash = { ...plan, faults: [{ type: 'crash', at: 1500, node: 'a', for: 100 } as const] }
 
-  const recording = recordTape(subject, withCrash, Infinity)
+  const recording = recordTape(subject, withCrash, noSizeLimit)
 
   // While a node is down, its state is undefined. The first state after that must not be the last one before it.
   const states = recording?.changes.filter(({ id }) => id === 'a').map(({ node }) => node?.state) ?? []

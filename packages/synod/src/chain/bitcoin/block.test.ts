@@ -51,6 +51,7 @@ test("the ID of Bitcoin's first transaction is the genesis block's Merkle root",
   const { id, coinbase: written } = parseTransaction(bytes)
 
   expect(merkleRoot([id])).toEqual({ root: mainnet.genesis.merkleRoot, repeats: false })
+  // The text follows the first eight bytes of the script.
   expect(new TextDecoder().decode(written?.subarray(8))).toBe(text)
 })
 
@@ -97,6 +98,8 @@ describe('a block', () => {
     expect(refusal(block(repeated, mined))).toBe('repeated-transactions')
   })
 
+  // From height 227,931 on, the script of the coinbase must begin with the block's height (BIP 34): a length, and then
+  // the bytes of the number, lowest first. Its top bit is a sign, so 8,388,608 needs a fourth byte.
   test.each([
     { height: 227_931, script: [3, 0x5b, 0x7a, 3] },
     { height: 8_388_608, script: [4, 0, 0, 0x80, 0] },
@@ -108,6 +111,7 @@ describe('a block', () => {
   })
 
   test('on a test network encodes heights up to 16 in one byte', () => {
+    // This network requires the height from block 1 on. The opcode 0x60 stands for 16.
     const network = { ...mainnet, versionHeights: [1, 1, 1] } as const
     expect(problemOf(() => checkHeight(Uint8Array.of(0x60), 16, network))).toBeUndefined()
     expect(problemOf(() => checkHeight(Uint8Array.of(1, 17), 17, network))).toBeUndefined()

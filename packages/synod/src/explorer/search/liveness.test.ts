@@ -126,7 +126,8 @@ describe('an eventually property', () => {
   })
 
   test('is not helped by a timer without effect, or by luck', () => {
-    // The timer keeps tossing a coin, which may always come up 0.
+    // The timer keeps tossing a coin, which may always come up 0. Such a toss changes nothing, so the counterexample is
+    // to stay in the first state.
     const toss = (env: Env, state: State): void => {
       state.isDone = env.choose(2) === 1
       if (!state.isDone) env.setTimer('toss', 1, 1)
@@ -156,9 +157,11 @@ describe('an eventually property', () => {
   })
 
   test.each<Change['bounds']>([
-    // The timer may not fire often enough, may never fire, or the state in which b is done is beyond the bounds.
+    // The timer may not fire often enough to make up for the losses.
     { losses: 2, timeouts: { retry: 1 } },
+    // The timer may never fire.
     { losses: 1, fires: () => false },
+    // The state in which b is done is beyond the bounds.
     { within: ({ isDone }) => !isDone, timeouts: { retry: 0 } },
   ])('is unproven if a bound ends a run: %o', (bounds = {}) => {
     expect(verdict(retrying, { bounds })).toBe('unproven')
@@ -213,7 +216,10 @@ test('a protocol that reads the time is told that there is no clock', () => {
 
 type Edge = readonly [from: number, event: number, to: number]
 
-/** The property holds in state 0, the search begins at all states, and events 0 to 2 are due wherever they are possible. */
+/**
+ * A graph whose states are the numbers below `size`. The search begins at all of them, and the property holds in state
+ * 0. Events 0 to 2 are due wherever they are possible. Event 3 is never due, like a loss.
+ */
 function graphSpace(size: number, edges: readonly Edge[]): Required<Pick<Space, 'due'>> & Space {
   const from = (state: Int32Array) => edges.filter(([source]) => source === state[0])
   return {
@@ -222,7 +228,8 @@ function graphSpace(size: number, edges: readonly Edge[]): Required<Pick<Space, 
     starts: (visit) => Array.from({ length: size }, (_, state) => visit(Int32Array.of(state))),
     successors: (state, visit) => from(state).forEach(([, event, to]) => visit(Int32Array.of(to), event)),
     due: (state) => from(state).flatMap(([, event]) => (event < 3 ? [event] : [])),
-    judge: (state, open) => (state[0] === 0 ? open : 0),
+    // Returns a bit mask of the properties that hold, out of those that are asked for.
+    judge: (state, asked) => (state[0] === 0 ? asked : 0),
     eventText: String,
     finding: () => '',
     stateText: (state) => String(state[0]),
@@ -253,13 +260,15 @@ function isStronglyConnected(set: readonly number[], edges: readonly Edge[]): bo
 
 test('on random graphs, the search agrees with a check of every set of states, and its loops are fair', () => {
   const stream = seeded(1)
-  // The states in which the property does not hold, and their 31 subsets that are not empty.
+  // The states in which the property does not hold, and their subsets that are not empty. Each of the masks 1 to 31
+  // selects a subset, with one bit for each state.
   const states = [1, 2, 3, 4, 5]
-  const sets = Array.from({ length: 31 }, (_, bits) => states.filter((state) => (bits + 1) & (1 << (state - 1))))
+  const masks = Array.from({ length: 31 }, (_, i) => i + 1)
+  const sets = masks.map((mask) => states.filter((state) => mask & (1 << (state - 1))))
   let violated = 0
 
   for (let graph = 0; graph < 300; graph++) {
-    // Each state has an edge to a lower one, and five more edges are arbitrary.
+    // Each state has a due edge to a lower one, so state 0 can always be reached. Five more edges are arbitrary.
     const edges = [
       ...states.map((state): Edge => [state, choose(stream, 2), choose(stream, state)]),
       ...Array.from({ length: 5 }, (): Edge => [choose(stream, 6), choose(stream, 4), choose(stream, 6)]),

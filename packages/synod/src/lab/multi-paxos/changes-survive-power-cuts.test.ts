@@ -11,6 +11,7 @@ import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-
 const parts = multiPaxosParts({
   electionTimeoutMin: electionTimeout,
   heartbeatInterval: electionTimeout / 5,
+  // A change takes effect this many slots after it is chosen.
   alpha: 2,
 })
 

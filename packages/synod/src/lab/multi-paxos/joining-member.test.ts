@@ -2,10 +2,12 @@ import { expect, test } from 'vitest'
 import { electionTimeout, EngineWorld } from '../log-engine/suite/engine-world.ts'
 import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-parts.ts'
 
-// Goal: a member that joined with an empty disk needs a quorum of the initial members for the first α slots, like any
-// other member. Method: it becomes a voter in slot 3, and is the only follower to accept slot 4. It is then elected and
-// isolated. (A change of voters takes effect α slots after it is chosen, and α is 32 here.) `world.until(condition)`
-// runs until the condition holds, and returns false on timeout.
+// A change of voters takes effect α slots after it is chosen, and α is 32 here. So the first α slots are always decided
+// by a quorum of the initial members. A member that joins later starts with an empty disk, which names no members. If
+// it took that empty membership for the voters of the first slots, it could decide them alone.
+//
+// Method: d becomes a voter in slot 3, and is the only follower to accept slot 4. It is then elected, and isolated.
+// `world.until(condition)` runs until the condition holds, and returns false on timeout.
 test('a newly added member cannot decide alone', () => {
   const parts = multiPaxosParts({ electionTimeoutMin: electionTimeout, heartbeatInterval: electionTimeout / 5 })
   const world = new EngineWorld(parts, { members: ['a', 'b', 'c'], seed: 1, delay: [1, 2] })

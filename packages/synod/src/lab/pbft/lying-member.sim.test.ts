@@ -20,6 +20,9 @@ function publishUnchecked(cluster: TallyCluster, id: NodeId, contact: string): v
   })
 }
 
+/** Members take a snapshot every 20 entries, and keep none of the log before it. */
+const compacting = { snapshots: { ...defaultMemberOptions.snapshots, entries: 20, keepEntries: 0, keepBytes: 0 } }
+
 /** The number of operations that d's state machine has applied. */
 function appliedByD(cluster: TallyCluster): number | undefined {
   return cluster.machines.get('d')?.operations.length
@@ -51,8 +54,8 @@ test.each([
  * Starts d, which is missing requests that all others have discarded. b is the first to serve it snapshot chunks, and
  * sends only those whose number passes `isSent`.
  */
-function withLaggingMember(isSent: (chunk: number) => boolean): TallyCluster {
-  const snapshots = { ...defaultMemberOptions.snapshots, entries: 20, keepEntries: 0, keepBytes: 0, chunkBytes: 16 }
+function clusterWithSlowSender(isSent: (chunk: number) => boolean): TallyCluster {
+  const snapshots = { ...compacting.snapshots, chunkBytes: 16 }
   const cluster = new TallyCluster({ engine: 'pbft', options: { snapshots } })
   cluster.startAll()
   cluster.puts(1, 5, () => 'd')
@@ -81,16 +84,14 @@ function withLaggingMember(isSent: (chunk: number) => boolean): TallyCluster {
 }
 
 test('a member that sends a snapshot too slowly is replaced by another one', () => {
-  // One of the four chunks that d requests arrives, and d asks again after a second.
-  const cluster = withLaggingMember((chunk) => chunk % 4 === 0)
+  // Only every fourth chunk from b arrives, and d waits a second before it asks again for a missing one.
+  const cluster = clusterWithSlowSender((chunk) => chunk % 4 === 0)
 
   // At first d is stuck with the five puts from before its crash. Later it gets all of them from another member.
   cluster.run(5000)
   expect(cluster.machines.get('d')?.operations).toHaveLength(5)
   expect(cluster.run(15_000, () => appliedByD(cluster) === 120)).toBe(true)
 })
-
-const compacting = { snapshots: { ...defaultMemberOptions.snapshots, entries: 20, keepEntries: 0, keepBytes: 0 } }
 
 /** A cluster that has decided 70 puts and compacted its logs. d has been down since the fifth. */
 function clusterWithDBehind(): TallyCluster {
@@ -113,7 +114,8 @@ test('a faulty member that wins every snapshot fetch and sends one byte cannot k
   const { snapshots } = cluster.present('d')
   const fetch = snapshots.fetcher.fetch.bind(snapshots.fetcher)
   const isFetching = (): boolean => snapshots.fetcher.isFetching
-  // The faulty member makes its offer at the instant when a fetch can start.
+  // d calls `fetch` whenever a peer offers a snapshot. If d is idle, let b's offer come first. The real offer follows
+  // only if d has not accepted that of b.
   snapshots.fetcher.fetch = (from, offered) => {
     fetch(isFetching() ? from : 'b', offered)
     if (!isFetching()) fetch(from, offered)
@@ -188,7 +190,8 @@ test('a faulty member that keeps requesting an old snapshot cannot pin the file 
   const { status, snapshots } = cluster.present('a')
   const old = present(status.snapshot, 'a has a snapshot')
 
-  // In each round, d asks for the old snapshot, and the cluster takes a new one.
+  // In each round, d asks for the old snapshot, the cluster takes a new one, and 20 s pass. Once the snapshot has been
+  // replaced, further requests do not extend the 30 s for which a keeps it. So it survives only two rounds.
   const offsetBeyondTheEnd = 1e9
   const kept = [0, 1, 2, 3].map((round) => {
     cluster.act('d', () =>
@@ -238,18 +241,18 @@ test("a voter's reports about a member stop counting when the voter is removed",
   cluster.put('a', 1)
   const member = cluster.present('a')
   /** Tells a that it has been removed, in the name of a peer. Returns whether a believes it. */
-  const accuse = (by: string): boolean => {
+  const reportRemoval = (by: string): boolean => {
     cluster.act('a', () => member.refused(by, { code: 'removed', message: '' }))
     return member.isRemoved
   }
 
-  accuse('e')
+  reportRemoval('e')
   consentToRemoveE(cluster)
   cluster.run(1000)
 
-  // It takes two reports, and that of e no longer counts.
-  expect(accuse('d')).toBe(false)
-  expect(accuse('c')).toBe(true)
+  // One voter may lie, so a believes it only from two. The report of e no longer counts, so that of d is the first.
+  expect(reportRemoval('d')).toBe(false)
+  expect(reportRemoval('c')).toBe(true)
 })
 
 test('a removed voter is refused only once the proof of its removal is durable', () => {
@@ -258,7 +261,8 @@ test('a removed voter is refused only once the proof of its removal is durable',
   cluster.put('a', 1)
   const { membership, journal } = cluster.present('a')
   const { knownDisks } = membership
-  // Record how many journal records are not yet durable whenever a begins to refuse a member.
+  // a refuses a member's connections from the call of `membersRemoved` on. At each call, note how many journal records
+  // are not yet durable.
   const remember = knownDisks.membersRemoved.bind(knownDisks)
   const unsynced: number[] = []
   knownDisks.membersRemoved = (ids) => {
@@ -301,10 +305,11 @@ test('a faulty member cannot connect with the ID of a member that has not been a
   const hello = { cluster: member.options.cluster, from: 'e', to: 'a', diskId: 'any', protocol: 'pbft', contact: '' }
   const answers: unknown[] = []
 
+  // `greeted` handles the handshake of a peer, and answers with a refusal or with undefined.
   cluster.act('a', () => member.greeted(hello, (refusal) => answers.push(refusal?.code)))
   cluster.run(100)
 
-  // Without a refusal, the connection would have been accepted.
+  // The code `busy` tells the peer to try again later, since it may yet be added.
   expect(answers).toEqual(['busy'])
 })
 

@@ -19,15 +19,27 @@ import { adminOperationTypes, type EngineAdminOperation } from '../log-engine/st
 import { raftSubject } from './index.ts'
 import { membershipSituations, raftSituations, removedStopped } from './situations.ts'
 
-// Goal: the simulator works with Raft as its subject, and Raft passes it. The groups below cover random runs, the plans
-// that are drawn from seeds, admin operations (a plan's `errands`), the liveness check, and shrinking and replay. In an
-// outcome, `fired` counts the faults and admin operations that took effect, and `silent` lists those that never did.
-// `drawPlan(subject, seed, options)` returns a plan, which `without: 'all'` leaves free of faults. "Strikes" are faults
-// that are aimed at particular moments. A subject's `play` creates the run for a plan.
+// Goal: the simulator works with Raft, and Raft passes it. The groups below cover random runs, plans, admin operations,
+// the liveness check, and shrinking and replay.
+//
+// A _subject_ is a system under test, and a _plan_ lists everything that happens to it in one run. `drawPlan` draws a
+// plan from a seed, and with `without: 'all'` the plan has no faults. A plan has:
+//
+// - `operations`: the requests of clients.
+// - `faults`, which happen at fixed times, and `strikes`, which are faults that are aimed at particular moments.
+// - `errands`: admin operations, such as adding a voter. Each is sent to the first of its `nodes` that is up. Its
+//   `newcomers` are new machines, which start `after` so many milliseconds.
+//
+// `simulate` runs a plan. In its outcome, `fired` counts the faults and admin operations that took effect, and `silent`
+// lists those that never did. `reached` lists the coverage goals (or "situations") that occurred. `progress` is set if
+// the liveness check at the end of the run has succeeded.
 
 type RaftSubject = typeof raftSubject
 
-/** Raft with additional invariants, or with a different core: the nodes that must make progress after the faults. */
+/**
+ * Raft with additional invariants, or with a different core: the nodes that must make progress after the faults. Both
+ * belong to the object that a subject's `play` creates for each run.
+ */
 function altered(invariants: readonly Invariant<RaftNode>[], core?: (ids: readonly string[]) => string[]): RaftSubject {
   return {
     ...raftSubject,
@@ -192,14 +204,17 @@ describe('a plan', () => {
       expect(without.errands).toEqual([])
       if (whole.errands.length > 0) plansWithAdminOperations++
 
-      // Apart from faults, client operations and bottlenecks, the two plans are the same.
+      // Apart from faults, client operations and bottlenecks (slow links, disks and state machines), the two plans are
+      // the same.
       const { faults, operations, bottlenecks } = whole
       expect({ ...without, faults, operations, bottlenecks }).toEqual({ ...whole, errands: [] })
 
-      // Those three lose only what concerns added members. The client `guest` uses only those.
+      // The smaller plan has no bottleneck or fault that the whole plan lacks.
       expect(bottlenecks?.slice(0, without.bottlenecks?.length)).toEqual(without.bottlenecks)
       const wholeFaults = new Set(faults.map((fault) => JSON.stringify(fault)))
       expect(without.faults.filter((fault) => !wholeFaults.has(JSON.stringify(fault)))).toEqual([])
+
+      // It lacks only the operations of the client `guest`, which talks to added members.
       expect(operations.filter(({ client }) => client !== 'guest')).toEqual(without.operations)
     }
 
@@ -230,9 +245,9 @@ describe('a plan', () => {
       const removable = new Set(
         errands.flatMap(({ operation }) => removalCandidates(operation as EngineAdminOperation)),
       )
-      const lasting = nodes.filter((id) => !lossy.has(id) && !removable.has(id))
+      const permanentAndIntact = nodes.filter((id) => !lossy.has(id) && !removable.has(id))
 
-      expect(lasting.length, `seed ${planSeed}`).toBeGreaterThan(lossy.size)
+      expect(permanentAndIntact.length, `seed ${planSeed}`).toBeGreaterThan(lossy.size)
       expect([...lossy].every((id) => nodes.includes(id))).toBe(true)
     }
 
@@ -258,7 +273,7 @@ describe('a plan', () => {
 
   test('reports the faults that never took effect', () => {
     const quiet = drawPlan(raftSubject, seed, { nodes: 3, duration: 5000, without: 'all' })
-    // The node writes nothing while its syncs would fail.
+    // Syncs would fail only in the last millisecond of an idle run, when the node writes nothing.
     const fault = { type: 'failingSync', at: 4999, for: 1, node: 'a' } as const
 
     expect(simulate(raftSubject, { ...quiet, operations: [], faults: [fault] }).silent).toEqual(['failingSync'])
@@ -335,9 +350,9 @@ describe('admin operations', () => {
 
   test('reach the rare goals: a leader change in a joint phase, and a change that is rolled back', () => {
     const reached = new Set<string>()
-    // With this latency, the joint phase is still in progress when leadership is transferred.
-    // The transfer is tried at several delays (`after`). A `patience` of 0 skips the liveness check.
-    const handedOver = (after: number): Plan => ({
+    // At 4000 ms, a and b are removed, which takes a joint phase. Leadership is transferred `delay` ms later. Messages
+    // take 20 ms, so with some delays the joint phase is still in progress. A `patience` of 0 skips the liveness check.
+    const withTransferAfter = (delay: number): Plan => ({
       ...quiet,
       duration: 6000,
       patience: 0,
@@ -346,13 +361,14 @@ describe('admin operations', () => {
       latency: { kind: 'uniform', min: 20, max: 20 } as const,
       errands: [
         adminOperation(4000, { type: 'replace', of: ['a', 'b'], count: 2, demoted: false, promoted: [], added: [] }),
-        adminOperation(4000 + after, { type: 'transfer', of: ['c', 'd', 'e'] }),
+        adminOperation(4000 + delay, { type: 'transfer', of: ['c', 'd', 'e'] }),
       ],
     })
-    for (let after = 5; after < 150; after += 20)
-      for (const name of simulate(raftSubject, handedOver(after)).reached) reached.add(name)
+    for (let delay = 5; delay < 150; delay += 20)
+      for (const name of simulate(raftSubject, withTransferAfter(delay)).reached) reached.add(name)
 
-    // A change is rolled back if its leader is isolated. Any of the nodes may be that leader.
+    // A change is rolled back if the leader is isolated just before it accepts the change. Any node may be the leader,
+    // so try each.
     for (const node of quiet.nodes) {
       const links = quiet.nodes.flatMap((other) => (other === node ? [] : [`${node}>${other}`, `${other}>${node}`]))
       const partition = { type: 'partition', shape: 'isolated', at: 3990, for: 5000, links } as const
@@ -506,7 +522,8 @@ describe('a failing run', () => {
   })
 
   test('has the same trace and coverage when the invariants are checked after every event', () => {
-    // The invariants are skipped after an event for which `changed` returns false. Here it never does.
+    // The simulator skips the invariants after an event for which `changed` returns false. This version always returns
+    // true. It still calls the original, which also observes the node.
     const attentive: RaftSubject = {
       ...subject,
       play(plan, stage) {
@@ -539,10 +556,10 @@ describe('a failing run', () => {
     expect(again.trace.hash).toBe(read.trace)
   })
 
-  test('keeps sending heartbeats while its history is checked', () => {
+  test('keeps showing that it does not hang while its history is checked', () => {
     const plan = drawPlan(raftSubject, 7, { nodes: 3, duration: 2000, load: 50, without: 'all' })
 
-    // `beat` is how a run tells its caller that it does not hang. `unjudged` skips the check of the history.
+    // A run calls `beat` now and then, as a sign of life. `unjudged` skips the check of the history.
     const countBeats = ({ unjudged }: { unjudged: boolean }): number => {
       let count = 0
       simulate(raftSubject, plan, { unjudged, beat: () => void count++ })

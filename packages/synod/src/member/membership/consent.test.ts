@@ -30,7 +30,7 @@ test.each([
 test('a member cannot replace the key that the others consented to', () => {
   const known = writeContactWithKey(['http://e:2380'], 'key')
 
-  // The arguments are the new contact and the old one. Only the first of these keeps the key as it was.
+  // The arguments are the new contact and the old one. The cases keep, replace, drop and add a key, in that order.
   expect(mayReplaceContact(mergeContact(known, '{"v":1,"name":"e"}'), known)).toBe(true)
   expect(mayReplaceContact(mergeContact(known, '{"v":1,"signer":"other"}'), known)).toBe(false)
   expect(mayReplaceContact('{"v":1,"name":"e"}', known)).toBe(false)

@@ -29,6 +29,7 @@ describe('◊P with heartbeats', () => {
 
     env.fire(detector, 'beat')
 
+    // The first heartbeats were sent at the start.
     expect(env.sent.map(({ to, message }) => `${to} ${message.type} ${message.sequence}`)).toEqual([
       'b heartbeat 1',
       'c heartbeat 1',
@@ -48,6 +49,7 @@ describe('◊P with heartbeats', () => {
   test('increases the timeout after every false suspicion (L1)', () => {
     const a = started()
 
+    // The timeout starts at 200 ms, and grows by 70 ms each time.
     for (const [i, timeout] of [270, 340, 410].entries()) {
       timeOut(a, 'b')
       a.detector.receive(heartbeat(i + 1), 'b')

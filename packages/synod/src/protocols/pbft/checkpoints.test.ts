@@ -118,7 +118,7 @@ test('pitfall I9: a certificate is still valid when another replica forwards it'
   tell(world, 'd', 'b', { type: 'fetch', after: 0 })
   const response = present(inFlight(world, 'entries')[0], 'b responds')
 
-  // A fresh d, which knows only the keys.
+  // In a new world, d has seen no messages. It verifies signatures with the keys of the first world.
   const freshWorld = pbftWorld('abcd')
   const keys = world.signatures.port('d')
   const verify: typeof keys.verify = (signer, statement, signature) => keys.verify(signer, statement, signature)
@@ -138,7 +138,9 @@ test('a snapshot is kept even if later ones became due while it was being writte
 
   // Snapshots are now due at 1, 2 and 3. Two replicas, the f + 1 that must attest to it, finish writing the first.
   const { membership } = world.node('a').state
-  for (const id of 'ab') world.ask(id, (pbft) => pbft.compact({ index: 1, term: 0, membership }, 1))
+  const snapshot = { index: 1, term: 0, membership }
+  const discardThrough = 1
+  for (const id of 'ab') world.ask(id, (pbft) => pbft.compact(snapshot, discardThrough))
   world.deliverAll()
 
   expect(world.node('a').status).toMatchObject({ snapshot: { index: 1 }, compacted: 1, decided: 3 })

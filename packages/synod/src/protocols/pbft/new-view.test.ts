@@ -25,6 +25,8 @@ import { newViewStatement, nullRequest, signedPhase, viewChangeStatement } from 
 // message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
 // `prePrepareOf(world, signer, view, sequence, request)` signs a pre-prepare in the name of a faulty replica.
 
+/** Signed statements include the name of the cluster, which is empty by default. */
+const clusterName = ''
 const noSignature = new Uint8Array(0)
 const digestP = 'a'.repeat(64)
 const digestQ = 'b'.repeat(64)
@@ -91,7 +93,7 @@ function interruptedView(): { readonly world: PbftWorld; readonly newView: NewVi
 /** Signs the new-view message as b, and sends it to c. Returns whether c has entered the view. */
 function isAcceptedByC(world: PbftWorld, newView: NewView): boolean {
   const key = keyOf(world, 'b')
-  const signature = key.env.sign(newViewStatement('', newView))
+  const signature = key.env.sign(newViewStatement(clusterName, newView))
   tell(world, 'b', 'c', { ...newView, signature })
   return world.node('c').state.changing === undefined
 }
@@ -120,7 +122,7 @@ test('pitfall I7: a backup rejects a new view that contains an invalid certifica
 
   const isAcceptedWith = (change: Partial<PreparedCertificate>): boolean => {
     const claim = { ...fromB, prepared: [{ ...certificate, ...change }] }
-    const signature = keyOf(world, 'b').env.sign(viewChangeStatement('', claim))
+    const signature = keyOf(world, 'b').env.sign(viewChangeStatement(clusterName, claim))
     return isAcceptedByC(world, { ...newView, viewChanges: [{ ...claim, signature }, ...others] })
   }
 
@@ -146,7 +148,8 @@ test('pitfall I3: a duplicated view-change message counts only once', () => {
 test('pitfall I8: a request that was prepared two views ago is still proposed', () => {
   const { world } = interruptedView()
 
-  // View 1 starts everywhere, but its votes are lost.
+  // b's new-view message was lost. An exchange of status messages makes b send it again, so view 1 starts everywhere.
+  // The votes of that view are lost.
   world.fire('b', 'status')
   world.fire('c', 'status')
   world.fire('d', 'status')
@@ -168,11 +171,14 @@ test('pitfall I8: a request that was prepared two views ago is still proposed', 
   }))
   const expected = ['b', 'c', 'd'].map((id) => ({ id, index: 1, view: 2, origin: 'a' }))
   expect(decisions).toEqual(expect.arrayContaining(expected))
+
+  // No checkpoint has become stable, so the request can only have survived through its certificates.
   expect(world.node('c').state.stable).toEqual(initialState([]).stable)
 })
 
 // Goal: a faulty replica cannot stall the others with a request that only it still has.
-// Method: c may hold a certificate for x and withhold it until view 2. In view 1, b assigns that sequence number to y.
+// Method: only c prepares x, and takes no part in view 1, where b assigns the same sequence number to y. c could still
+// present its certificate in view 2, so d must keep x as well as y.
 test('a request is kept as long as any replica may hold a certificate for it', () => {
   const world = pbftWorld('abcd')
 
@@ -194,7 +200,8 @@ test('a request is kept as long as any replica may hold a certificate for it', (
 })
 
 // Goal: a faulty replica cannot block view changes with a certificate for a request that the others have forgotten.
-// Method: c and d sign prepares for a's request, and then lose power.
+// Method: a presents a valid certificate, with prepares that are signed in the names of c and d. No correct replica has
+// the request itself, as if c and d had lost it in a power failure.
 test('a new view omits a view-change message for a lost request if the others form a quorum', () => {
   const world = pbftWorld('abcd')
   const lost = prePrepareOf(world, 'a', 0, 1, requestOf(world, 'a', 'x'))
@@ -205,7 +212,7 @@ test('a new view omits a view-change message for a lost request if the others fo
   })
   const certificate = { view: 0, sequence: lost.sequence, digest: lost.digest, prePrepare: lost.signature, prepares }
   const claim = { view: 1, stable, prepared: [certificate] }
-  const signature = keyOf(world, 'a').env.sign(viewChangeStatement('', claim))
+  const signature = keyOf(world, 'a').env.sign(viewChangeStatement(clusterName, claim))
 
   // b, a and c form a quorum, but b waits, because it lacks the request in a's certificate.
   world.ask('b', (pbft) => pbft.resign())

@@ -59,15 +59,17 @@ test("an invented sequence number delays a read only until the reader's next req
 })
 
 test('with all responses, f faulty replicas cannot choose the read index', () => {
-  // Each response is the sequence number up to which one replica claims to have committed. Honest ones report 7 or 6.
+  // Each response is the sequence number up to which one replica claims to have committed. The read index skips as many
+  // of the highest responses as is safe. With four replicas, that is the second highest of four responses.
   const four = { replicas: ['a', 'b', 'c', 'd'] }
 
   expect(readIndexOf(four, [7, 7, 7, 2 ** 40])).toBe(7)
   expect(readIndexOf(four, [7, 7, 6, 0])).toBe(7)
-  // One response is missing, and that replica may have committed more than the others.
+  // A missing response may be higher than all others, so none of three is skipped, and two are too few.
   expect(readIndexOf(four, [7, 6, 0])).toBe(7)
   expect(readIndexOf(four, [7, 7])).toBe(undefined)
 
+  // With five replicas, it is the third highest of five responses, or the second highest of four.
   const five = { replicas: ['a', 'b', 'c', 'd', 'e'] }
   expect(readIndexOf(five, [7, 7, 7, 6, 0])).toBe(7)
   expect(readIndexOf(five, [9, 7, 6, 0])).toBe(7)

@@ -18,6 +18,7 @@ test('restored replicas agree on later requests, even with a view change before 
     })
   expect(world.node('a').status).toMatchObject({ snapshot, compacted: 1, decided: 1 })
 
+  // The snapshot stands for sequence number 1, so the first request gets number 2.
   const decided = (): readonly number[] => world.ids.map((id) => decidedOf(world.node(id).state))
   propose(world, 'b', 'x')
   world.deliverAll(({ message }) => message.type !== 'checkpoint')

@@ -70,8 +70,9 @@ describe('with Pre-Vote and CheckQuorum, if some member reaches a quorum and has
   )
 })
 
-// The only member that reaches a quorum may not lead, because its log is older (§5.4.1), and the members with newer
-// logs reach no quorum. Raft cannot choose another leader. It stays safe, and one more link ends the situation.
+// Of five members, only the links from a to b, c and d work, and the former leader e is isolated. So only a reaches a
+// quorum, but it may not lead, because its log is older than the others' (§5.4.1). Raft cannot choose another leader.
+// It stays safe, and one more link among b, c and d ends the situation.
 describe('the constrained scenario, where the only member that reaches a quorum has an older log', () => {
   test('no member leads, and nothing is decided', () => {
     const { world, drive } = constrained()

@@ -2,9 +2,10 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { committedIndex, voteResult, type Electorate } from '../../core/index.ts'
 
-// Goal: majorities and joint majorities are counted correctly (Ongaro §4.3). Method: tables of cases that are easy to
-// get wrong, each also with the two halves exchanged, and a comparison with brute force. `npm run reference` adds
-// etcd's cases.
+// Goal: majorities and joint majorities are counted correctly (Ongaro §4.3). During a change of the membership there
+// are two groups, `voters` and `outgoing`, and a decision needs a majority of each. Method: tables of cases that are
+// easy to get wrong, each also with the two groups exchanged, and a comparison with brute force. `npm run reference`
+// adds etcd's cases.
 
 const yes = true
 const no = false
@@ -40,7 +41,7 @@ describe('votes', () => {
       outgoing: ['d', 'e', 'f'],
       votes: { a: yes, b: yes },
       result: 'pending',
-      why: 'one half is not enough',
+      why: 'one group is not enough',
     },
     { voters: ['a', 'b', 'c'], outgoing: ['d', 'e', 'f'], votes: { a: yes, b: yes, d: no, e: no }, result: 'lost' },
     {
@@ -68,7 +69,7 @@ describe('the committed index', () => {
       outgoing: ['c', 'd', 'e'],
       reached: { a: 9, b: 9, c: 9, d: 3, e: 2 },
       index: 3,
-      why: 'the slower half',
+      why: 'the slower group',
     },
     { voters: ['a', 'b'], outgoing: ['b'], reached: { a: 4, b: 7 }, index: 4 },
   ])('$voters and $outgoing, $reached: $index', ({ voters, outgoing, reached, index }) => {
@@ -83,21 +84,23 @@ const ids = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'), { maxL
 const electorates = fc.record({ voters: ids, outgoing: ids })
 const isMajority = (part: number, of: readonly string[]): boolean => of.length === 0 || part * 2 > of.length
 
-function outcomes({ voters, outgoing }: Electorate, votes: Readonly<Record<string, boolean>>): Set<boolean> {
+/** Returns whether the election can still be won (true), lost (false), or both. */
+function possibleResults({ voters, outgoing }: Electorate, votes: Readonly<Record<string, boolean>>): Set<boolean> {
   const silent = [...new Set([...voters, ...outgoing])].filter((id) => votes[id] === undefined)
-  const won = new Set<boolean>()
+  const results = new Set<boolean>()
+  // Each bit of `way` is the vote of one silent member.
   for (let way = 0; way < 2 ** silent.length; way++) {
     const all = { ...votes, ...Object.fromEntries(silent.map((id, i) => [id, ((way >> i) & 1) === 1])) }
-    won.add([voters, outgoing].every((half) => isMajority(half.filter((id) => all[id] === true).length, half)))
+    results.add([voters, outgoing].every((group) => isMajority(group.filter((id) => all[id] === true).length, group)))
   }
-  return won
+  return results
 }
 
 test('an election is won or lost when no silent member can change it, and pending otherwise', () => {
   const votes = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'), fc.boolean())
   fc.assert(
     fc.property(electorates, votes, (electorate, cast) => {
-      const possible = outcomes(electorate, cast)
+      const possible = possibleResults(electorate, cast)
       let expected = possible.has(true) ? 'won' : 'lost'
       if (possible.size === 2) expected = 'pending'
 
@@ -107,15 +110,16 @@ test('an election is won or lost when no silent member can change it, and pendin
   )
 })
 
-test('the committed index is the highest that more than half of each half has reached', () => {
-  const reached = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'), fc.nat(12))
+test('the committed index is the highest that a majority of each group has reached', () => {
+  const indexMax = 12
+  const reached = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'), fc.nat(indexMax))
   fc.assert(
     fc.property(electorates, reached, (electorate, indexes) => {
       const { voters, outgoing } = electorate
       const isCommitted = (index: number): boolean =>
-        [voters, outgoing].every((half) => isMajority(half.filter((id) => (indexes[id] ?? 0) >= index).length, half))
+        [voters, outgoing].every((group) => isMajority(group.filter((id) => (indexes[id] ?? 0) >= index).length, group))
       let expected = voters.length + outgoing.length === 0 ? Infinity : 0
-      while (expected < 12 && isCommitted(expected + 1)) expected++
+      while (expected < indexMax && isCommitted(expected + 1)) expected++
 
       expect(committedIndex(electorate, (id) => indexes[id])).toBe(expected)
     }),

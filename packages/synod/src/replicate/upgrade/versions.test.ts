@@ -3,14 +3,21 @@ import { simpleMembership, type Membership } from '../../core/index.ts'
 import { writeContact } from '../../member/index.ts'
 import { maySwitch, versionsFeature } from './versions.ts'
 
-// Checks when the cluster may switch to version 1 of the machine, given what each member has published.
+// Checks when the cluster may switch from version 0 to version 1 of the user's state machine, given what each member
+// has published. A majority of the voters must support version 1, and no member may prevent the switch:
+//
+// - A voter with old code prevents it. A learner with old code does not, and stops at the switch.
+// - Any member that runs a Synod release without versions prevents it, because it could not read the switch.
+// - A member that has published nothing has never started, and neither supports nor prevents it.
+//
+// Every member that has started also publishes the ID of its `disk`.
 
 const supporting = (...versions: number[]): string =>
   writeContact({ disk: '5f', features: [versionsFeature(versions)] })
 const old = supporting(0)
 const upgraded = supporting(0, 1)
-/** A Synod release that knows no versions. */
-const lastRelease = writeContact({ disk: '5f', features: ['notes'] })
+/** A member that runs a Synod release without versions. */
+const withoutVersions = writeContact({ disk: '5f', features: ['notes'] })
 
 /**
  * Returns the voters a, b and c, with the given metadata or else upgraded. With `learner`, there is also a learner d.
@@ -29,9 +36,9 @@ test.each<[string, Membership, boolean]>([
   ['a voter has old code', cluster({ c: old }), false],
   ['a voter supports only later versions', cluster({ c: supporting(10, 11) }), false],
   ['an outgoing voter has old code', { ...cluster({ c: old }), voters: ['a', 'b'], outgoing: ['a', 'b', 'c'] }, false],
-  ['a voter runs the last release', cluster({ c: lastRelease }), false],
+  ['a voter runs a release without versions', cluster({ c: withoutVersions }), false],
   ['a learner has old code', cluster({ learner: old }), true],
-  ['a learner runs the last release', cluster({ learner: lastRelease }), false],
+  ['a learner runs a release without versions', cluster({ learner: withoutVersions }), false],
   ['a voter has published nothing', cluster({ c: '' }), true],
   ['most voters have published nothing', cluster({ b: '', c: '' }), false],
 ])('whether the cluster may switch to a version if %s', (_, membership, expected) => {

@@ -16,11 +16,14 @@ const openFilesMax = 32
 /** Windows has no file modes, and never syncs a directory. */
 const isWindows = process.platform === 'win32'
 
+/** A disk runs its callbacks through a function of its member. There is no member here. */
+const callDirectly = (call: () => void): void => call()
+
 let directory: string
 let disk: NodeDisk
 beforeEach(() => {
   directory = fs.mkdtempSync(join(tmpdir(), 'synod-disk-'))
-  disk = new NodeDisk(directory, (call) => call())
+  disk = new NodeDisk(directory, callDirectly)
 })
 afterEach(async () => {
   vi.restoreAllMocks()
@@ -133,6 +136,7 @@ test('a full device gives no-space for writes and allocations, and leaves nothin
   expect(disk.write('full', 0, bytes('x'))).toMatchObject({ code: 'no-space' })
   const error = await outcome<DiskError | undefined>((done) => disk.allocate('spare', 4096, done))
   expect(error).toMatchObject({ code: 'no-space' })
+  // The write has created its file. The allocation has left neither `spare` nor a temporary file.
   expect(fs.readdirSync(directory)).toEqual(['full'])
 })
 
@@ -180,7 +184,7 @@ test('the leftovers of an interrupted allocation are removed', async () => {
   // An allocation fills the file under this temporary name.
   fs.writeFileSync(join(directory, '.filling-spare'), 'half')
 
-  const again = new NodeDisk(directory, (call) => call())
+  const again = new NodeDisk(directory, callDirectly)
 
   expect(fs.readdirSync(directory)).toEqual([])
   await again.close()
@@ -305,7 +309,7 @@ test('no sync runs on the main thread while the member must stay responsive', as
   vi.spyOn(QuickSyncs.prototype, 'allows').mockReturnValue(true)
   const blockingSync = vi.spyOn(fs, 'fdatasyncSync')
   const mayBlock = (): boolean => false
-  const responsive = new NodeDisk(disk.directory, (call) => call(), mayBlock)
+  const responsive = new NodeDisk(disk.directory, callDirectly, mayBlock)
 
   // The first sync of a new file always runs in the pool, so only the second one tests this.
   for (let i = 0; i < 2; i++) {
@@ -334,8 +338,8 @@ test('closing waits for operations in progress, and releases every descriptor', 
     fs.readdirSync('/proc/self/fd').filter((fd) => {
       try {
         return fs.readlinkSync(`/proc/self/fd/${fd}`).startsWith(directory)
-        // The descriptor was closed after it had been listed.
       } catch {
+        // The descriptor was closed after it had been listed.
         return false
       }
     }).length
@@ -384,7 +388,7 @@ describe('syncing a directory', () => {
     failSyncs('EPERM')
     const path = join(directory, 'a', 'b')
     createDirectory(path)
-    const windows = new NodeDisk(path, (call) => call())
+    const windows = new NodeDisk(path, callDirectly)
     expect(await outcome((done) => windows.syncDirectory(done))).toBeUndefined()
     await windows.close()
   })
@@ -437,6 +441,7 @@ test('on Windows, a file is closed before it is replaced, and a refused rename i
 })
 
 test('a directory on a drive that does not exist is refused', () => {
+  // No level of the path exists, not even its root, as can happen on Windows.
   vi.spyOn(fs, 'existsSync').mockReturnValue(false)
   expect(() => createDirectory(join(directory, 'a'))).toThrow('does not exist')
 })

@@ -117,6 +117,7 @@ test('a batch shares large constant parts, and copies the others', () => {
   const batch = new FrameBatch()
   const isPayloadConstant = true
   batch.add(parts, whole.length, isPayloadConstant)
+  // In this second frame, `head` is large and is not the first part, but is not declared constant.
   batch.add([Uint8Array.of(4), head], 1 + head.length)
   const expected = encodeFrames([whole, Buffer.concat([Uint8Array.of(4), head])])
   expect(batch.length).toBe(expected.length)

@@ -18,10 +18,16 @@ import {
 import { eventually } from '../../../test/fixtures/transport/eventually.ts'
 import { freePorts } from '../../../../../verify/free-ports.ts'
 
-// Tests the transport between members over real sockets. `start('a', { b: port }, limits)` starts a transport for
-// member a, whose `recorder` notes what the member would receive. `RawPeer` and `dial` are bare sockets that play a
-// peer which misbehaves. A member opens three connections to each peer, one for each channel, and begins each with a
-// greeting. `recorder.welcome` answers greetings, and undefined accepts one. A fourth argument of `start` is its port.
+// Tests the transport between members over real sockets. A member opens three connections to each peer, one for each
+// channel, and begins each with a greeting. It then sends frames, and the peer returns receipts that say how many bytes
+// it has read.
+//
+// `start('a', { b: port }, limits, ownPort)` starts a transport for member a. Its `recorder` notes what the member
+// would receive. `recorder.welcome` answers each greeting with a refusal, or with undefined to accept it. `RawPeer` and
+// `dial` are bare sockets that play a peer which misbehaves.
+//
+// Among the limits, `tick` is the interval of a timer, in milliseconds. A connection is given up after
+// `unacknowledgedTicksMax` intervals without a receipt, or after `silentTicksMax` intervals without any data.
 
 const mebibyte = 1024 * 1024
 const channelCount = 3
@@ -105,7 +111,6 @@ test('parts may be reused as soon as send returns, even if the kernel has not ta
   await eventually(() => expect(peer.received.bulk).toBe(headBytes + part.length + probeBytes))
 
   // From now on, note each frame's value, or -1 if its bytes are not all the same.
-  peer.channels.bulk?.pause()
   const frames = new FrameReader()
   const seen: number[] = []
   peer.channels.bulk?.on('data', (bytes: Uint8Array) => {
@@ -133,7 +138,7 @@ test('parts may be reused as soon as send returns, even if the kernel has not ta
   expect(seen).toEqual(expected)
 })
 
-test('the frames of one tick are sent in one write', async () => {
+test('the frames of one event loop iteration are sent in one write', async () => {
   const peer = new RawPeer()
   const a = await start('a', { b: await peer.listen() })
   await sendWhenConnected(a, 'b', 'urgent', text('first'))
@@ -204,6 +209,7 @@ test('a hung peer has a bounded queue, and stalls no other peer', async () => {
     if (a.transport.send('b', 'bulk', [entries])) accepted++
     else dropped++
     expect(a.transport.queued('b', 'bulk')).toBeLessThanOrEqual(queueBytesMax.bulk)
+    // Let the socket write now and then.
     if (accepted % 16 === 0) await pause(0)
   }
 
@@ -245,6 +251,7 @@ test('busy and idle connections stay open', async () => {
   const a = await start('a', { b: b.port }, limits)
   await sendWhenConnected(a, 'b', 'urgent', text('x'))
 
+  // The urgent channel is busy and the other two are idle, for twice as long as either limit.
   for (let i = 0; i < 40; i++) {
     await pause(10)
     expect(a.transport.send('b', 'urgent', [text('x')])).toBe(true)
@@ -337,6 +344,7 @@ test('a peer without a common version is refused with both ranges, even if its g
 
   const socket = await dial(a.port)
   socket.write(greeting({ versions: { lowest: 7, highest: 9 } }))
+  // The refusal must arrive although many bytes follow that this release cannot interpret.
   socket.write(new Uint8Array(200_000))
 
   expect((await readHandshakeAnswer(socket))?.answer).toMatchObject({ refusal: { code: 'version' } })
@@ -471,7 +479,7 @@ test('a new connection of the same peer and channel replaces the old one', async
   await eventually(() => expect(new Set(a.recorder.frames.map(({ bytes }) => bytes[0]))).toEqual(new Set([1, 2])))
 })
 
-test('one connection delivers a limited number of bytes per tick', async () => {
+test('one connection delivers a limited number of bytes per event loop iteration', async () => {
   const b = await start('b', {}, { turnBytesMax: 64 * 1024 })
   const a = await start('a', { b: b.port })
   // Record how many bytes b receives in each iteration of the event loop.

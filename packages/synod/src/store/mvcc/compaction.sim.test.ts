@@ -147,6 +147,7 @@ test('the remaining changes in a page are found however often it shrinks', () =>
           ? { value: `value ${i}`, version: 1 }
           : { value: `round ${overwrittenIn}`, version: 2 }
       expect({ value: String.fromCharCode(...kv.value), version: kv.version }).toEqual(wanted)
+      // An empty store is at revision 1, so key0 was created at revision 2.
       expect(kv.createRevision).toBe(i + 2)
     }
     expect(range.count).toBe(total)
@@ -162,6 +163,7 @@ test('the last page still accepts changes after most of it is reclaimed', () => 
   put(store, 'empty', '')
   put(store, 'after', 'v')
 
+  // In the order of their keys: after, empty and hot.
   const keys = store.range(everything)
   expect(keys).toMatchObject({ kvs: [{ modRevision: 13 }, { modRevision: 12 }, { modRevision: 11 }] })
 })
@@ -216,9 +218,10 @@ test('an incremental snapshot that is saved during reclaiming does not make the 
   put(store, 'a')
   compact(store, store.revision)
 
-  // The changes of the first key span two pages. The next snapshot is saved between them, which allows more deletions
-  // to be freed. The pass must not use that yet: a key's record is freed with its last change, and the first page still
-  // has the deletions that were kept.
+  // Reclaiming is a pass over the pages, and the changes of 'comes and goes' span two of them. The pass keeps the
+  // deletions in the first page. Then the next snapshot is saved, after which no deletion needs to be kept. The pass
+  // must still keep those in the second page. Otherwise it would free the key's record along with its last change,
+  // while the deletions in the first page still refer to that record.
   store.reclaim(1)
   store.keepFrom(store.revision)
   store.reclaim(1)

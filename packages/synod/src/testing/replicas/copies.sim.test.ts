@@ -4,10 +4,13 @@ import type { Replica } from '../../replicate/replica.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 import type { SimulatedReplicas } from './simulated-replicas.ts'
 
-// Goal: a member that has installed a snapshot does not count as confirming that state. Method: a and b compute
-// different states while c is down for so long that it needs a snapshot from one of them.
+// Members compare checksums of their states. In a _dispute_, two members differ and no majority has decided between
+// them, so no member is ready. A member that has installed a peer's snapshot has a _copy_ of that peer's state. A copy
+// agrees with its source even if the source is wrong.
 //
-// Members compare checksums of their states. In a _dispute_, they differ and no majority agrees, so no member is ready.
+// Goal: a copy does not help its source to outvote another member. Method: a and b compute different states, while c is
+// down for so long that it needs a snapshot from one of them.
+//
 // `deploy` restarts a member, with other code if that is given. `fault` is the error that would fail the simulation.
 
 /** A sum of its commands. The command 0 adds `local` instead, so members with different values of it diverge. */
@@ -77,9 +80,11 @@ test.each(engines)(
       await dispute(replicas)
       replicas.start('c')
       await replicas.sleep(2000)
+      // c has copied the state of either a or b.
       const source = totalAt(replicas, 'c') === totalAt(replicas, 'a') ? 'a' : 'b'
       const other = source === 'a' ? 'b' : 'a'
 
+      // Stopping the other member is not enough. The dispute ends only with its removal.
       replicas.crash(other)
       await replicas.sleep(2000)
       expect(readiness(replicas)).toEqual([false, false, false])
@@ -92,6 +97,8 @@ test.each(engines)(
 
 test.each(engines)('a copy from before the dispute lets its member decide: $engine', async (setting) => {
   await simulateReplicas({ ...calm, ...setting }, async (replicas) => {
+    // The snapshots are taken before the command 0 makes a and b differ. So c applies that command by itself, and its
+    // agreement with a outvotes b.
     replicas.deploy('b', adding(2))
     await leaveCBehind(replicas)
     await replicas.sleep(2000)

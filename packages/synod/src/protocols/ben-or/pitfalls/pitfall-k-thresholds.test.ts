@@ -12,8 +12,8 @@ import type { Choice, Exchange } from '../messages.ts'
 // waits for n − f of each. The proposal `?` stands for no value. The `term` of a decision is its round.
 
 /**
- * Delivers round 1's votes to p1 in a group of `n` nodes: the first list are reports, and the second are proposals.
- * Returns p1's own votes in that round, its report in the `next` one, and whether it has decided.
+ * Delivers round 1's votes to p1 in a group of `n` nodes. `exchanges` is a list of reports, optionally followed by a
+ * list of proposals. Returns p1's own votes in that round, its report in the `next` one, and whether it has decided.
  */
 function afterVotes(
   n: number,
@@ -103,7 +103,8 @@ test('more than f Byzantine nodes can violate agreement', () => {
   ] as const
   for (const { nodes, value } of sides) for (const id of nodes) world.ask(id, (benOr) => benOr.propose(value))
 
-  // The Byzantine p5 and p6 vote with each side, and one vote from the other side is missing.
+  // The Byzantine p5 and p6 vote with each side. So each honest node gets four votes for its own value, and its fifth
+  // vote comes from an opponent.
   for (const type of ['report', 'proposal'] as const) {
     for (const { nodes, value, opponent, opposite } of sides) {
       for (const to of nodes) {

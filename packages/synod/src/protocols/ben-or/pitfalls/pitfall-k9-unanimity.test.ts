@@ -6,7 +6,7 @@ import { benOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
 // faults. Method: random delivery order, with two crashes or one Byzantine node.
 //
 // `benOrWorld(n, options)` creates the nodes p1 to pn. In each round, a node sends a report and then a proposal, and
-// waits for n − f of each. The proposal `?` stands for no value. The `term` of a decision is its round.
+// waits for n − f of each. `world.underWay` holds the messages in flight. The `term` of a decision is its round.
 
 const seeds = Array.from({ length: 20 }, (_, i) => i)
 

@@ -14,6 +14,10 @@ import { batchesPerEntryMax, ByzantineFilter } from '../../byzantine-filter.ts'
 import { batchVerifier, keyTextOf, signBatch } from './statements.ts'
 
 // Goal: a batch is applied at most once, and only as its client has signed it. Method: call the machine directly.
+//
+// Under PBFT, a client signs its commands in batches. The head of a batch has the client's `id`, the batch's `sequence`
+// number, and in `lowest` the number of the client's oldest unfinished batch. `since` is how many commands the cluster
+// had applied, as far as the client knew. The machine keeps a table with a record of outcomes for each client.
 
 const adder = versioned({
   version: 1,
@@ -61,6 +65,7 @@ class Log {
       ...parts,
     })
 
+    // Enable all features of this release, and switch to version 1 of the adder.
     const { state } = this.machine
     const entry = { index: 0, done: 0, inputs: undefined }
     state.perform({ type: 'raise', level: newestLevel }, entry)
@@ -71,7 +76,7 @@ class Log {
     return this.machine.state.storage.state
   }
 
-  /** Applies an entry with these batches. Returns whether the entry is unfinished. */
+  /** Applies an entry with these batches. Returns true if the machine had to pause before the end of the entry. */
   decide(...batches: readonly string[]): boolean {
     const operations = batches.map((text): Operation => ({ type: 'signedCommands', text, time: 0 }))
 
@@ -116,8 +121,9 @@ test('an entry with a malformed batch, or with too many batches, is skipped', ()
   const log = new Log()
   const batch = batchOf([1])
 
-  for (const malformed of ['', `${batch}\t{`, `${batch}\t7`, batchOf([]), batchOf([1], { sequence: 17 })])
-    log.decide(batch, malformed)
+  // `sequence` must be less than 16 ahead of `lowest`, which is 1.
+  const tooFarAhead = batchOf([1], { sequence: 17 })
+  for (const malformed of ['', `${batch}\t{`, `${batch}\t7`, batchOf([]), tooFarAhead]) log.decide(batch, malformed)
   log.decide(...Array.from({ length: batchesPerEntryMax + 1 }, () => batch))
   expect(log.sum).toBe(0)
 
@@ -130,17 +136,19 @@ test('the batch of an evicted client has no outcome, and is not applied again', 
   const batch = batchOf([1])
   log.decide(batch)
 
+  // Ten other clients push the first one out of the table. Each knows of all commands before its own.
   for (let other = 1; other <= 10; other++) log.decide(batchOf([0], { id: `other-${other}`, since: other }))
   log.decide(batch)
   expect(log.outcomesOf(batch)).toEqual([missingOutcome])
 
-  // Nor does a new record of the same client admit it.
+  // The client's next batch gets it a new record. Even then, the old batch is not applied again, so the sum is 1 + 10.
   log.decide(batchOf([10], { sequence: 2, since: log.machine.state.commands }))
   log.decide(batch)
   expect(log.sum).toBe(11)
 })
 
 test('a full table keeps no outcomes, but still applies each batch once', () => {
+  // `clientsLength` limits the total length of the outcomes in the table.
   const log = new Log({ limits: { ...systemLimits, clientsLength: 0 } })
   const batch = batchOf([1])
 
@@ -150,7 +158,10 @@ test('a full table keeps no outcomes, but still applies each batch once', () => 
   expect(log.outcomesOf(batch)).toEqual([missingOutcome])
 })
 
-/** Reacts to the first rejection by waiting for a verdict, or by stopping the member. */
+/**
+ * A guard has the last word on whether a command that throws is rejected. At the first such command, this one sets the
+ * given flag: `isWaiting` postpones the command until the members have voted on it, and `hasStopped` stops the member.
+ */
 function guardThat(reaction: 'isWaiting' | 'hasStopped'): Guard & { isWaiting: boolean } {
   let hasReacted = false
 
@@ -174,11 +185,14 @@ test('a batch continues with the command that was postponed', () => {
   const guard = guardThat('isWaiting')
   const log = new Log({ guard })
 
-  expect(log.decide(batchOf([1, -1, 10]))).toBe(true)
+  // The command -1 throws, and is postponed.
+  const isPaused = log.decide(batchOf([1, -1, 10]))
+  expect(isPaused).toBe(true)
   expect(log.reported).toEqual([])
 
   guard.isWaiting = false
-  expect(log.machine.proceed()).toBe(false)
+  const isStillPaused = log.machine.proceed()
+  expect(isStillPaused).toBe(false)
   expect(log.sum).toBe(11)
   expect(log.machine.state.commands).toBe(3)
   expect(log.reported).toMatchObject([{ length: 3, 1: expect.stringContaining('negative') }])
