@@ -53,6 +53,7 @@ describe('a test double of a database', () => {
   })
 
   test('has the later members for code that reads them', () => {
+    // This compiles only if `version` and `transaction` are not typed as optional.
     const count = (db: Database): number =>
       db.transaction<number[]>(() => [db.version]).map((version) => version + 1).length
     const db: Database = { ...doubleOf([]), version: 1, transaction: (work) => work() }

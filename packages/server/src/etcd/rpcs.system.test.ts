@@ -30,11 +30,11 @@ function rpcNamesIn(source: string): string[] {
 }
 
 test('no code that serves calls names an RPC: it reads a column of the table instead', () => {
-  const clients = /^(?:cli|study|simulation)\/|\.test\.ts$/
+  const clientsAndTests = /^(?:cli|study|simulation)\/|\.test\.ts$/
   const root = join(import.meta.dirname, '..')
 
   const filesThatNameRpcs = globSync('**/*.ts', { cwd: root }).filter(
-    (path) => !clients.test(path) && rpcNamesIn(readFileSync(join(root, path), 'utf8')).length > 0,
+    (path) => !clientsAndTests.test(path) && rpcNamesIn(readFileSync(join(root, path), 'utf8')).length > 0,
   )
 
   expect(filesThatNameRpcs.toSorted()).toEqual(['etcd/rpcs.ts', 'proto/schema.ts'])
@@ -57,6 +57,8 @@ test('every write whose request has fields is summarized', () => {
   expect(unsummarized).toEqual(['/etcdserverpb.Maintenance/Downgrade'])
 })
 
+// A lagging member may not know yet that authentication is on. So it must first do a read that the leader confirms, and
+// here that read fails.
 test.each([
   ['KV/Compact', { revision: '1' }],
   ['Maintenance/Alarm', { action: 'ACTIVATE', alarm: 'NOSPACE' }],
@@ -64,11 +66,11 @@ test.each([
   ['Cluster/MemberUpdate', { peerURLs: ['http://127.0.0.1:1'] }],
   ['Cluster/MemberRemove', {}],
   ['Cluster/MemberPromote', {}],
-])('%s is not proposed until the leader has confirmed that authentication is off', async (method, request) => {
+])('%s is not proposed until the leader has confirmed that authentication is off', async (rpc, request) => {
   const { port, replica } = await startedNode()
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
   vi.spyOn(replica, 'read').mockImplementation((context) => context.failed(noLeader))
 
-  expect(await client.call(method, request)).toMatchObject({ error: { message: 'etcdserver: no leader' } })
+  expect(await client.call(rpc, request)).toMatchObject({ error: { message: 'etcdserver: no leader' } })
 })

@@ -66,6 +66,7 @@ test('logs at most once a second, with the count and the longest of the suppress
 test('reads that shared a leader confirmation are logged together', () => {
   const fixture = new SlowLogFixture()
 
+  // Seven reads waited 10 ms until the leader was asked, 250 ms for its confirmation, and 40 ms for entries to apply.
   fixture.log.served({
     opened: fixture.now - 300,
     asked: fixture.now - 290,

@@ -92,6 +92,7 @@ test("Synod's own fields of a status keep their numbers, and etcd's clients skip
   expect(reference.decode('StatusResponse', bytes)).toEqual(reference.decode('StatusResponse', hex('')))
 })
 
+// In this message, field 1 (tag 0a) is a string, and field 3 (tag 1a) is a nested message. A length follows both tags.
 test.each([
   ['0800', 'proto: wrong wireType = 0, expected 2'],
   ['0a01ff', 'proto: a string contains invalid UTF-8'],

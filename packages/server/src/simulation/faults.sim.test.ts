@@ -94,6 +94,7 @@ describe('scripted faults', () => {
       )
       await sleep(100)
 
+      // This fault cuts the watcher off, and compacts the store before the watcher reconnects.
       world.inject('compaction', 'watcher', { duration: 1000 })
       for (const value of 'ab') await client.put('key', value)
       await watched

@@ -88,7 +88,7 @@ test('a member and its client switch to renewed certificates', async () => {
   // The peer port and the client port both present the new certificate.
   expect(await certificateAt(port, renewed)).toBe(serialNumber)
   expect(await certificateAt(port + 1, renewed)).toBe(serialNumber)
-  // The command succeeds, and returns the index of the first entry.
+  // The command now succeeds. It adds to the machine's list, and returns the new item's position.
   expect(await client.commands.add('entry')).toBe(0)
   expect(member.prometheusMetrics()).toContain(`certificate_expiry_timestamp_seconds ${Date.parse(validTo) / 1000}`)
 })

@@ -7,11 +7,15 @@ import type { EtcdParts } from '../../src/etcd/parts.ts'
 import { lessorPorts } from '../../src/etcd/lease/lessor-ports.ts'
 
 // In Byzantine mode, every member watches the leases with a `WatchedLessor`, and expires one that the leader does not.
+// So that all members see a renewal, it goes through the log, as a `leaseRegrant`. A new leader claims the leases for
+// its term with a `leaseLead`. PBFT calls the leader the primary, a follower a backup, and a term a view.
 //
 // Goal: a Byzantine leader cannot keep a lease from expiring, and neither an outage nor a new leader expires one early.
-// Method: one follower (a backup) whose leader (the primary) does nothing, and a fake clock in milliseconds. So a lease
-// of 5 seconds expires at 6000: after its TTL and `extraWaitMs`. In this mode, a renewal is a `leaseRegrant` in the
-// log.
+// Method: one backup whose leader does nothing, and a fake clock in milliseconds. So a lease of 5 seconds expires at
+// 6000: after its TTL and `extraWaitMs`.
+//
+// After a view change or a restart, the first 2 seconds for which a lease was idle do not count against its TTL. This
+// _grace period_ lets the lease's holder find the new leader.
 
 const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
 let replica: ImmediateReplica
@@ -39,19 +43,20 @@ beforeEach(() => {
 })
 afterEach(() => lessor.stop())
 
-/** Ticks twice a second up to this time. */
-async function tickAt(time: number): Promise<void> {
+/** Advances the clock to this time, and ticks the lessor every 500 ms and at the end. It ticks at least once. */
+async function runUntil(time: number): Promise<void> {
   do {
     now = Math.min(time, now + 500)
     lessor.tick()
-    for (let i = 0; i < 6; i++) await new Promise(setImmediate)
+    // Let the operations that the tick has submitted be applied. That takes several turns of the event loop.
+    for (let turn = 0; turn < 6; turn++) await new Promise(setImmediate)
   } while (now < time)
 }
 
 /** Grants lease 1. */
 async function grant(ttlSeconds: number): Promise<void> {
   etcd.member.submit({ type: 'leaseGrant', id: 1n, ttlSeconds }, ignored)
-  await tickAt(now)
+  await runUntil(now)
 }
 
 function leaseCount(): number {
@@ -63,53 +68,54 @@ test('a lease that the leader does not expire is expired by another member', asy
   // The faulty member has claimed the highest possible term.
   etcd.member.submit({ type: 'leaseLead', term: Number.MAX_SAFE_INTEGER }, ignored)
 
-  await tickAt(0)
-  await tickAt(5900)
+  await runUntil(0)
+  await runUntil(5900)
   expect(leaseCount()).toBe(1)
 
-  await tickAt(6000)
+  await runUntil(6000)
   expect(leaseCount()).toBe(0)
 })
 
 test('leases that are overdue together expire in batches, so that clients are served too', async () => {
   for (let id = 1n; id <= 1200n; id++) etcd.member.submit({ type: 'leaseGrant', id, ttlSeconds: 5 }, ignored)
-  await tickAt(0)
+  await runUntil(0)
 
-  await tickAt(6000)
+  await runUntil(6000)
   // A batch has 1,000 leases.
   expect(leaseCount()).toBe(200)
 
-  await tickAt(6500)
+  await runUntil(6500)
   expect(leaseCount()).toBe(0)
 })
 
 test('a renewal that this member did not know of yet counts', async () => {
   etcd.member.submit({ type: 'leaseGrant', id: 1n, ttlSeconds: 5 }, ignored)
-  await tickAt(0)
-  await tickAt(5900)
+  await runUntil(0)
+  await runUntil(5900)
 
+  // The renewal is submitted, but not yet applied, when the tick at 6000 finds the lease overdue.
   now = 6000
   etcd.member.submit({ type: 'leaseRegrant', id: 1n }, ignored)
-  await tickAt(6000)
+  await runUntil(6000)
 
-  await tickAt(11_900)
+  await runUntil(11_900)
   expect(leaseCount()).toBe(1)
 
-  await tickAt(12_000)
+  await runUntil(12_000)
   expect(leaseCount()).toBe(0)
 })
 
 test('leases are renewed although a faulty member has claimed them for a far later term', async () => {
   etcd.member.submit({ type: 'leaseLead', term: 2 ** 40 }, ignored)
   etcd.member.submit({ type: 'leaseGrant', id: 1n, ttlSeconds: 5 }, ignored)
-  await tickAt(0)
-  await tickAt(3500)
+  await runUntil(0)
+  await runUntil(3500)
 
   const responses: number[] = []
   lessor.ask('leaseRenew', 1n, (seconds) => responses.push(seconds))
-  await tickAt(4500)
+  await runUntil(4500)
   lessor.ask('leaseAsk', 1n, (seconds) => responses.push(seconds))
-  await tickAt(5000)
+  await runUntil(5000)
 
   // The renewal returns the full TTL, and a second later 4 seconds remain.
   expect(responses).toEqual([5, 4])
@@ -119,38 +125,41 @@ test.each(['leader', 'backup'])('the time without a quorum does not count at a %
   if (role === 'leader') replica.leader = replica.self
   await grant(5)
 
+  // The lessor's clock stops soon after the outage begins. The rest of the TTL runs once the outage is over.
   replica.failure = noLeader
-  await tickAt(20_000)
+  await runUntil(20_000)
   replica.failure = undefined
 
-  await tickAt(22_000)
+  await runUntil(22_000)
   expect(leaseCount()).toBe(1)
 
-  await tickAt(26_000)
+  await runUntil(26_000)
   expect(leaseCount()).toBe(0)
 })
 
 test('a long lease costs an idle cluster few writes, and expires on time', async () => {
   await grant(120)
 
-  await tickAt(120_500)
+  await runUntil(120_500)
   expect(leaseCount()).toBe(1)
+  // An idle member makes empty writes, to check that the cluster still has a quorum.
   expect(replica.index).toBeLessThan(20)
 
-  await tickAt(121_000)
+  await runUntil(121_000)
   expect(leaseCount()).toBe(0)
 })
 
 test('a new view gives every lease its full TTL again', async () => {
   await grant(5)
-  await tickAt(5500)
+  await runUntil(5500)
 
+  // The next tick, at 6000, notices the new view. From then, the lease has its TTL and the extra wait.
   replica.term++
 
-  await tickAt(11_500)
+  await runUntil(11_500)
   expect(leaseCount()).toBe(1)
 
-  await tickAt(12_000)
+  await runUntil(12_000)
   expect(leaseCount()).toBe(0)
 })
 
@@ -159,21 +168,23 @@ test.each(['leader', 'backup'])('frequent view changes do not keep a lease alive
   await grant(5)
 
   for (let changes = 0; changes < 3; changes++) {
-    await tickAt(now + 2500)
+    await runUntil(now + 2500)
     expect(leaseCount()).toBe(1)
     replica.term++
   }
 
-  // The first change was noticed at 3 s. Add the TTL, the grace period, and a backup's extra wait.
-  await tickAt(role === 'leader' ? 9500 : 10_500)
+  // Only the first change restarts the countdown, at the tick at 3000. After the TTL and the grace period, the lease
+  // expires at 10,000, or at 11,000 with a backup's extra wait.
+  await runUntil(role === 'leader' ? 9500 : 10_500)
   expect(leaseCount()).toBe(1)
 
-  await tickAt(now + 500)
+  await runUntil(now + 500)
   expect(leaseCount()).toBe(0)
 })
 
 /** Applies two checkpoints, by which the primary reports that lease 1 has had no renewal for `time` milliseconds. */
 function reportIdleTime(time: number): void {
+  // The checkpoints cover the first grant, and list no lease as renewed. They belong to an upgraded store's format.
   const checkpoint = { type: 'leaseCheckpoint', term: 0, grantedThrough: 1, renewed: [], renewableUntil: 0 } as const
   etcd.member.store.apply({ type: 'upgrade' })
   for (const at of [0, time]) etcd.member.store.apply({ ...checkpoint, time: at })
@@ -184,11 +195,11 @@ test('a member that has just started continues from the checkpoints', async () =
   reportIdleTime(8000)
 
   // 2 seconds remain. With the grace period of 2 seconds and the extra wait, the lease expires at 5000.
-  await tickAt(0)
-  await tickAt(4500)
+  await runUntil(0)
+  await runUntil(4500)
   expect(leaseCount()).toBe(1)
 
-  await tickAt(5000)
+  await runUntil(5000)
   expect(leaseCount()).toBe(0)
 })
 
@@ -199,10 +210,11 @@ test.each(['leader', 'backup'])("a faulty primary's checkpoint shortens no lease
   if (role === 'leader') replica.leader = replica.self
   replica.term++
 
-  await tickAt(5000)
+  // The lease gets its full TTL in the new view, although the checkpoint says that it ran out long ago.
+  await runUntil(5000)
   expect(leaseCount()).toBe(1)
 
-  await tickAt(7000)
+  await runUntil(7000)
   expect(leaseCount()).toBe(0)
 })
 
@@ -219,7 +231,7 @@ test.each<[string, Operation]>([
     submit(operation, context)
   })
 
-  await tickAt(6000)
+  await runUntil(6000)
   expect(spy.mock.calls.map(([{ type }]) => type)).toContain('leaseExpire')
   expect(leaseCount()).toBe(1)
 })
@@ -228,9 +240,10 @@ test('a renewal that commits after the expiry reports the lease as lost', async 
   await grant(5)
   const responses: number[] = []
 
+  // A revocation ends the lease, as an expiry would.
   etcd.member.submit({ type: 'leaseRevoke', id: 1n }, ignored)
   lessor.ask('leaseRenew', 1n, (seconds) => responses.push(seconds))
-  await tickAt(500)
+  await runUntil(500)
 
   const lostLease = -1
   expect(responses).toEqual([lostLease])

@@ -4,8 +4,12 @@ import { Chain, initialChain, type ChainBlock, type ChainState } from './chain.t
 import { moneyIn } from './ledger.ts'
 import type { Payment } from './payment.ts'
 
-// Goal: in whatever order blocks arrive and heads are chosen, the ledger depends only on the current chain, and the
-// pool is consistent with it. Method: scripted forks, and random trees with conflicting payments.
+// A `Chain` has three parts: a tree of all known blocks, a ledger with the balances at the head of the current branch,
+// and a pool of payments that wait for a block. `moveTo(id)` makes another block the head.
+//
+// Goal: in whatever order blocks arrive and heads are chosen, the ledger depends only on the current branch, and the
+// pool is consistent with the ledger. Method: scripted forks, and random trees with conflicting payments. A "pitfall"
+// is a known mistake, listed in verify/pitfalls.md.
 
 type Block = ChainBlock
 
@@ -14,24 +18,27 @@ const rules = {
   maturity: 1,
   orphansMax: 4,
   poolMax: 100,
+  // The tree treats a block as invalid if this returns undefined.
   derive: (block: Block) => (block.producer === 'byzantine' ? undefined : {}),
 }
 const genesis: Block = { id: 'g', parent: '', producer: undefined, payments: [] }
+const initialBalances = { alice: 10, bob: 10 }
 
 function chainOf(state: ChainState<Block, object>): Chain<Block, object> {
   return new Chain(() => state, rules)
 }
 
 function newChain(): { state: ChainState<Block, object>; chain: Chain<Block, object> } {
-  const state = initialChain(genesis, {}, { alice: 10, bob: 10 })
+  const state = initialChain(genesis, {}, initialBalances)
   return { state, chain: chainOf(state) }
 }
 
-function pays(from: string, to: string, amount: number, sequence = 1, expiry = 100): Payment {
+/** `sequence` numbers the sender's payments, and `expiry` is the last height at which a block may include this one. */
+function pays(from: string, to: string, amount: number, { sequence = 1, expiry = 100 } = {}): Payment {
   return { chain: 'g', from, to, amount, sequence, expiry, signature: new Uint8Array() }
 }
 
-/** In these tests, a block's ID is its height, followed by `a` on the rival branch. The genesis block is `g`. */
+/** In the scripted tests, an ID is usually the block's height, with an `a` on the rival branch. Genesis is `g`. */
 function block(id: string, parent: string, payments: readonly Payment[] = [], producer = 'miner'): Block {
   return { id, parent, producer, payments }
 }
@@ -46,6 +53,7 @@ describe('a reorganization', () => {
     for (const newBlock of [block('1', 'g', [toCarol]), block('2', '1', [onward]), block('1a', 'g'), block('2a', '1a')])
       chain.tree.add(newBlock)
 
+    // `kept` is the height of the last block that the old and the new branch share.
     expect(chain.moveTo('2')).toMatchObject({ kept: 0, undone: [], redone: [{ id: '1' }, { id: '2' }] })
 
     expect(chain.moveTo('2a')).toMatchObject({
@@ -55,7 +63,7 @@ describe('a reorganization', () => {
       refused: [],
     })
 
-    // M11: the original order is kept, because the second payment spends money from the first.
+    // The undone payments keep their order, because the second spends money from the first.
     expect(state.pool.payments).toEqual([toCarol, onward, other])
     expect(chain.ledger.account('carol')).toEqual({ balance: 0, sequence: 0 })
   })
@@ -67,6 +75,7 @@ describe('a reorganization', () => {
     for (const newBlock of [block('1', 'g', [toBob]), block('1a', 'g', [toCarol])]) chain.tree.add(newBlock)
     chain.moveTo('1')
 
+    // Both are alice's payment number 1, and the ledger already has the one to bob.
     expect(chain.pool.take(toCarol)).toBe('wrong-sequence')
 
     expect(chain.moveTo('1a')?.refused).toEqual([toBob])
@@ -78,12 +87,8 @@ describe('a reorganization', () => {
     const { state, chain } = newChain()
     const pending = pays('bob', 'dave', 1)
     chain.pool.take(pending)
-    const branch = [
-      block('1a', 'g'),
-      block('2a', '1a', [pays('alice', 'bob', 11)]),
-      block('3a', '2a'),
-      block('4a', '3a'),
-    ]
+    const overdraft = pays('alice', 'bob', initialBalances.alice + 1)
+    const branch = [block('1a', 'g'), block('2a', '1a', [overdraft]), block('3a', '2a'), block('4a', '3a')]
     for (const newBlock of [block('1', 'g', [pays('alice', 'bob', 3)]), block('2', '1'), ...branch])
       chain.tree.add(newBlock)
     chain.moveTo('2')
@@ -100,7 +105,7 @@ describe('a reorganization', () => {
 
   test('pitfall M12: drops expired payments from the pool', () => {
     const { state, chain } = newChain()
-    const late = pays('alice', 'bob', 1, 1, 1)
+    const late = pays('alice', 'bob', 1, { expiry: 1 })
     for (const newBlock of [block('1', 'g', [late]), block('1a', 'g'), block('2a', '1a')]) chain.tree.add(newBlock)
     chain.moveTo('1')
 
@@ -113,6 +118,8 @@ describe('the tree', () => {
   test('pitfall M18: keeps a bounded number of orphans, and connects them when their parent arrives', () => {
     const { state, chain } = newChain()
 
+    // An orphan is a block whose parent is unknown. Only four are kept, so the first to arrive is dropped.
+    // `add` returns the blocks that it has connected to the tree.
     for (const id of ['6', '5', '4', '3', '2']) expect(chain.tree.add(block(id, String(Number(id) - 1)))).toEqual([])
     expect(state.tree.orphans.map(({ id }) => id)).toEqual(['5', '4', '3', '2'])
 
@@ -130,11 +137,13 @@ describe('the tree', () => {
 
     expect(chain.tree.add(block('1', 'g', [], 'byzantine'))).toEqual([])
     expect(chain.tree.add(block('2', '1'))).toEqual([])
+    // Neither was connected, but both count as known, so that they are not requested again.
     expect([chain.tree.has('1'), chain.tree.has('2')]).toEqual([true, true])
   })
 
   test('prunes blocks that do not descend from a final block', () => {
     const { state, chain } = newChain()
+    // Blocks 2 and 3 are both children of block 1.
     for (const newBlock of [block('1', 'g'), block('1a', 'g'), block('2a', '1a'), block('2', '1'), block('3', '1')])
       chain.tree.add(newBlock)
 
@@ -154,7 +163,7 @@ const payment = fc
     sequence: fc.integer({ min: 1, max: 3 }),
     expiry: fc.integer({ min: 1, max: 8 }),
   })
-  .map(({ from, to, amount, sequence, expiry }) => pays(from, to, amount, sequence, expiry))
+  .map(({ from, to, amount, sequence, expiry }) => pays(from, to, amount, { sequence, expiry }))
 /** A random step adds a block, filled from the pool or with any payments, and then moves the head to any block. */
 const step = fc.record({
   parent: fc.nat(),
@@ -200,7 +209,8 @@ test('random trees: undoing restores the state exactly, money is conserved, a bl
         const moved = chain.tree.get(target) !== undefined ? chain.moveTo(target) : undefined
         if ((moved?.undone.length ?? 0) > 0) reorganizations++
 
-        expect(moneyIn(state.ledger)).toBe(20 + rules.reward * state.ledger.height)
+        const initialMoney = initialBalances.alice + initialBalances.bob
+        expect(moneyIn(state.ledger)).toBe(initialMoney + rules.reward * state.ledger.height)
         expectSameAsReplay(state, chain)
       }
     }),

@@ -13,12 +13,18 @@ import { searchWithSleepSets } from './search/sleep-sets.ts'
 import type { Space } from './space.ts'
 
 // Goal: state space reductions hide no finding. Method: search small models with and without each reduction, and check
-// that an unsound reduction is rejected. Sleep sets try only one order of events that commute. Symmetry merges states
-// that differ only in node names. The option `dead` drops messages that can no longer affect their recipient.
+// that an unsound reduction is rejected. There are three reductions:
+// - Sleep sets try only one order of events that commute.
+// - Symmetry merges states that differ only in node names.
+// - The option `dead` drops irrelevant messages, which can no longer affect their recipient.
+//
+// A finding is a path that violates an `always` property, or that satisfies a `sometimes` property. In a search's
+// report, `ends` counts the terminal states, and `generated` counts the transitions. The model `votes` is a small
+// election, defined after the first tests.
 
 type CreateSpace = () => Space
 
-function decidedProperties({ findings }: SearchReport): string[] {
+function propertiesWithFinding({ findings }: SearchReport): string[] {
   return findings.map(({ property }) => property).toSorted()
 }
 
@@ -42,7 +48,7 @@ describe('sleep sets reach the same states, terminal states and findings with fe
 
     expect(reduced.states).toBe(full.states)
     expect(reduced.ends).toBe(full.ends)
-    expect(decidedProperties(reduced)).toEqual(decidedProperties(full))
+    expect(propertiesWithFinding(reduced)).toEqual(propertiesWithFinding(full))
     expect(reduced.generated).toBeLessThan(full.generated)
   })
 
@@ -60,15 +66,18 @@ interface State {
   granted: NodeId[]
 }
 
-/** Every node may ask for votes once, and votes once. With `prefers`, it always votes for a node with a lower name. */
+/**
+ * Every node may ask for votes once, and votes once. With `comparesNames`, it also votes for any node whose name is
+ * lower than its own, which breaks the symmetry between the nodes.
+ */
 class Voter implements Protocol<State, Message, NodeId> {
   state: State = { vote: undefined, granted: [] }
   readonly env: Env
-  readonly prefers: boolean
+  readonly comparesNames: boolean
 
-  constructor(env: Env, prefers: boolean) {
+  constructor(env: Env, comparesNames: boolean) {
     this.env = env
-    this.prefers = prefers
+    this.comparesNames = comparesNames
   }
 
   restore(vote: NodeId): void {
@@ -88,7 +97,7 @@ class Voter implements Protocol<State, Message, NodeId> {
   receive({ type }: Message, from: NodeId): void {
     const { state, env } = this
     if (type === 'yes') state.granted = [...new Set([...state.granted, from])].toSorted()
-    else if (state.vote === undefined || (this.prefers && from < env.self)) {
+    else if (state.vote === undefined || (this.comparesNames && from < env.self)) {
       this.vote(from)
       env.send(from, { type: 'yes' })
     }
@@ -102,23 +111,22 @@ class Voter implements Protocol<State, Message, NodeId> {
 
 const voters = ['a', 'b', 'c']
 
-/**
- * An election among three `Voter`s, in which at most one may get a majority. `change` replaces options of the system.
- */
+/** An election among three `Voter`s, in which at most one may get a majority. `bounds` limits the faults. */
 function votes(
   bounds: System<Voter, Env>['bounds'] = {},
-  { prefers = false, ...change }: Partial<System<Voter, Env>> & { prefers?: boolean } = {},
+  { comparesNames = false, ...overrides }: Partial<System<Voter, Env>> & { comparesNames?: boolean } = {},
 ): System<Voter, Env> {
   return {
     nodes: voters,
+    // The fields that hold sorted node names. Symmetry sorts them again after it has renamed the nodes.
     sets: ['granted'],
-    make: (env) => new Voter(env, prefers),
+    make: (env) => new Voter(env, comparesNames),
     network: 'set',
     bounds,
     properties: [
       {
         kind: 'always',
-        name: 'one has a majority',
+        name: 'at most one has a majority',
         broken: ({ nodes }) => {
           const elected = nodes.filter(({ state }) => state.granted.length > 0).map(({ id }) => id)
           return elected.length > 1 ? `${elected.join(' and ')} have` : undefined
@@ -130,7 +138,7 @@ function votes(
         seen: ({ nodes }) => nodes.some(({ state }) => state.granted.length === 2),
       },
     ],
-    ...change,
+    ...overrides,
   }
 }
 
@@ -153,7 +161,7 @@ describe('symmetry', () => {
   )
 
   test('is refused if a handler compares node names', () => {
-    const run = (): unknown => search(new ActorSpace(votes({}, { prefers: true, symmetric: true })))
+    const run = (): unknown => search(new ActorSpace(votes({}, { comparesNames: true, symmetric: true })))
 
     expect(run).toThrow(NamesMatter)
   })
@@ -169,7 +177,7 @@ describe('irrelevant messages', () => {
   const isAskAfterVote: System<Voter, Env>['dead'] = ({ type }, _, { vote }) => type === 'ask' && vote !== undefined
 
   test('are pruned without losing any node state', () => {
-    // With `prove`, irrelevant messages are delivered instead of dropped.
+    // With `prove`, the messages that `dead` selects are delivered anyway, and the search throws if one has an effect.
     const full = new ActorSpace(votes({ crashes: 1 }, { dead: isAskAfterVote, prove: true }))
     const pruned = new ActorSpace(votes({ crashes: 1 }, { dead: isAskAfterVote }))
 
@@ -177,6 +185,7 @@ describe('irrelevant messages', () => {
     const prunedReport = search(pruned)
 
     expect(prunedReport.states).toBeLessThan(fullReport.states)
+    // A situation is what the properties can see: the states of all nodes together, without the messages in flight.
     for (const counter of ['node states', 'situations']) {
       expect(pruned.statistics()[counter]).toBe(full.statistics()[counter])
     }
@@ -202,7 +211,7 @@ describe('durable before sent', () => {
   test('holds messages until the sync, which keeps an election safe across a crash', () => {
     const space = new ActorSpace(votes({ crashes: 1 }))
 
-    // At the start, only timers and crashes are possible.
+    // First make sure that the model has crashes: list the events that are possible in the initial state.
     const events = new Set<string>()
     let state = new Int32Array(0)
     space.starts((start) => (state = start.slice()))
@@ -216,8 +225,8 @@ describe('durable before sent', () => {
   test('sending before the sync can elect two nodes', () => {
     const withoutWaiting = (env: Env): Env =>
       Object.assign(Object.create(env) as Env, { send: env.sendAhead.bind(env) })
-    const prefers = false
-    const system = votes({ crashes: 1 }, { make: (env) => new Voter(withoutWaiting(env), prefers) })
+    const comparesNames = false
+    const system = votes({ crashes: 1 }, { make: (env) => new Voter(withoutWaiting(env), comparesNames) })
 
     const { findings } = search(new ActorSpace(system))
 

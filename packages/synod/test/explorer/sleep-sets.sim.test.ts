@@ -12,7 +12,8 @@ import { explorableRaft } from '../../src/lab/raft/raft-model.ts'
 
 type Bounds = readonly [name: string, chosen: Readonly<Record<string, number>>]
 
-const larger: readonly Bounds[] = [
+/** Each row is a model's name, and the bounds that differ from its defaults. A bound of 1 also turns a feature on. */
+const bounds: readonly Bounds[] = [
   ['raft', { proposals: 0, elections: 2 }],
   ['raft', { proposals: 0, elections: 1, crashes: 1 }],
   ['raft', { proposals: 0, elections: 1, duplicates: 1 }],
@@ -21,10 +22,6 @@ const larger: readonly Bounds[] = [
   ['paxos', { proposers: 1, retries: 0, crashes: 1, 'late-disk': 1 }],
   ['ben-or', { ones: 0 }],
   ['chandra-toueg', { suspicions: 0, rounds: 1, crashes: 1 }],
-]
-
-const bounds: readonly Bounds[] = [
-  ...larger,
   ['raft', { proposals: 0, elections: 1, 'late-disk': 1 }],
   ['paxos', { proposers: 1, retries: 0, broadcast: 1 }],
   ['ben-or', { participants: 2, faults: 0, rounds: 2, crashes: 1, 'late-disk': 1 }],
@@ -46,12 +43,12 @@ const models: readonly Explorable[] = [
   ...catalogue,
 ]
 
-/** Searches a model completely. `decided` names the properties with a finding, and `situations` holds statistics. */
+/** Searches a model completely. `counts` says how many distinct parts of states the search has seen, of each kind. */
 function searchModel(
   name: string,
   chosen: Readonly<Record<string, number>>,
   searchFunction: typeof searchWithSleepSets,
-): SearchReport & { situations: unknown; decided: readonly string[] } {
+): SearchReport & { counts: unknown; propertiesWithFinding: readonly string[] } {
   const model = models.find((candidate) => candidate.name === name)
   if (model === undefined) throw new Error(`there is no model ${name}`)
 
@@ -60,24 +57,26 @@ function searchModel(
 
   const report = searchFunction(space, { stop: 'never' })
   const { 'node states': nodes, messages, histories, situations } = space.statistics()
-  const decided = report.findings.map(({ property }) => property).toSorted()
-  return { ...report, situations: { nodes, messages, histories, situations }, decided }
+  const propertiesWithFinding = report.findings.map(({ property }) => property).toSorted()
+  return { ...report, counts: { nodes, messages, histories, situations }, propertiesWithFinding }
 }
 
-describe('sleep sets reach the same states and violations with fewer transitions', () => {
+describe('sleep sets reach the same states and violations, and add no transitions', () => {
   test.each(bounds)('%s %j', (name, chosen) => {
     const full = searchModel(name, chosen, search)
     const reduced = searchModel(name, chosen, searchWithSleepSets)
 
+    // `ends` counts the terminal states, and `generated` counts the transitions.
     expect(reduced.states).toBe(full.states)
     expect(reduced.ends).toBe(full.ends)
-    expect(reduced.situations).toEqual(full.situations)
-    expect(reduced.decided).toEqual(full.decided)
+    expect(reduced.counts).toEqual(full.counts)
+    expect(reduced.propertiesWithFinding).toEqual(full.propertiesWithFinding)
     expect(reduced.complete && full.complete).toBe(true)
     expect(reduced.generated).toBeLessThanOrEqual(full.generated)
   })
 
   test('every model that supports them is covered', () => {
+    // A model supports sleep sets if it says which of its events are independent.
     const withIndependence = models.filter(({ parameters, space }) => {
       const defaults = parameters.map((parameter) => [parameter.name, parameter.fallback] as const)
       return space(Object.fromEntries(defaults)).independence !== undefined

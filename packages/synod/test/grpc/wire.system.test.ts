@@ -1,4 +1,10 @@
-/** Tests the gRPC server with HTTP/2 frames that no library would send. The frames are built by raw-client.ts. */
+// Tests the gRPC server with HTTP/2 frames that no library would send. They are built by these helpers:
+// - `frame(type, flags, streamId, payload?)` is any frame, and `number(n)` is a 32-bit integer for a payload.
+// - `hello` is a client's correct first bytes, and `settings` is an empty SETTINGS frame.
+// - `block(path)` is a request's header block, and `open(streamId)` is a HEADERS frame with such a block.
+// - `request(streamId, path?)` is a complete request, whose body is `message`.
+//
+// The server's method Echo, the default, returns the message. Its method Keep never responds, so the stream stays open.
 import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
 import { ErrorCode, Flag, FrameType, preface, readUint32, Setting } from '../../src/grpc/http2/frames.ts'
@@ -30,8 +36,17 @@ const {
   refusedStream,
 } = ErrorCode
 
+// Header fields in HPACK, the encoding of header blocks. Common fields take one byte.
+const methodGet = 0x82
+const methodPost = 0x83
+const schemeHttp = 0x86
+/** A header block with only the field `x: y`. */
+const trailers = Buffer.from([0, 1, 120, 1, 121])
+
+const endHeadersAndStream = Flag.endHeaders | Flag.endStream
+
 const continuationFrames = (count: number, size: number): Buffer =>
-  Buffer.concat(Array.from({ length: count }, () => frame(FrameType.continuation, 0, 1, Buffer.alloc(size, 0x82))))
+  Buffer.concat(Array.from({ length: count }, () => frame(FrameType.continuation, 0, 1, Buffer.alloc(size, methodGet))))
 
 // Each row has a name, the client's bytes, the error code of the server's GOAWAY, and the limit that is counted, if
 // any.
@@ -48,6 +63,7 @@ describe('connection errors', () => {
     ['DATA on a stream that was not opened', [hello, frame(FrameType.data, 0, 7)], protocolError],
     [
       'more padding than DATA',
+      // The first byte of a padded payload is the length of its padding.
       [hello, open(1), frame(FrameType.data, Flag.padded, 1, Buffer.from([2, 0]))],
       protocolError,
     ],
@@ -56,7 +72,7 @@ describe('connection errors', () => {
     ['HEADERS on a closed stream', [hello, request(3), request(3)], streamClosed],
     [
       'HEADERS with too much padding',
-      [hello, frame(FrameType.headers, Flag.endHeaders | Flag.padded, 1, Buffer.from([9, 0x82]))],
+      [hello, frame(FrameType.headers, Flag.endHeaders | Flag.padded, 1, Buffer.from([9, methodGet]))],
       protocolError,
     ],
     [
@@ -66,16 +82,16 @@ describe('connection errors', () => {
     ],
     [
       'CONTINUATION of another stream',
-      [hello, frame(FrameType.headers, 0, 1), frame(FrameType.continuation, 4, 3)],
+      [hello, frame(FrameType.headers, 0, 1), frame(FrameType.continuation, Flag.endHeaders, 3)],
       protocolError,
     ],
-    ['CONTINUATION of nothing', [hello, frame(FrameType.continuation, 4, 1)], protocolError],
+    ['CONTINUATION of nothing', [hello, frame(FrameType.continuation, Flag.endHeaders, 1)], protocolError],
     [
       'a header block that cannot be decoded',
-      [hello, frame(FrameType.headers, 4, 1, Buffer.from([0xff, 0xff]))],
+      [hello, frame(FrameType.headers, Flag.endHeaders, 1, Buffer.from([0xff, 0xff]))],
       compressionError,
     ],
-    ['PUSH_PROMISE', [hello, frame(FrameType.pushPromise, 4, 1, number(2))], protocolError],
+    ['PUSH_PROMISE', [hello, frame(FrameType.pushPromise, Flag.endHeaders, 1, number(2))], protocolError],
     ['PING of seven bytes', [hello, frame(FrameType.ping, 0, 0, Buffer.alloc(7))], frameSizeError],
     ['PING on a stream', [hello, frame(FrameType.ping, 0, 1, Buffer.alloc(8))], protocolError],
     ['SETTINGS of seven bytes', [hello, frame(FrameType.settings, 0, 0, Buffer.alloc(7))], frameSizeError],
@@ -108,7 +124,11 @@ describe('connection errors', () => {
       [hello, frame(FrameType.windowUpdate, 0, 0, number(0x7fff_ffff))],
       flowControlError,
     ],
-    ['RST_STREAM of a stream that was not opened', [hello, frame(FrameType.rstStream, 0, 9, number(8))], protocolError],
+    [
+      'RST_STREAM of a stream that was not opened',
+      [hello, frame(FrameType.rstStream, 0, 9, number(ErrorCode.cancel))],
+      protocolError,
+    ],
     ['RST_STREAM of three bytes', [hello, open(1), frame(FrameType.rstStream, 0, 1, Buffer.alloc(3))], frameSizeError],
     ['GOAWAY of seven bytes', [hello, frame(FrameType.goaway, 0, 0, Buffer.alloc(7))], frameSizeError],
     [
@@ -142,7 +162,7 @@ describe('connection errors', () => {
         hello,
         ...Array.from({ length: 1200 }, (_, i) => [
           request(2 * i + 1, '/t.T/Keep'),
-          frame(FrameType.rstStream, 0, 2 * i + 1, number(8)),
+          frame(FrameType.rstStream, 0, 2 * i + 1, number(ErrorCode.cancel)),
         ]).flat(),
       ],
       enhanceYourCalm,
@@ -162,7 +182,12 @@ describe('connection errors', () => {
     ],
     [
       'requests that are malformed, one after the other',
-      [hello, ...Array.from({ length: 1200 }, (_, i) => frame(FrameType.headers, 5, 2 * i + 1, Buffer.from([0x83])))],
+      [
+        hello,
+        ...Array.from({ length: 1200 }, (_, i) =>
+          frame(FrameType.headers, endHeadersAndStream, 2 * i + 1, Buffer.from([methodPost])),
+        ),
+      ],
       enhanceYourCalm,
       'resets',
     ],
@@ -184,6 +209,7 @@ describe('connection errors', () => {
     )
 
     const goaway = frames.find(({ type }) => type === FrameType.goaway)
+    // The error code follows the four bytes of the last stream's ID.
     expect(goaway?.payload.readUInt32BE(4)).toBe(code)
     const hits = Object.entries(server.counters.limitHits).filter(([, count]) => count > 0)
     expect(hits).toEqual(limit === undefined ? [] : [[limit, 1]])
@@ -209,10 +235,14 @@ describe('stream errors', () => {
       Buffer.concat([headers(1, [['content-length', '8']]), frame(FrameType.data, Flag.endStream, 1, message)]),
       protocolError,
     ],
-    ['HEADERS without a path', frame(FrameType.headers, 4, 1, Buffer.from([0x83, 0x86])), protocolError],
+    [
+      'HEADERS without a path',
+      frame(FrameType.headers, Flag.endHeaders, 1, Buffer.from([methodPost, schemeHttp])),
+      protocolError,
+    ],
     [
       'trailers that do not end the stream',
-      Buffer.concat([open(1), frame(FrameType.headers, 4, 1, Buffer.from([0, 1, 120, 1, 121]))]),
+      Buffer.concat([open(1), frame(FrameType.headers, Flag.endHeaders, 1, trailers)]),
       protocolError,
     ],
     [
@@ -222,7 +252,7 @@ describe('stream errors', () => {
     ],
     [
       'HEADERS after the end',
-      Buffer.concat([request(1, '/t.T/Keep'), frame(FrameType.headers, 5, 1, Buffer.from([0, 1, 120, 1, 121]))]),
+      Buffer.concat([request(1, '/t.T/Keep'), frame(FrameType.headers, endHeadersAndStream, 1, trailers)]),
       streamClosed,
     ],
     [
@@ -244,6 +274,7 @@ describe('stream errors', () => {
     const { port } = await start({ concurrentStreamsMax: 2 })
     const wire = dial(port)
 
+    // The response to the final PING shows that the server has handled everything before it.
     wire.socket.write(
       Buffer.concat([hello, bytes, request(9, '/t.T/Keep'), frame(FrameType.ping, 0, 0, Buffer.alloc(8))]),
     )
@@ -258,12 +289,7 @@ describe('stream errors', () => {
 test('a header list that is too large fails with code 8, and the connection survives', async () => {
   const { port } = await start({ headerListBytesMax: 1000 })
   const wire = dial(port)
-  const large = frame(
-    FrameType.headers,
-    Flag.endHeaders | Flag.endStream,
-    1,
-    block('/t.T/Echo', [['x', 'y'.repeat(1000)]]),
-  )
+  const large = frame(FrameType.headers, endHeadersAndStream, 1, block('/t.T/Echo', [['x', 'y'.repeat(1000)]]))
 
   wire.socket.write(Buffer.concat([hello, large, request(3)]))
   const frames = await wire.until(isAnswer(3))
@@ -278,8 +304,10 @@ test('an error that quotes a long request header is split into frames of the all
   const wire = dial(port)
   const longHeader = block('/t.T/Echo', [['content-type', '"'.repeat(12_000)]])
 
-  wire.socket.write(Buffer.concat([hello, frame(FrameType.headers, Flag.endHeaders | Flag.endStream, 1, longHeader)]))
-  const frames = await wire.until((seen) => seen.some(({ type, flags }) => type === FrameType.data && flags === 1))
+  wire.socket.write(Buffer.concat([hello, frame(FrameType.headers, endHeadersAndStream, 1, longHeader)]))
+  const frames = await wire.until((seen) =>
+    seen.some(({ type, flags }) => type === FrameType.data && flags === Flag.endStream),
+  )
 
   expect(frames.filter(({ streamId }) => streamId === 1).map(({ type, flags }) => [type, flags])).toEqual([
     [FrameType.headers, 0],
@@ -330,7 +358,8 @@ test('incomplete requests use a bounded amount of memory', async () => {
   const messageStart = Buffer.concat([Buffer.from([0]), number(1024 * 1024), Buffer.alloc(16_000)])
   for (let i = 0; i < 100; i++)
     wire.socket.write(Buffer.concat([open(2 * i + 1), frame(FrameType.data, 0, 2 * i + 1, messageStart)]))
-  const frames = await wire.until(isAnswer(199))
+  const lastStreamId = 199
+  const frames = await wire.until(isAnswer(lastStreamId))
 
   const refused = frames.filter(({ type }) => type === FrameType.headers)
   expect(refused.length).toBeGreaterThan(30)
@@ -345,8 +374,10 @@ test('the same bytes have the same effect wherever they are split', async () => 
     FrameType.headers,
     Flag.padded | Flag.priority,
     3,
+    // The length of the padding, five bytes of priority, the start of the header block, and the padding.
     Buffer.concat([Buffer.from([4, 0, 0, 0, 0, 9]), block('/t.T/Echo').subarray(0, 20), Buffer.alloc(4)]),
   )
+  const unknownFrameType = 0x77
   const script = Buffer.concat([
     hello,
     request(1),
@@ -355,9 +386,9 @@ test('the same bytes have the same effect wherever they are split', async () => 
     frame(FrameType.continuation, Flag.endHeaders, 3, block('/t.T/Echo').subarray(30)),
     frame(FrameType.data, Flag.padded, 3, Buffer.concat([Buffer.from([2]), message.subarray(0, 3), Buffer.alloc(2)])),
     frame(FrameType.priority, 0, 5, Buffer.alloc(5)),
-    frame(0x77, 0, 0, Buffer.alloc(3)),
+    frame(unknownFrameType, 0, 0, Buffer.alloc(3)),
     frame(FrameType.data, 0, 3, message.subarray(3)),
-    frame(FrameType.headers, Flag.endHeaders | Flag.endStream, 3, Buffer.from([0, 1, 120, 1, 121])),
+    frame(FrameType.headers, endHeadersAndStream, 3, trailers),
     frame(FrameType.ping, 0, 0, Buffer.from('12345678')),
   ])
 

@@ -8,8 +8,9 @@ import { defaultRaftOptions } from '../../src/protocols/raft/index.ts'
 import type { TallyContext } from '../../src/testing/tally-machine.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// Goal: a member spends its capacity on writes whose callers still wait, and takes nothing else for overload.
-// Method: whole members in the simulator, with independent writers. All times are virtual.
+// Goal: an overloaded member spends its capacity on writes whose callers still wait. It does not mistake slow disks, an
+// import or an election for overload.
+// Method: whole members in the simulator, with independent writers. All times are virtual, in milliseconds.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `present(id)` returns a running member.
 // `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
@@ -24,6 +25,7 @@ interface Write {
   readonly bytes: number
   /** Default: the caller waits forever. */
   readonly timeout?: number
+  /** An operation of the member itself, which has no caller. */
   readonly isInternal?: boolean
 }
 
@@ -37,6 +39,7 @@ const exactly = (time: number) => ({ kind: 'uniform', min: time, max: time }) as
 /** A running cluster with the default limits, whose writers can have timeouts. */
 class LoadedCluster {
   readonly cluster: TallyCluster
+  /** A member looks up a write's caller here, to learn how much longer that caller will wait. */
   private readonly callers = new WeakMap<TallyContext, Caller>()
 
   constructor(engine: EngineName, { megabits = 1000, syncTime = 1, commandBytes = 1024 * 1024 }: Conditions) {
@@ -70,7 +73,7 @@ class LoadedCluster {
     return this.cluster.leader() ?? 'a'
   }
 
-  /** Starts a write after `delay`. A caller with a timeout learns nothing after it. */
+  /** Starts a write after `delay`. `done` gets its outcome, even if that comes after the caller's timeout. */
   write(at: NodeId, delay: number, { bytes, timeout, isInternal }: Write, done: (outcome: Outcome) => void): void {
     const { cluster } = this
     const began = cluster.now + delay
@@ -102,19 +105,21 @@ class LoadedCluster {
    */
   goodput(members: readonly NodeId[], perSecond: number, write: Write & { timeout: number }): number {
     let succeeded = 0
+    const retryDelay = 100
     const attempt = (at: NodeId, delay: number, attemptsLeft: number): void => {
-      let isServed = false
-      let isRetried = attemptsLeft === 1
+      // An attempt is retried once: when it fails or when it times out, whichever comes first.
+      let mayRetry = attemptsLeft > 1
       const retry = (): void => {
-        if (!isServed && !isRetried) attempt(at, 100, attemptsLeft - 1)
-        isRetried = true
+        if (mayRetry) attempt(at, retryDelay, attemptsLeft - 1)
+        mayRetry = false
       }
 
       this.cluster.schedule.after(delay + write.timeout, retry)
       this.write(at, delay, write, ({ failure, took }) => {
-        isServed = failure === undefined && took < write.timeout
-        if (isServed) succeeded++
-        else retry()
+        if (failure !== undefined || took >= write.timeout) return retry()
+
+        succeeded++
+        mayRetry = false
       })
     }
 
@@ -132,8 +137,8 @@ function failuresIn(outcomes: readonly Outcome[]): string[] {
   return [...new Set(outcomes.flatMap(({ failure }) => (failure === undefined ? [] : String(failure))))]
 }
 
-/** A link of 4 Mbit/s carries 25 of these per second. */
 const narrow = { megabits: 4 }
+/** A narrow link carries 25 of these writes per second. */
 const impatient = { bytes: 20_000, timeout: 2000 }
 
 describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
@@ -157,12 +162,14 @@ describe.each<EngineName>(['raft', 'multi-paxos', 'pbft'])('%s', (engine) => {
 })
 
 test('at twice the capacity of slow disks, most of it goes to writes that succeed', () => {
+  // Each sync stores at most two commands, which are batches of writes. So small commands keep the capacity low.
   const slow = { syncTime: 400, commandBytes: 10_000 }
   const write = { bytes: 496, timeout: 2000 }
-  // Each sync stores at most two commands.
-  const capacity = new LoadedCluster('raft', slow)
-  const served = capacity.writeMany(capacity.leader, 1000, 0, { bytes: write.bytes })
-  capacity.cluster.run(6000)
+
+  // First measure the capacity: the writes per second that such a cluster serves if its callers wait forever.
+  const reference = new LoadedCluster('raft', slow)
+  const served = reference.writeMany(reference.leader, 1000, 0, { bytes: write.bytes })
+  reference.cluster.run(6000)
   const perSecond = served.length / 6
 
   const loaded = new LoadedCluster('raft', slow)

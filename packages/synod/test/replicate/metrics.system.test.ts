@@ -11,6 +11,7 @@ function samplesOf(member: { prometheusMetrics(): string }): Record<string, numb
 }
 
 test('the metrics count each call once, and follow the state and the peers', async () => {
+  // A counter that rejects negative numbers. Each command also sets the same timer, for `timers_pending` to count.
   const machine = versioned({
     version: 1,
     initial: counter.initial,
@@ -53,6 +54,7 @@ test('the metrics count each call once, and follow the state and the peers', asy
       timer_delay_seconds: 0,
       idempotency_keys: 1,
     })
+    // The simulation begins on 1 January 2030. A precision of -2 allows a difference of 50 seconds.
     expect(samples['last_comparison_timestamp_seconds']).toBeCloseTo(Date.UTC(2030) / 1000, -2)
     expect(Object.values(samples).every(Number.isFinite)).toBe(true)
   })

@@ -9,7 +9,8 @@ import { sqlite } from '../../src/sqlite/index.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: a diverged member stays out until it is repaired, and an operator can choose a state if no majority agrees.
-// Method: members on real files add up numbers. The command `local` adds a number that each member has for itself.
+// Method: members on real files add up numbers. To make them diverge, the command 'local' adds a number that each
+// member has for itself, its `localAmount`. So `start('c', 20)` starts a member c on which 'local' adds 20.
 //
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`.
@@ -41,24 +42,27 @@ const pairs = ['a', 'b', 'c', 'd'].map((name) => ({
 }))
 const publicKeys = Object.fromEntries(pairs.map(({ name, keys }) => [name, keys.publicKey]))
 
-/** Prepares a cluster. In its helpers, `local` is the number that the command `local` adds on that member. */
+/** Prepares a cluster, and returns helpers for it. */
 async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engine']>, snapshotEntries = 1000) {
   const cluster = await LocalCluster.create()
   const among = engine === 'pbft' ? 'abcd' : 'abc'
-  const machine = (local: number) => kinds[kind]((command) => (command === 'local' ? local : command))
+  const machine = (localAmount: number) => kinds[kind]((command) => (command === 'local' ? localAmount : command))
 
-  const options = (node: string, local: number): Options => ({
+  const options = (node: string, localAmount: number): Options => ({
     ...cluster.options(node, among),
-    machine: machine(local),
+    machine: machine(localAmount),
     engine,
     snapshotEntries,
     ...(engine === 'pbft' && { signing: { key: pairs[among.indexOf(node)]?.keys.privateKey ?? '', publicKeys } }),
   })
 
-  const start = async (node: string, local: number, overrides: Partial<Options> = {}) =>
-    cluster.start({ ...options(node, local), ...overrides })
+  const start = async (node: string, localAmount: number, overrides: Partial<Options> = {}) =>
+    cluster.start({ ...options(node, localAmount), ...overrides })
 
-  /** Restores a directory as a cluster of one, in which a replay of `local` would add nothing. */
+  /**
+   * Returns the total that is stored in a data directory, by restoring it as a cluster of one. There 'local' adds 0, so
+   * the total can include that command's effect only if the directory's saved state does.
+   */
   const totalIn = async (data: string): Promise<unknown> => {
     const alone = { ...(await LocalCluster.create()).options('a', 'a'), machine: machine(0) }
     await backupFromDirectory({ data, machine: alone.machine }, join(cluster.root, 'backup'))
@@ -67,7 +71,7 @@ async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engi
     return await restored.propose(0)
   }
 
-  return { options, start, totalIn, file: join(cluster.root, 'scheduled') }
+  return { options, start, totalIn, backupFile: join(cluster.root, 'scheduled') }
 }
 
 /** The kind of machine, the engine, and the number of entries between snapshots. */
@@ -99,23 +103,25 @@ test.each(repairs)(
     })
     await a.propose(100)
 
-    const kept = await repairFromPeers(options('c', 10))
+    const keptDirectory = await repairFromPeers(options('c', 10))
     const error = vi.fn<() => void>()
     const ignore = (): undefined => undefined
     const log = { debug: ignore, info: ignore, warn: ignore, error }
-    // The member gets a snapshot, so it need not reproduce the command. PBFT takes snapshots only at its checkpoints.
+    // The repaired member gets a snapshot, so it is correct even if its 'local' still adds 20. But PBFT takes snapshots
+    // only at its checkpoints, so there the member may have to apply the command again.
     const repaired = await start('c', engine === 'pbft' ? 10 : 20, { log })
     expect(error).not.toHaveBeenCalled()
     // The command 0 returns the total: 1 + 10 + 100.
     expect(await repaired.propose(0)).toBe(111)
     await repaired.close()
+    // A file of this name marks a repair that has not ended.
     expect(readdirSync(options('c', 10).data)).not.toContain('repairing')
 
     const restarted = await start('c', 10)
     expect(await restarted.propose(0)).toBe(111)
 
     // The repair has kept the diverged state aside: 1 + 20.
-    expect(await totalIn(kept)).toBe(21)
+    expect(await totalIn(keptDirectory)).toBe(21)
   },
 )
 
@@ -149,18 +155,18 @@ test('a diverged database is kept with the commands that were not saved yet', as
 })
 
 test('a member that has just diverged does not replace a good backup', async () => {
-  const { start, file } = await setUp('collections', 'raft')
+  const { start, backupFile } = await setUp('collections', 'raft')
   const [a, c] = await Promise.all([start('a', 10), start('c', 20), start('b', 10)])
   for (let i = 0; i < 4; i++) await c.propose(1)
-  await c.backup(file)
-  const good = readFileSync(file)
+  await c.backup(backupFile)
+  const good = readFileSync(backupFile)
 
   await c.propose('local')
-  await expect(c.backup(file)).rejects.toThrow(/this member has stopped/)
-  expect(readFileSync(file)).toEqual(good)
+  await expect(c.backup(backupFile)).rejects.toThrow(/this member has stopped/)
+  expect(readFileSync(backupFile)).toEqual(good)
 
-  await a.backup(file)
-  expect(readFileSync(file)).not.toEqual(good)
+  await a.backup(backupFile)
+  expect(readFileSync(backupFile)).not.toEqual(good)
 })
 
 test('a restore resets a time that has run ahead', async () => {

@@ -32,7 +32,7 @@ import type { Finding } from './finding.ts'
 // `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
 // with the real API, but with a fake replica in place of a cluster. A low `bcryptCost` makes logins fast.
 
-/** For localhost names only, made for these tests: valid from 2026-11-30 to 2027-02-28. */
+/** A certificate for the host synod-a, made for these tests. It is valid from 2026-11-30 to 2027-02-28. */
 const certificate = `-----BEGIN CERTIFICATE-----
 MIIBhzCCAS2gAwIBAgIUfIPhPFFgYxzqqrWme7hFReBENdUwCgYIKoZIzj0EAwIw
 DDEKMAgGA1UEAwwBYTAeFw0yNjExMzAwNzMzMTZaFw0yNzAyMjgwNzMzMTZaMAwx
@@ -108,6 +108,7 @@ describe('this machine', () => {
     expect(findingFor(checks, `port ${port}`).status).toBe('ok')
     expect(findingFor(checks, 'memory').found).toMatch(/for [\d,]+ small keys .*: the limit is /)
     expect(() => statSync(directory)).toThrow('ENOENT')
+    // The test machine may have other problems, such as a slow disk.
     expect(code).toBe(checks.some(({ status }) => status === 'problem') ? 1 : 0)
   })
 
@@ -288,9 +289,9 @@ describe('a member', () => {
 
   test('that is running passes the cluster and machine checks, which change nothing', async () => {
     const { directory, peerAddress } = node.config
-    // The member itself still fills its next segment.
+    // The member creates its next journal segment in the background. Wait, so that this does not count as a change.
     await expect.poll(() => readdirSync(directory)).toContain('journal-0000000002')
-    const before = contents(directory)
+    const before = namesAndModes(directory)
 
     const { code, checks } = await runDoctor([
       `--endpoints=${node.url}`,
@@ -309,7 +310,7 @@ describe('a member', () => {
       status: 'warning',
       found: expect.stringContaining('one voter'),
     })
-    expect(contents(directory)).toEqual(before)
+    expect(namesAndModes(directory)).toEqual(before)
   })
 
   test('that is stopped has its journal verified, and unreadable synced data is reported', async () => {
@@ -328,7 +329,7 @@ describe('a member', () => {
 })
 
 /** The names and modes of all files. Their contents are left out, because the journal may write at any time. */
-function contents(directory: string): string[] {
+function namesAndModes(directory: string): string[] {
   return readdirSync(directory).map((name) => `${name} ${statSync(join(directory, name)).mode}`)
 }
 
@@ -337,6 +338,7 @@ test('a member that denies the request is reported as running', async () => {
   for (const words of ['user add web:pw', 'user add root:pw', 'user grant-role root root', 'auth enable'])
     await runHere([...words.split(' '), '--endpoints', url])
 
+  // The first user lacks the permission, and the second has a wrong password.
   for (const user of ['web:pw', 'root:wrong']) {
     const { checks } = await runDoctor(['--endpoints', url, '--user', user])
     expect(JSON.stringify(checks)).not.toMatch(/no response|no member responds|no leader/)
@@ -366,6 +368,7 @@ describe("a cluster, based on its members' status", () => {
     leaderPriority: 0,
     roundTrips: [],
     backups: '',
+    // How this member sees the health of each member, and how many more failures it thinks the cluster tolerates.
     conditions: [] as { id: bigint; condition: string }[],
     tolerance: 0,
     engine: 'raft',
@@ -377,6 +380,12 @@ describe("a cluster, based on its members' status", () => {
   }
   const silent = (id: bigint): Answer => ({ url: `http://m${id}:1`, ms: 1, error: 'refused', response: undefined })
   const all = [respondingMember(1n), respondingMember(2n), respondingMember(3n)]
+  /** The responses of three healthy members, except that m1 reports these fields. */
+  const whereM1Reports = (fields: Partial<typeof status>): Answer[] => [
+    respondingMember(1n, fields),
+    respondingMember(2n),
+    respondingMember(3n),
+  ]
   /** The status and name of each check that is not ok, such as `warning quorum`. */
   const unhealthyFindings = (answers: Answer[], memberList = members): string[] =>
     clusterFindings(answers, memberList)
@@ -418,6 +427,7 @@ describe("a cluster, based on its members' status", () => {
   })
 
   test('a member of an earlier release counts only if its own status shows no problem', () => {
+    // m2 and m3 run an earlier release, which shares no health with its peers. So m1 reports theirs as unknown.
     const upgraded = respondingMember(1n, {
       tolerance: 1,
       conditions: [2n, 3n].map((id) => ({ id, condition: 'unknown' })),
@@ -461,41 +471,13 @@ describe("a cluster, based on its members' status", () => {
       [respondingMember(1n), respondingMember(2n, {}, 8n), respondingMember(3n)],
       'problem cluster',
     ],
-    [
-      'one lags far behind',
-      [respondingMember(1n, { raftIndex: 9000 }), respondingMember(2n), respondingMember(3n)],
-      'problem lag',
-    ],
-    [
-      'one lags',
-      [respondingMember(1n, { raftIndex: 2000, raftAppliedIndex: 2000 }), respondingMember(2n), respondingMember(3n)],
-      'warning lag',
-    ],
-    [
-      'the quota is nearly used',
-      [respondingMember(1n, { dbSize: 9000 }), respondingMember(2n), respondingMember(3n)],
-      'warning quota http://m1:1',
-    ],
-    [
-      'the quota is used',
-      [respondingMember(1n, { dbSize: 10_000 }), respondingMember(2n), respondingMember(3n)],
-      'problem quota http://m1:1',
-    ],
-    [
-      'an alarm is on',
-      [respondingMember(1n, { errors: ['memberID:1 alarm:NOSPACE'] }), respondingMember(2n), respondingMember(3n)],
-      'problem errors http://m1:1',
-    ],
-    [
-      'versions differ',
-      [respondingMember(1n, { synodVersion: '0.2.0' }), respondingMember(2n), respondingMember(3n)],
-      'warning version',
-    ],
-    [
-      'engines differ',
-      [respondingMember(1n, { engine: 'multi-paxos' }), respondingMember(2n), respondingMember(3n)],
-      'warning engine',
-    ],
+    ['one lags far behind', whereM1Reports({ raftIndex: 9000 }), 'problem lag'],
+    ['one lags', whereM1Reports({ raftIndex: 2000, raftAppliedIndex: 2000 }), 'warning lag'],
+    ['the quota is nearly used', whereM1Reports({ dbSize: 9000 }), 'warning quota http://m1:1'],
+    ['the quota is used', whereM1Reports({ dbSize: 10_000 }), 'problem quota http://m1:1'],
+    ['an alarm is on', whereM1Reports({ errors: ['memberID:1 alarm:NOSPACE'] }), 'problem errors http://m1:1'],
+    ['versions differ', whereM1Reports({ synodVersion: '0.2.0' }), 'warning version'],
+    ['engines differ', whereM1Reports({ engine: 'multi-paxos' }), 'warning engine'],
   ])('it is reported if %s', (_, answers, expected) => {
     expect(unhealthyFindings(answers)).toContain(expected)
   })
@@ -519,6 +501,7 @@ describe("a cluster, based on its members' status", () => {
   test('a restored member that has committed nothing has no negative lag', () => {
     const findings = clusterFindings([respondingMember(1n, { raftIndex: 0, raftAppliedIndex: 1 })], members)
 
+    // The finding says that no member lags by "more than 0 entries", and not by more than -1.
     expect(findings.find(({ check }) => check === 'lag')?.found).toContain('more than 0 entries')
   })
 
@@ -529,12 +512,11 @@ describe("a cluster, based on its members' status", () => {
   })
 
   test('members of one Synod version do not differ by the version of the API', () => {
-    expect(
-      unhealthyFindings([respondingMember(1n, { version: '3.6.15' }), respondingMember(2n), respondingMember(3n)]),
-    ).toEqual([])
+    expect(unhealthyFindings(whereM1Reports({ version: '3.6.15' }))).toEqual([])
   })
 
   test('disaster recovery is not advised while a member has a leader, or hears enough peers', () => {
+    // Recovery is advised only with a `problem quorum`. Here only m2 responds, but it still follows a leader.
     expect(unhealthyFindings([respondingMember(2n), silent(1n), silent(3n)])).toContain('warning quorum')
 
     // φ is a member's suspicion of a peer. A value this low means that it hears from the peer.

@@ -7,8 +7,9 @@ import { agreedRange } from './agreement.ts'
 import type { Client } from '../client.ts'
 
 // Goal: a result is accepted if f + 1 endpoints return it, whatever the others say. f is the number of Byzantine
-// members that are tolerated: one of four, or two of seven. Method: fake endpoints, each with a fixed response. A
-// "pitfall" is a known mistake, listed in verify/pitfalls.md.
+// members that are tolerated: one of four, or two of seven. Before that, 2f + 1 endpoints must respond, to choose the
+// revision to read at. Method: fake endpoints, each with a fixed response. A "pitfall" is a known mistake, listed in
+// verify/pitfalls.md.
 //
 // `runHere` runs a `synod` command in this process, and returns its exit code and output.
 

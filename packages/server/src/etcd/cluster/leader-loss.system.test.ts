@@ -72,5 +72,6 @@ test('a waiting lock ends without a leader if it requires one, and always if the
 
   node.replica.problem = problem
   expect(await notRequiring).toMatchObject({ error: noLeader })
+  // A waiting lock watches the key ahead of it. No such watch is left behind.
   expect(node.etcd.watches.watches.count).toBe(0)
 })

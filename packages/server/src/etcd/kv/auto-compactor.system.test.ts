@@ -68,8 +68,9 @@ test('a period of up to an hour is retained, and compacted when it ends', async 
 test('with a longer period, compaction runs hourly; a number without a unit means hours', async () => {
   const member = new WritingMember({ autoCompactionRetention: '3' })
 
+  // At minute 180, the revision of three hours before is 1, so there is nothing to compact for another hour.
   expect(await member.compactedAtMinute(239)).toBe(0)
-  // The first hour's revisions. Each six-minute sample includes that minute's write.
+  // Three hours before minute 240, the revision was 61.
   expect(await member.compactedAtMinute(240)).toBe(61)
   expect(await member.compactedAtMinute(299)).toBe(61)
   expect(await member.compactedAtMinute(300)).toBe(121)

@@ -6,8 +6,12 @@ import { OneNode } from '../../../test/fixtures/one-node.ts'
 import type { Json } from '../../../test/conformance/transcript.ts'
 import { StoreDatabase } from '../../snapshots/store-database.ts'
 
+// The `SpaceKeeper` (`node.etcd.space`) enforces two limits: a quota on the store's size, and a limit on its use of the
+// heap. At either limit, it raises the alarm NOSPACE, and all members reject writes. A compaction makes old revisions
+// obsolete, and the keeper's periodic tick then _reclaims_ their memory and clears the alarm.
+//
 // Goal: a full store raises an alarm, and clears it when there is space again. Method: one node with a small quota,
-// whose keeper is ticked by the test.
+// whose keeper is ticked by the test. `store.apply` bypasses the keeper, as a write through another member would.
 
 const quotaBackendBytes = 100_000
 const noSpace = { error: { code: grpcCodes.resourceExhausted, message: 'etcdserver: mvcc: database space exceeded' } }
@@ -57,7 +61,14 @@ async function compact(): Promise<void> {
   await client.call('KV/Compact', { revision: String(node.etcd.member.store.revision) })
 }
 
+/** This member's ID in decimal, as the API reports it. */
 const self = (): string => String(BigInt(`0x${node.replica.self}`))
+
+/** Grows the store far beyond its quota, with many small revisions of one key. */
+function overfill(): void {
+  const { store } = node.etcd.member
+  while (store.sizeBytes < 9_000_000) store.apply(putOf(Buffer.from('k'), new Uint8Array(0)))
+}
 
 test('a write that exceeds the quota is rejected, and so is every later one', async () => {
   await fill()
@@ -79,6 +90,7 @@ test('a write that exceeds the quota is rejected, and so is every later one', as
 })
 
 test('the status of an empty store has both sizes', async () => {
+  // They are reported as 1, because JSON would omit a 0.
   expect(await client.call('Maintenance/Status', {})).toMatchObject({ dbSize: '1', dbSizeInUse: '1' })
 })
 
@@ -94,6 +106,7 @@ test('writes are rejected with the cause before the keys fill the heap, until ke
     expect(keys).toBeLessThan(100)
   }
 
+  // The quota is far away, and the heap limit was exceeded by at most the last key.
   expect(store.sizeBytes).toBeLessThan(quotaBackendBytes / 2)
   expect(store.heapBytes).toBeLessThan(storeHeapBytes + 20)
 
@@ -116,18 +129,21 @@ test('writes are rejected with the cause before the keys fill the heap, until ke
   expect(await put(0, 'another')).toBe('ok')
 })
 
+// Each row has a description, a function that makes the i-th put, and the least heap bytes that each such key takes.
 test.each([
   ['long keys', (i: number) => putOf(new Uint8Array(4096).fill(i + 1), new Uint8Array(0)), 4096],
   ['keys with a lease', (i: number) => putOf(new Uint8Array(100).fill(i + 1), new Uint8Array(0), { lease: 7n }), 190],
-])('%s count toward the heap until they are deleted', (_, putNumber, bytesEach) => {
+])('%s count toward the heap until they are deleted', (_, nthPut, bytesEach) => {
   const { store } = node.etcd.member
   store.apply({ type: 'leaseGrant', id: 7n, ttlSeconds: 60 })
   const before = store.heapBytes
 
-  for (let i = 0; i < 10; i++) store.apply(putNumber(i))
+  for (let i = 0; i < 10; i++) store.apply(nthPut(i))
+  // The keys must still count after a renewal of their lease.
   store.apply({ type: 'leaseRegrant', id: 7n })
   expect(store.heapBytes - before).toBeGreaterThan(10 * bytesEach)
 
+  // Delete all keys, and compact at a revision after that deletion.
   store.apply({ type: 'deleteRange', key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), prevKv: false })
   store.apply(putOf(Uint8Array.of(1), new Uint8Array(0)))
   store.apply({ type: 'compact', revision: store.revision, physical: false })
@@ -141,6 +157,8 @@ test('index bounds count toward the heap, since they are keys', async () => {
   const { member, space } = node.etcd
   const { store } = member
 
+  // The index keeps some keys on the heap, as the bounds of its leaves. They are estimated at 1/32 of the store's size,
+  // which for these 64 KiB is more than the limit.
   for (let i = 1; i <= 64; i++) store.apply(putOf(new Uint8Array(1024).fill(i), new Uint8Array(0)))
   expect(space.memoryShortage()).toMatch(/of the Node\.js heap/)
   await tick()
@@ -191,17 +209,17 @@ test('compacted memory is reclaimed even if no further command arrives', async (
   for (let i = 0; i < 100; i++) if ((await put(0)) !== 'ok') break
   const { store } = node.etcd.member
 
-  // Far more pages than the command itself reclaims.
-  while (store.sizeBytes < 9_000_000) store.apply(putOf(Uint8Array.of(107), new Uint8Array(0)))
+  // The compaction itself reclaims only a small part of this.
+  overfill()
   expect(await put(1)).toEqual(noSpace)
 
   await compact()
   expect(store.sizeBytes).toBeGreaterThan(quotaBackendBytes)
 
-  // One tick reclaims at most two pages, and the rest follows in later turns of the event loop.
+  // One tick reclaims at most two pages of 1,024 revisions, and the rest follows in later turns of the event loop.
   const before = store.log.count
   node.etcd.space.tick()
-  expect(before - store.log.count).toBeLessThanOrEqual(2048)
+  expect(before - store.log.count).toBeLessThanOrEqual(2 * 1024)
 
   for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate)
   expect(store.sizeBytes).toBeLessThan(1000)
@@ -212,10 +230,12 @@ test('compacted memory is reclaimed even if no further command arrives', async (
 
 test('compacted revisions that a backup keeps in memory are exempt from the quota, up to a limit', async () => {
   const { store } = node.etcd.member
+  // An open backup keeps all revisions from being reclaimed.
   const backup = new StoreDatabase(store)
 
   for (let i = 0; i < 100 && (await put(9000)) === 'ok'; i++) await compact()
 
+  // The exemption is at most as large as the quota itself.
   expect(store.sizeBytes).toBeGreaterThan(1.9 * quotaBackendBytes)
   expect(store.sizeBytes).toBeLessThanOrEqual(2 * quotaBackendBytes)
   expect(node.complaints.join()).toContain('are compacted, and are freed when the backups')
@@ -245,9 +265,11 @@ test('during a backup, the quota applies to readable revisions, and a compaction
 
 test('memory is reclaimed if a backup ends while a large compaction is being measured', async () => {
   const { store } = node.etcd.member
-  while (store.sizeBytes < 9_000_000) store.apply(putOf(Uint8Array.of(107), new Uint8Array(0)))
+  overfill()
   const backup = new StoreDatabase(store)
 
+  // While the backup is open, the keeper measures the compacted revisions in steps, to exempt them from the quota. The
+  // rejected put begins that measurement.
   await compact()
   expect(await put(1)).toEqual(noSpace)
 
@@ -263,6 +285,7 @@ test('the alarm stays if little was freed, so that it does not flap', async () =
   const before = node.etcd.member.store.sizeBytes
   expect(before).toBeGreaterThan(97_000)
 
+  // This frees only the first value. The alarm clears at 93,750 bytes, when a sixteenth of the quota is free.
   await client.call('KV/Compact', { revision: '3' })
   await tick()
 
@@ -277,6 +300,7 @@ test('a write that exceeds the remaining space keeps the alarm active until some
   await tick()
   expect(await alarms()).toEqual([])
 
+  // The store still holds one value of 2,000 bytes, so this write does not fit.
   expect(await put(99_000)).toEqual(noSpace)
   await tick()
   expect(await alarms()).toHaveLength(1)
@@ -331,15 +355,16 @@ test('the leader clears the alarm of an absent member, although its own last ala
 test('pitfall: a write that another member accepted before it knew of the alarm is rejected when applied', async () => {
   await client.call('Maintenance/Alarm', { action: 'ACTIVATE', memberID: '5', alarm: 'NOSPACE' })
 
-  const put = putOf(Uint8Array.of(1), Uint8Array.of(2))
+  const write = putOf(Uint8Array.of(1), Uint8Array.of(2))
   const result = await new Promise((resolve) => {
-    node.etcd.member.submit(put, { applied: resolve, readable: () => {}, failed: resolve })
+    node.etcd.member.submit(write, { applied: resolve, readable: () => {}, failed: resolve })
   })
 
   expect(result).toMatchObject({ type: 'error', code: grpcCodes.resourceExhausted })
 })
 
 test('an unknown alarm or action is refused, and the alarm NONE changes nothing', async () => {
+  // The actions 0 to 2 are GET, ACTIVATE and DEACTIVATE. The alarms 0 to 2 are NONE (the default), NOSPACE and CORRUPT.
   for (const invalid of [-1, 3, 9, 2 ** 31 - 1]) {
     const refused = { error: { code: grpcCodes.invalidArgument, message: 'etcdserver: invalid alarm' } }
     expect(await client.call('Maintenance/Alarm', { action: invalid })).toEqual(refused)

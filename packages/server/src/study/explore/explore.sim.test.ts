@@ -166,6 +166,7 @@ describe("`synod simulate` with the model checker's replay file", () => {
 test('a search overwrites an old replay file, but no other file', async () => {
   const unrelatedFile = temporaryPath('other.json')
   const oldReplayFile = temporaryPath('older.json')
+  // This is a file of `synod simulate`, not of the model checker.
   writeFileSync(unrelatedFile, '{"synod":"artefact"}')
   writeFileSync(oldReplayFile, '{\n "format": "synod exploration 1"\n}')
   const searchInto = (path: string): Promise<Output> => explore(...brokenRegister, '--artefact', path)

@@ -26,14 +26,12 @@ const large = new Set([
 /** This published count depends on the search order. See symmetry.sim.test.ts. */
 const orderDependent = 'stateright-2pc-5-symmetry'
 
-/** `reproduced` is true if all figures were confirmed, or else names those that were. */
+/** A row's `reproduced` is true if all of its figures were confirmed, or a text that names the confirmed ones. */
 function isReproduced({ reproduced }: Published, figure: 'generated' | 'depth'): boolean {
   return reproduced === true || (typeof reproduced === 'string' && reproduced.includes(figure))
 }
 
-/**
- * A row that searches two single-copy registers completely. Their published count is of a search that stopped early.
- */
+/** The published count for two single-copy registers is of a search that stopped early. This is the complete count. */
 const singleCopies = {
   model: 'single-copy-register',
   parameters: { clients: 2, servers: 2 },

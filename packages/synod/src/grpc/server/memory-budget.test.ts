@@ -78,6 +78,7 @@ test('connections take turns when the total is exhausted, and a cancelled call l
 
 test('a stalled response is aborted only once it blocks another connection, and a slow one never', () => {
   const budget = new MemoryBudget({ totalBytesMax: 10 * megabyte })
+  // A response is granted while the budget has any room left, so these two exceed it together.
   const slow = new Response(budget.account(), 6)
   const stalled = new Response(budget.account(), 6)
   setInterval(() => (slow.movedBytes += 20_000), 1000)

@@ -20,7 +20,6 @@ const initialBalance = 10
 
 /** What a random run has covered. */
 interface Played {
-  readonly ledgers: ReadonlyMap<string, string>
   readonly reorganizations: number
   readonly payments: number
 }
@@ -60,6 +59,7 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
     const id = present(ids[choose(stream, ids.length)], 'there are four nodes')
     switch (choose(stream, 10)) {
       case 0:
+        // Cut off the first one to three nodes from the others.
         world.partition(ids.slice(0, 1 + choose(stream, 3)), [])
         break
       case 1:
@@ -88,7 +88,7 @@ function play<P extends Protocol<unknown, M, D> & Exchanges<B, V>, M, D, B exten
   for (const { state } of world.nodes) expect(state.tree.invalid, 'a block from the pool is valid').toEqual({})
 
   const blocks = world.nodes.flatMap(({ state }) => Object.values(state.tree.entries).map(({ block }) => block))
-  return { ledgers, reorganizations, payments: blocks.flatMap(({ payments }) => payments).length }
+  return { reorganizations, payments: blocks.flatMap(({ payments }) => payments).length }
 }
 
 const chains: Readonly<Record<string, (seed: number) => Played>> = {

@@ -38,6 +38,7 @@ function brokenBy(attack: Attack, liars: readonly string[], seed: number): strin
 /** Expects no violation, a progress check that covers all honest members, and successful client requests. */
 function expectHarmless(nodes: number, liars: Readonly<Record<string, Attack>>): void {
   const { violation, judged, progress, answers } = quietRun(nodes, liars, 1)
+  // `judged` means that the run reached its final checks. `core` lists the nodes that had to make progress in them.
   expect({ violation, judged }).toEqual({ violation: undefined, judged: true })
   expect(progress?.core.filter((id) => liars[id] === undefined)).toHaveLength(nodes - Object.keys(liars).length)
   expect(answers.ok).toBeGreaterThan(0)
@@ -83,7 +84,7 @@ test('two faulty replicas that hide their certificates undo a decision', () => {
   const vote = (by: string, to: string, type: 'prepare' | 'commit', proposal: typeof first): void =>
     tell(world, by, to, signedPhase(keyOf(world, by), type, proposal))
 
-  // a and b vote for x, and c decides it.
+  // a and b vote for x, and c decides it. A replica's own vote reaches it as a message, which must be delivered too.
   tell(world, 'a', 'c', x, first)
   vote('b', 'c', 'prepare', first)
   world.deliverAll(({ from, to }) => from === 'c' && to === 'c')
@@ -121,8 +122,8 @@ test('twins: two faulty replicas cause conflicting decisions, but one cannot', (
 })
 
 /**
- * Delivers all messages, passing those from faulty replicas through the simulator's attack, with all random choices set
- * to 0. Returns the deliveries that they delayed.
+ * Delivers all messages, but first lets the attack distort those that faulty replicas send to others. In this world, an
+ * attack's random choices are always 0. Returns a function for each message that the attack delayed, to deliver it.
  */
 function deliverUnder(world: PbftWorld, attack: Attack, liars: string): (() => void)[] {
   const delayed: (() => void)[] = []
@@ -173,7 +174,8 @@ test('wrong-state: two faulty replicas make a lagging one install a forged snaps
   expect(installedWith('ab')).toEqual({ index: 2, isTrue: false })
 })
 
-// Attackers that pick a new half for each message, as in the simulator, act only as a lossy link.
+// Here an attacker always sends to the same half of the replicas: a and c. In the simulator, it picks a half anew for
+// each message, and so does no more harm than a lossy link.
 test('selective: two faulty replicas that each talk to a fixed half block progress, but one cannot', () => {
   /** Returns how many requests b and d have decided after eight view-change timeouts. */
   const decidedWith = (liars: string): readonly number[] => {
@@ -214,9 +216,11 @@ test('slow: one faulty replica delays decisions while it is the primary, and two
     return delays
   }
 
+  // The primaries of views 0 to 3 are a, b, c and d. With two attackers, every quorum of three includes one of them.
   expect([0, 1, 2, 3].map((view) => delaysWith('a', view))).toEqual([1, 0, 0, 0])
   expect([0, 1, 2, 3].map((view) => delaysWith('ab', view))).toEqual([2, 2, 1, 1])
 })
 
-// They also send all regular messages. A replayed message has already been counted, or is not signed by its sender.
+// These attackers also send all regular messages. A replayed message adds nothing: it has already been counted, or is
+// not signed by its sender.
 test('replay: two faulty replicas are harmless', () => expectHarmless(4, { a: 'replay', b: 'replay' }))

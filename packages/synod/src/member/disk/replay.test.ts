@@ -3,7 +3,7 @@ import { simpleMembership, type EngineStatus } from '../../core/index.ts'
 import { Replay } from './replay.ts'
 
 // After a start, `Replay` says when the state machine is back where it was. `advance(status, index)` reports that the
-// entries up to `index` are applied.
+// entries up to `index` are applied. `whenSettled` calls back once all is applied that can be without the peers.
 
 /** Returns a replay after the start of a member with ten entries, of which eight are known to be committed. */
 function startedReplay(overrides: Partial<EngineStatus>): { replay: Replay; status: EngineStatus } {

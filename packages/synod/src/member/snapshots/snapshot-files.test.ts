@@ -25,6 +25,7 @@ test('a gap is reported at the oldest file that is left', () => {
 
 test('a deleted incremental snapshot is forgotten, and another one for the same state is kept', () => {
   const files = new SnapshotFiles()
+  // One file is added twice, and a single deletion must still remove it.
   files.add(['snapshot-5-1', 'snapshot-10-1', 'increment-20-1-10-1', 'increment-20-1-5-1', 'increment-20-1-10-1'])
 
   files.delete('increment-20-1-10-1')

@@ -6,13 +6,17 @@ import { initialRingState, RingDetector } from './ring.ts'
 import { PerfectDetector } from './perfect.ts'
 import { RecordingEnvironment, heartbeat } from '../../../test/fixtures/failure-detectors/recording-environment.ts'
 
-// Goal: the ring is a ◊W detector, and figure 3 transforms it into ◊S. Pitfall L2: gossip from a process clears the
-// suspicion of it, and no process suspects itself. Method: one manually driven detector of each kind.
+// With a ◊W failure detector, each crashed process is eventually suspected by some correct process. With ◊S, it is
+// suspected by all of them. Gossip turns the first kind into the second (Chandra and Toueg 1996, figure 3).
+//
+// Goal: the ring, gossip and perfect detectors suspect the right processes. Method: one detector of each kind, whose
+// timers the test fires by name. L1, L2 and L6 are known mistakes, listed in verify/pitfalls.md.
 
 const interval = { intervalMin: 50, intervalMax: 100 }
 const ringOptions = { ...interval, timeout: 200, growth: 70, grace: 10 }
 
 describe('◊W with a ring', () => {
+  /** The detector of b, in the ring a, b, c, d. It polls when it starts, and whenever its timer `ask` fires. */
   function started(): { env: RecordingEnvironment; detector: RingDetector } {
     const env = new RecordingEnvironment('b')
     const state = { ...initialRingState }
@@ -59,7 +63,7 @@ describe('◊W with a ring', () => {
 
     expect(b.detector.suspected).toEqual([])
     expect([...b.env.timers.keys()].filter((timer) => timer !== 'ask')).toEqual(['silence c'])
-    expect(b.env.timers.get('silence c')).toBe(270)
+    expect(b.env.timers.get('silence c')).toBe(ringOptions.timeout + ringOptions.growth)
   })
 
   test('responds to a poll from any process', () => {
@@ -73,6 +77,7 @@ describe('◊W with a ring', () => {
 })
 
 describe('◊S from ◊W with gossip', () => {
+  /** The detector of a, which wraps an inner detector with these fixed suspects. */
   function started(innerSuspects: readonly string[]): { env: RecordingEnvironment; detector: GossipDetector } {
     const inner: FailureDetector = {
       start: () => undefined,
@@ -88,6 +93,7 @@ describe('◊S from ◊W with gossip', () => {
     return { env, detector }
   }
 
+  /** A gossip message. Each sender numbers its messages with `sequence`. */
   const suspicions = (sequence: number, ...suspected: string[]): DetectorMessage => ({
     type: 'suspicions',
     suspected,
@@ -135,9 +141,10 @@ describe('◊S from ◊W with gossip', () => {
 test('the perfect detector never withdraws a suspicion', () => {
   const env = new RecordingEnvironment('a')
   const state = { ...initialDetectorState }
-  const detector = new PerfectDetector(env, ['a', 'b'], { ...interval, delayMax: 400 }, () => state)
+  const delayMax = 400
+  const detector = new PerfectDetector(env, ['a', 'b'], { ...interval, delayMax }, () => state)
   detector.start(1)
-  expect(env.timers.get('silence b')).toBe(500)
+  expect(env.timers.get('silence b')).toBe(interval.intervalMax + delayMax)
 
   env.fire(detector, 'silence b')
   detector.receive(heartbeat(1), 'b')

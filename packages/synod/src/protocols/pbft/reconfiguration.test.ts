@@ -6,10 +6,13 @@ import { durablePart, fold, headOf } from './durable.ts'
 import { decidedOf, executedOf, initialState, type PbftState } from './state.ts'
 
 // Goal: membership changes by the consent of a quorum, at the same sequence number on all replicas, and two
-// configurations never decide or serve reads at the same time.
-// Method: replicas without members around them, usually five, of which e is removed. A string such as 'abc' stands for
-// the replicas a, b and c. The fourth consent, which makes a quorum, is request 4. The window is 4, so the voters
-// change at sequence number 8. A "configuration" is a numbered period with one set of voters.
+// configurations never decide or serve reads at the same time. A "configuration" is a numbered period with one set of
+// voters.
+//
+// Method: bare PBFT replicas, usually five, of which e is removed. A string such as 'abc' stands for the replicas a, b
+// and c. A replica consents by publishing its metadata (its "contact"), which takes one sequence number. So the fourth
+// consent, which makes a quorum, has sequence number 4. The voters change one window of 4 later, at sequence number 8.
+// An idle primary gets there by ordering null requests, which do nothing.
 //
 // `pbftWorld` creates a replica per letter, of which a is the first primary. Their messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
@@ -27,7 +30,12 @@ const options = {
 
 /** Each of the replicas `by` publishes metadata that consents to a change, such as 'remove e'. */
 function consent(world: PbftWorld, by: string, contact: string): void {
-  for (const id of by) world.ask(id, (pbft) => pbft.publishContact(contact, (pbft.state.lastExecuted[id] ?? 0) + 1))
+  for (const id of by) {
+    world.ask(id, (pbft) => {
+      const nextRequestNumber = (pbft.state.lastExecuted[id] ?? 0) + 1
+      return pbft.publishContact(contact, nextRequestNumber)
+    })
+  }
 }
 
 /** Reads one value from the state of each replica. */
@@ -40,11 +48,12 @@ test('a change needs the consent of a quorum, and takes effect at a checkpoint a
 
   consent(world, 'abc', 'remove e')
   world.deliverAll()
+  // `next` is the scheduled change of voters.
   expect(ofEach(world, ({ next }) => next)).toEqual([undefined, undefined, undefined, undefined, undefined])
 
   consent(world, 'd', 'remove e')
   world.deliverAll(({ message }) => message.type !== 'checkpoint')
-  // The change was agreed at 4. The primary continues with null requests, up to the end of the window.
+  // The change was agreed at 4. The last stable checkpoint is still 2, so the window stops the null requests at 6.
   expect(ofEach(world, decidedOf)).toEqual([6, 6, 6, 6, 6])
   expect(ofEach(world, ({ next }) => next?.at)).toEqual([8, 8, 8, 8, 8])
 })
@@ -56,7 +65,8 @@ test('the next configuration starts once a quorum has proved that the current on
   expect(ofEach(world, decidedOf)).toEqual([8, 8, 8, 8, 8])
 
   // Without the checkpoint votes, the old configuration has ended and the new one has not begun.
-  propose(world, 'a', 'x', 9)
+  const requestNumber = 9
+  propose(world, 'a', 'x', requestNumber)
   world.deliverAll(({ message }) => message.type !== 'checkpoint')
   expect(ofEach(world, decidedOf)).toEqual([8, 8, 8, 8, 8])
 
@@ -71,6 +81,7 @@ test('the next configuration starts once a quorum has proved that the current on
 })
 
 test('the handover lasts until a quorum of the new voters has the configuration on disk', () => {
+  // With 'by hand', a replica's writes reach its disk only at `world.sync`.
   const world = pbftWorld('abcde', options, 'by hand')
   const isHandingOver = (id: string): boolean | undefined => world.node(id).status.handingOver
   const syncAndDeliver = (ids: string): void => {
@@ -99,7 +110,8 @@ test('replicas in the next configuration do not respond to a read from the old o
   loseAll(world)
   expect(ofEach(world, ({ configuration }) => configuration)).toEqual([1, 1, 1, 0, 1])
 
-  world.ask('d', (pbft) => pbft.read(7))
+  const readId = 7
+  world.ask('d', (pbft) => pbft.read(readId))
   world.deliverAll(({ message }) => message.type === 'askCommitted')
   expect(inFlight(world, 'tellCommitted')).toEqual([])
   expect(world.node('d').state.reads).toMatchObject([{ answers: {} }])
@@ -109,7 +121,7 @@ test('replicas in the next configuration do not respond to a read from the old o
     world.fire(id, 'status')
     world.deliverAll()
   }
-  expect(world.answered).toEqual([{ by: 'd', id: 7, index: 10 }])
+  expect(world.answered).toEqual([{ by: 'd', id: readId, index: 10 }])
 })
 
 test('an added member does not count toward the quorum until it has caught up', () => {
@@ -156,8 +168,10 @@ test('old consents do not remove or add a member again', () => {
   world.deliverAll()
   expect(ofEach(world, ({ replicas }) => replicas.join(''), 'abcde')).toEqual(Array.from({ length: 5 }, () => 'abcde'))
 
+  // A former member is refused as if it still existed.
   expect(world.node('a').change([{ type: 'addVoter', id: 'f', contact: '' }])).toMatchObject({ code: 'exists' })
 
+  // Each executed request makes the replicas look at the consents again. Those of b, c and d are still published.
   consent(world, 'a', 'something else')
   world.deliverAll()
   expect(world.node('b').state).toMatchObject({ configuration: 1, next: undefined })
@@ -194,7 +208,7 @@ test('a member that missed two changes follows them in order, without help from 
 test('a replica ignores votes from a configuration that it has not reached', () => {
   const world = pbftWorld('abcdef', options)
   consent(world, 'abcd', 'remove f')
-  // e misses the change, and learns that a later checkpoint is stable.
+  // e misses all messages about the change. It learns only that checkpoint 6, which precedes the change, is stable.
   world.deliverAll(({ to, message }) => to !== 'e' && (message.type !== 'checkpoint' || message.sequence < 8))
   for (const envelope of world.underWay.filter(({ to }) => to === 'e')) world.lose(envelope)
   const { state } = world.node('e')
@@ -203,18 +217,20 @@ test('a replica ignores votes from a configuration that it has not reached', () 
   expect(state.stable.sequence).toBe(6)
   expect(world.node('a').state.configuration).toBe(1)
 
-  // e executes up to the end of its configuration, while the others continue in the next one.
+  // The others continue in the next configuration, and e sees only their requests and commit votes.
   for (const id of 'ab') {
     propose(world, id, 'x')
     world.deliverAll(({ to, message }) => to !== 'e' || message.type === 'request' || message.type === 'commit')
   }
+
+  // e then gets the entries up to the end of its own configuration, but no proof that this configuration has ended.
   tell(world, 'a', 'e', { type: 'entries', entries: world.node('a').state.log.slice(0, 8) })
   expect(decidedOf(state)).toBe(8)
   expect(state.configuration).toBe(0)
   loseAll(world)
 
-  // These messages have a checkpoint that e can verify. If e joined their view change, it would wrongly report that it
-  // has prepared nothing in that configuration.
+  // a and b begin a view change in the new configuration, and e can verify the checkpoint in their messages. If e
+  // joined them, it would wrongly report that it has prepared nothing in that configuration.
   for (const id of 'ab') world.ask(id, (pbft) => pbft.resign())
   world.deliverAll(({ to }) => to === 'e')
 
@@ -240,7 +256,8 @@ test('a replica that missed a change is deceived by a removed and a current faul
   expect(decidedAfterOfferFrom('e')).toBe(0)
   expect(decidedAfterOfferFrom('e')).toBe(0)
 
-  // With b, f + 1 of the voters that d knows have offered it, so the next offer installs it.
+  // Once b offers it too, f + 1 of the voters that d knows have confirmed the snapshot. Installing is a separate step,
+  // which happens at the next offer from anyone.
   expect(decidedAfterOfferFrom('b')).toBe(0)
   expect(decidedAfterOfferFrom('e')).toBe(100)
 })

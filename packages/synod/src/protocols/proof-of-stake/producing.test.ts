@@ -13,7 +13,7 @@ test('a proposer that equivocates but votes honestly is slashed, and finality co
   const { block } = present(chain.tree.get(chain.head), 'the head is in the tree')
   const { producer } = block
 
-  // The producer of the head signs another block for the same slot.
+  // The producer of the head signs another block for the same slot, which builds on the older block at height 7.
   const parent = present(chain.at(7), 'the chain has nine blocks')
   const content = { ...block, parent, votes: [] }
   const rival = proofOfStakeBlocks.sign(state.ledger.chain, content, world.signatures.port(producer))
@@ -22,6 +22,7 @@ test('a proposer that equivocates but votes honestly is slashed, and finality co
     world.ask(id, (node) => node.receive({ type: 'blocks', blocks: [rival], wanted: rival.id }, producer))
   world.pass(16)
 
+  // The producer has lost its stake, and blocks after the first nine have become final.
   expect(chain.tree.get(chain.head)?.stakes[producer]).toBe(0)
   expect(state.decided.length).toBeGreaterThan(9)
 })

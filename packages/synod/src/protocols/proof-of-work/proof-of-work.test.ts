@@ -7,6 +7,7 @@ import { ProofOfWork } from './proof-of-work.ts'
 // Goal: a miner that starts late learns of the chain before it can decide blocks of its own.
 // Method: no time passes and no periodic announcement is sent, so only a reply can inform it.
 
+// `bits` encodes the target of the proof of work. With this easy one, a block takes only a few hashes.
 const genesis = { ...defaultProofOfWorkOptions.genesis, bits: 0x2040_0000 }
 const options = { ...defaultProofOfWorkOptions, genesis }
 
@@ -35,6 +36,7 @@ test('a miner that announces an old head is told the current one', () => {
 
 test('a miner whose announcement was lost catches up after its first block', () => {
   const world = lateStart()
+  // Drop the messages in flight.
   world.underWay.length = 0
 
   world.fire('newcomer', 'mined')

@@ -23,12 +23,14 @@ const txn = (success: RequestOp[], compare: Compare[] = []): Operation => ({
 })
 const change = (usersChange: UsersChange): Operation => ({ type: 'users', change: usersChange })
 const times = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i))
+/** The range of all keys. */
 const all = { key: bytes('\0'), rangeEnd: bytes('\0') }
 
 function budgeted(limits: Partial<typeof budgetLimits> = {}): ReplicatedStore {
   return new ReplicatedStore(undefined, undefined, new Budget({ ...budgetLimits, ...limits }))
 }
 
+/** Encodes the operations as one command, in which each is preceded by its length. */
 function command(operations: readonly Operation[]): Uint8Array {
   const out = new Writer()
   const encoded = new Writer()
@@ -55,6 +57,7 @@ function apply(machine: ReplicatedStore, ...operations: readonly Operation[]): O
 /** The number of results that are not errors. */
 const accepted = (results: readonly OperationResult[]): number => results.filter(({ type }) => type !== 'error').length
 
+/** A store with the default budget, and with the keys k0, k1 and so on. A lease of 0 means none. */
 function withKeys(count: number, lease = 0n): ReplicatedStore {
   const machine = budgeted()
   if (lease !== 0n) apply(machine, { type: 'leaseGrant', id: lease, ttlSeconds: 60 })
@@ -84,7 +87,7 @@ test('a command compares a bounded number of keys', () => {
 
   const results = apply(withKeys(4999), ...times(10, () => comparingTxn))
 
-  // Each transaction makes 100 comparisons of 5,000 keys.
+  // The first transaction adds the key k. So each makes 100 comparisons of about 5,000 keys, a quarter of the budget.
   expect(accepted(results)).toBe(4)
 })
 
@@ -156,7 +159,8 @@ test('permission checks visit a bounded number of lease keys', () => {
 
   const asAlice = (operation: Operation): Operation =>
     operation.type === 'caller' ? operation : { type: 'caller', user: 'alice', revision: 100, operation }
-  // Checking these 100 puts may visit the lease's 10,000 keys 100 times, which takes more than half of the budget.
+  // Checking these 100 puts may visit the lease's 10,000 keys 100 times. With the cost of comparing the keys' bytes,
+  // that is more than half of the budget. So the first attempt is checked and denied, and the second is not checked.
   const leasedPuts = asAlice(txn(times(100, (i) => put(`k${i}`, 1, 7n))))
 
   const results = apply(machine, leasedPuts, leasedPuts, asAlice({ type: 'leaseGrant', id: 8n, ttlSeconds: 60 }))
@@ -166,6 +170,7 @@ test('permission checks visit a bounded number of lease keys', () => {
 
 test('a full store accepts writes again after a deletion and a compaction, without any alarm', () => {
   const machine = budgeted({ storeBytes: 10_000 })
+  // With its key and overhead, each put takes about a tenth of the store.
   expect(accepted(apply(machine, ...times(20, (i) => put(`k${i}`, 870))))).toBe(10)
 
   // A deletion alone frees no space, because the history still has the values.
@@ -186,13 +191,22 @@ test('memory stays bounded when writes and compactions outpace incremental recla
   }
 })
 
+/** Writes and compacts revisions 2 to 5. Unless they are reclaimed, they take 16,000 bytes. */
+function writeAndCompact(machine: ReplicatedStore): void {
+  for (let revision = 2; revision < 6; revision++)
+    apply(machine, put('k', 4000), { type: 'compact', revision, physical: false })
+}
+
+// In the next two tests, `applyInSteps` begins a command and `proceed` continues it. Both return true while the command
+// is unfinished. Its put creates revision 6.
+const logIndex = 100
+
 test('a command waits while a reader prevents too much from being reclaimed', () => {
   const machine = budgeted({ storeBytes: 10_000 })
   const reader = machine.store.log.read(1)
-  for (let revision = 2; revision < 6; revision++)
-    apply(machine, put('k', 4000), { type: 'compact', revision, physical: false })
+  writeAndCompact(machine)
 
-  const isPaused = machine.applyInSteps(100, command([put('k')]), undefined)
+  const isPaused = machine.applyInSteps(logIndex, command([put('k')]), undefined)
   expect(isPaused).toBe(true)
   expect(machine.proceed()).toBe(true)
   expect(machine.store.revision).toBe(5)
@@ -205,18 +219,19 @@ test('a command waits while a reader prevents too much from being reclaimed', ()
 test('a command that waits for memory is woken when a reader or a hold ends', () => {
   const machine = budgeted({ storeBytes: 10_000 })
   const reader = machine.store.log.read(1)
+  // Like a reader, a hold keeps old revisions in memory, here all from revision 0 on.
   const release = machine.store.log.hold(0)
-  for (let revision = 2; revision < 6; revision++)
-    apply(machine, put('k', 4000), { type: 'compact', revision, physical: false })
+  writeAndCompact(machine)
 
   const events: string[] = []
+  // The store calls `block` with what the command waits for, and calls the returned function to wake the command.
   const block = (on: string): (() => void) => {
     events.push(on)
     return () => void events.push('woken')
   }
   const control = { isSliceOver: false, block }
 
-  expect(machine.applyInSteps(100, command([put('k')]), undefined, control)).toBe(true)
+  expect(machine.applyInSteps(logIndex, command([put('k')]), undefined, control)).toBe(true)
   expect(events).toEqual(['memory'])
 
   // Closing the reader wakes the command, but the hold makes it wait again.
@@ -237,7 +252,7 @@ test('malformed operations count toward the limit, and none reads past its own l
   machine.apply(1, Uint8Array.from([...emptyOperations, ...command([put('k')])]), undefined)
   expect(machine.store.revision).toBe(1)
 
-  // Shorten the operation's length, so that the role's name lies beyond it.
+  // The first byte is the low byte of the operation's length. Shorten that, so that the role's name lies beyond it.
   const overlong = command([change({ type: 'roleDelete', name: 'a'.repeat(100) })])
   overlong[0] = 6
   expect(new Operations(overlong).take()).toMatchObject({ message: expect.stringContaining('0 are left') })
@@ -297,6 +312,7 @@ test('a command has at most one lease checkpoint, since each may visit every lea
   }
   const machine = budgeted({})
 
-  for (let command = 0; command < 2; command++)
+  // Each command may have one again.
+  for (let commands = 0; commands < 2; commands++)
     expect(apply(machine, checkpoint, checkpoint)).toEqual([{ type: 'nothing', revision: 1 }, errors.overBudget])
 })

@@ -3,9 +3,12 @@ import { simpleMembership, type Membership } from '../../../core/index.ts'
 import { initialState, type PlacedMembership, type RaftState } from '../../../protocols/raft/index.ts'
 import { DecidedMembership, quorumOfAll } from './decided-membership.ts'
 
-// Tests of how a simulated run tracks the decided membership, and chooses the members that must make progress after its
-// faults. For example, `state({ committed: 4 }, at(1, 'abc'), at(5, 'abcd'))` is a member that has committed the voters
-// a, b and c, and has an uncommitted entry at index 5 that adds d.
+// At the end of a simulated run, a few members (the _core_) are healed, and must make progress. They can do so only if
+// they include a majority of every set of voters that may still matter. `DecidedMembership.pendingVoterSets` lists
+// those sets, and `quorumOfAll` chooses the core.
+//
+// In these tests, `state({ committed: 4 }, at(1, 'abc'), at(5, 'abcd'))` is a member that has committed the voters a, b
+// and c, and has an uncommitted entry at index 5 that adds d.
 
 /** A member that has these memberships in its log, and has committed up to the index `committed`. */
 function state({ committed }: { committed: number }, ...memberships: PlacedMembership[]): RaftState {
@@ -45,7 +48,7 @@ describe('the decided membership', () => {
   })
 })
 
-describe('the required quorums include', () => {
+describe('the pending voter sets include', () => {
   test('both halves of a joint membership', () => {
     const joint = state({ committed: 6 }, at(6, 'ade', { outgoing: ['a', 'b', 'c'], autoLeave: true }))
 
@@ -85,8 +88,10 @@ describe('the core, which must make progress after the faults,', () => {
   ]
 
   test('is a minimal set with a majority of every voter set', () => {
-    // The first argument lists the candidates, in order of preference. x is in no voter set.
+    // The first argument lists the candidates, in order of preference. x is in no voter set. e and b are not needed.
     expect(quorumOfAll(['x', 'a', 'd', 'c', 'e', 'b'], voterSets)).toEqual(['a', 'c', 'd'])
+
+    // a is chosen first, but dropped again: the second set needs c, and b and c are a majority of the first.
     expect(quorumOfAll(['a', 'b', 'c', 'd'], voterSets)).toEqual(['b', 'c', 'd'])
   })
 

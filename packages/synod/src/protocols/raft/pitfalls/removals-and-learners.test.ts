@@ -4,7 +4,8 @@ import { World } from '../../../../test/fixtures/raft/world.ts'
 // A `World` is a simulated cluster with an election timeout of 1000 ms. `elect` starts it with the given leader, whose
 // no-op has index 1. `change` returns the index of the new membership. `run(ms)` lets time pass, and `deliver()` only
 // delivers messages. `cut.add('a>b')` drops those from a to b. `propose('b', 1)` proposes the command `b1` at member b.
-// A leader's `removedPeers` are the removed members that it still tries to inform.
+// `read('a', 1)` begins a read with the ID 1, and `reach(condition)` runs until the condition holds. `happenings` lists
+// all events so far. A leader's `removedPeers` are the removed members that it still tries to inform.
 
 // Goal: a leader that is removed or demoted leads until that change is committed, without counting itself. It then
 // steps down, and never campaigns again (Ongaro §4.2.2; logcabin#205, raft#79).
@@ -23,6 +24,7 @@ describe('pitfall E4: a leader outside the new membership', () => {
 
     world.heal()
     world.run(300)
+    // The removal and the command after it are both committed.
     expect(world.raft('a').status).toMatchObject({ leading: false, decided: 3 })
     expect(world.state('b').commitIndex).toBeGreaterThanOrEqual(2)
   })
@@ -123,6 +125,7 @@ describe('pitfall E5: a cluster of two', () => {
     const world = removingLeader()
     world.cut.add('a>b')
     world.deliver()
+    // No message is left in flight when a crashes.
     world.packets = []
     world.crash('a')
 

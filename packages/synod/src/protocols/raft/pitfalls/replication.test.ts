@@ -24,6 +24,7 @@ describe('pitfall B3: only a conflict truncates the log', () => {
     world.deliver()
 
     expect(world.state('b').log).toHaveLength(3)
+    // Each of the four responses reports the highest index known to match, which never goes down.
     expect(world.sent('appended').map(({ matchIndex }) => matchIndex)).toEqual([1, 3, 3, 3])
     expect(world.member('b').durable.log).toHaveLength(3)
   })
@@ -120,7 +121,8 @@ describe('pitfall B12: lost appends', () => {
     for (let i = 1; i <= 3; i++) world.propose('a', i)
     world.run(500)
 
-    // b loses its last entry. A readable record follows the gap.
+    // b's last journal record, which is entry 4, becomes unreadable. A synced record follows it, so the gap cannot be
+    // an interrupted write.
     const { journal } = world.member('b')
     world.crash('b')
     world.member('b').unreadable.add(journal.length - 1)

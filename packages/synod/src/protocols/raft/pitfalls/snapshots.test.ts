@@ -195,6 +195,7 @@ describe('pitfall F3: two snapshots in quick succession', () => {
     world.deliver()
     world.crash('c')
     world.start('c')
+    // A restart forgets that entry 9 was committed, but keeps the snapshot and that entry.
     expect(world.state('c')).toMatchObject({ commitIndex: 8, log: [{ term: 1 }] })
   })
 
