@@ -35,11 +35,11 @@ test.each<[string, (client: Client) => Promise<unknown>]>([
   await expect(call(closed())).rejects.toThrow(message)
 })
 
-test('a released call with an unknown option still works, and warns once', async () => {
+test('a call whose unknown options an earlier release ignored still works, and warns once', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
 
   await simulateCluster({ members: 1, seeds: 2, faults: [] }, async (world) => {
-    // Each call has one unknown option. The scenario runs twice, but each warning must appear only once.
+    // Each call warns of its first unknown option. The scenario runs again, but each warning must appear only once.
     const client = world.connect(untyped({ timout: 5 }))
     await client.put('a', '1', untyped({ ttl: 5, prevKv: true }))
     const lock = await client.lock('job', untyped({ timeout: 5 }))

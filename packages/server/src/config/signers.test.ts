@@ -52,24 +52,25 @@ test.each([
   expect(readSigningKey(keys, idOf('m2')).type).toBe('private')
 })
 
-// Members have "moved" if their addresses have changed since the first start. Their IDs stay, but the settings, which
-// derive IDs from addresses, then give other ones.
+// The settings derive the IDs of the cluster and its members from their addresses, while the data directory has the IDs
+// from the first start. The two differ if members have "moved" to other addresses since.
 test('after a move, a configured key does not count for the member that had the address before', () => {
   const signing = resolveSigners(
     { signingKeyFile: keyFileOf('m2'), signersFile: file('moved', lines.join('\n')) },
     cluster,
   )
   const self = cluster.members.find(({ name }) => name === 'm2') ?? expect.unreachable()
-  /** The members whose keys m2 knows, if its directory has these IDs. */
-  const known = (clusterId: string, id: string): string[] =>
-    Object.keys(keysOf(signing, { cluster, self }, { cluster: clusterId, self: id, introducers: {} }).publicKeys)
+  /** The members whose keys a process knows, if it has the settings of m2 and these IDs in its data directory. */
+  const knownWith = (stored: { cluster: string; self: string }): string[] =>
+    Object.keys(keysOf(signing, { cluster, self }, { ...stored, introducers: {} }).publicKeys)
 
   // Without a move, all configured keys count.
-  expect(known(cluster.text, idOf('m2'))).toHaveLength(4)
-  // After a move, the directory has another cluster ID than the settings give, and only the member's own key counts.
-  expect(known('0123456789abcdef', idOf('m1'))).toEqual([idOf('m1')])
-  // Without a move, another member's directory is refused.
-  expect(() => known(cluster.text, idOf('m1'))).toThrow(/is not the key that/)
+  expect(knownWith({ cluster: cluster.text, self: idOf('m2') })).toHaveLength(4)
+  // After a move, the stored cluster ID differs, and this member's real ID is the one that the settings now give to m1.
+  // Only the member's own key counts, under that real ID.
+  expect(knownWith({ cluster: '0123456789abcdef', self: idOf('m1') })).toEqual([idOf('m1')])
+  // Without a move, the ID of m1 means that the directory belongs to another member, and it is refused.
+  expect(() => knownWith({ cluster: cluster.text, self: idOf('m1') })).toThrow(/is not the key that/)
 })
 
 test('mistakes in a signers file are reported with their line', () => {

@@ -24,6 +24,7 @@ for (const { what, Node } of [
         // A line can pass although the response differs from etcd's. Its `unlike` is set then, and none may have that.
         const differing = verdicts.filter((verdict) => verdict.outcome === 'passed' && verdict.unlike !== undefined)
         expect(differing).toEqual([])
+        // The node has logged no unexpected warning or error.
         expect(home.complaints).toEqual([])
       } finally {
         await home.close()

@@ -10,10 +10,11 @@ import { simulateCluster } from './simulate-cluster.ts'
 const alone = { members: 0, faults: [] } as const
 
 test.each<[SimulateClusterOptions, number[]]>([
-  // The first of several seeds runs twice, to check that it repeats.
   [{ seed: 500 }, [500]],
+  // The first of several seeds runs twice, to check that it repeats, unless that check is off.
   [{ seed: 500, seeds: 3 }, [500, 500, 501, 502]],
   [{ seeds: 2, determinism: 'off' }, [1, 2]],
+  // A replay has only one seed.
   [{ seed: 7, seeds: 3, onlyFaults: [] }, [7]],
 ])('%j runs the seeds %j', async (options, expected) => {
   const runs: number[] = []
@@ -37,6 +38,7 @@ test('a failing seed is named before it is shrunk', async () => {
 
   const simulation = simulateCluster({ members: 0, seed: 2, faults: ['crash'] }, async (world) => {
     events.push('run')
+    // Random crashes need a process to hit. They give the seed some faults to shrink.
     void world.process('job', async () => sleep(60_000))
     await sleep(30_000)
     throw new Error('wrong\ndetails')
@@ -51,7 +53,7 @@ describe('a passing seed that does not repeat', () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
     let runs = 0
 
-    // Seeds 1 and 51 are repeated, and both differ from their first run.
+    // One seed in 50 is repeated, so here the seeds 1 and 51. Both differ from their first run.
     await simulateCluster({ ...alone, seeds: 51 }, async (world) => world.log(`run ${++runs}`))
 
     expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/seed 1 was different.\n.*run 1\n.*run 2\n/))
@@ -128,6 +130,7 @@ describe('a scenario in a module', () => {
   const moduleOf = (source: string): URL => new URL(`data:text/javascript,${encodeURIComponent(source)}`)
 
   test('gives the same results on all cores as in one thread', async () => {
+    // From seed 24 on, the scenario throws a value that cannot be passed between threads.
     const url = moduleOf(`export default async (world) => {
       await new Promise((resolve) => setTimeout(resolve, 5000 * Math.random()))
       if (world.seed >= 24) throw { uncloneable() {} }

@@ -70,6 +70,7 @@ async function withSmallHeap(scenario: (service: CountingService, world: World) 
 
     await scenario(service, world)
   }
+  // The fixture only provides the simulation. With '', it starts no members of its own.
   await withLedger('', run, { bandwidth: 100, latency: 1 })
 }
 

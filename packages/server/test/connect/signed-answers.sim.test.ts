@@ -33,6 +33,7 @@ function answerQueries(member: string, asked: Asked, overview = overviewOf('abcd
   answer(member, asked, fields, cluster)
 }
 
+/** Runs the scenario in a simulation that has no real members (''), but four mocks that follow the script. */
 async function withMocks(script: Script, scenario: () => Promise<void>): Promise<void> {
   await withJournal('', async (world) => {
     for (const member of 'abcd') {
@@ -69,6 +70,7 @@ test('a signed command ends as Unknown at a timeout, an abort or a close, whatev
   })
 })
 
+// A client needs an overview before it signs its first command. These mocks never answer, so it gets none.
 test('a command that was never signed is Rejected, and the client then stops asking', async () => {
   const questions: Asked[] = []
 
@@ -124,9 +126,11 @@ test('answers of another cluster do not count, although its members have the sam
   await withMocks(
     (member, asked) => answerQueries(member, asked, overviewOf('abcd', 1), cluster),
     async () => {
+      // This client is told which cluster to expect.
       const pinned = connectAs('alice', 'abcd', { cluster: 'wanted' })
       await expect(pinned.queries.count()).rejects.toThrow('it belongs to cluster own, not to wanted')
 
+      // This client expects the cluster that has answered first.
       const { queries } = connectAs('alice')
       await queries.count()
       cluster = 'restored'
@@ -136,7 +140,8 @@ test('answers of another cluster do not count, although its members have the sam
 })
 
 test('a client that the members have forgotten gets Unknown once, and then continues', async () => {
-  // The members have forgotten every client that began before this many commands.
+  // The members have forgotten every client that began before this many commands. A batch says in `since` when its
+  // client began, and the members answer `missingOutcome` if that is too long ago. Otherwise the result is 7.
   let horizon = 0
 
   const script: Script = (member, asked) => {
@@ -188,7 +193,7 @@ test('many large commands wait for their turns, and do not end the connections',
     const client = connectAs('alice')
     const calls = Array.from({ length: 5 }, async () => client.commands.append('x'.repeat(3 * 2 ** 20)))
 
-    // The mocks never answer, so only the first three of the five commands are sent.
+    // A client stops sending once it has 8 MiB in flight. The mocks never answer, so only three commands are sent.
     await sleep(500)
     expect(batches.length).toBe(3)
 

@@ -13,8 +13,11 @@ import { configFor, silent } from '../fixtures/one-node.ts'
 import { despiteSpawns } from '../fixtures/ports.ts'
 import { RealCluster } from '../fixtures/real-cluster.ts'
 
-// Goal: this release is ready for a further cluster level, which says which operations the members may put in the log.
-// Method: real members run this release, or a copy of it that has level 3 with the operation `touch`.
+// The cluster level says which operations the members may put in the log. This release supports levels up to 2.
+//
+// Goal: this release is ready for a further level. Method: real members run this release, or a "next release": a copy
+// of it that has level 3 with the operation `touch`. That operation rewrites a key with its current value, so its
+// result is that of a put.
 
 type Release = typeof thisRelease
 
@@ -40,6 +43,7 @@ class Member {
     return present(this.started, 'the member has started')
   }
 
+  /** Starts the member with this release. If the member is running, it is stopped first. */
   async start(release: Release): Promise<thisRelease.RunningServer> {
     await this.stop()
 
@@ -122,7 +126,7 @@ test('a level is raised only when it is used and all members support it, and the
     message: expect.stringContaining(reason),
   })
 
-  // An upgrade alone raises nothing.
+  // An upgrade alone raises nothing, so the second member can go back to this release.
   await second.start(nextRelease)
   await expect.poll(() => first.published()).toBe('3 3')
   await second.start(thisRelease)
@@ -139,6 +143,7 @@ test('a level is raised only when it is used and all members support it, and the
 
 test('a request without permission does not raise the level', async () => {
   const member = memberAt(await startCluster([nextRelease]), 0)
+  // Turn authentication on. `submit` names no user, so the `touch` is then refused.
   const password = new Uint8Array(0)
   await member.submit({ type: 'users', change: { type: 'userAdd', name: 'root', password, noPassword: true } })
   await member.submit({ type: 'users', change: { type: 'userRoleAdd', name: 'root', role: 'root' } })
@@ -172,6 +177,7 @@ test.each([
 
   expect(halt).toMatchObject({ code: 'incompatible', message: expect.stringContaining(tooNew) })
   expect(snapshots()).toEqual(files)
+  // Disaster recovery, which salvages the state from a stopped member's directory, refuses the level too.
   await expect(thisSalvage.salvageDirectory(directory, 'raft')).rejects.toThrow(tooNew)
 
   await member.start(nextRelease)
@@ -189,6 +195,7 @@ test('under PBFT, a faulty member can neither halt a member of this release nor 
   // The faulty member skips the proposer's checks: it proposes raises directly, and then a `touch` in its encoded form.
   expect(await faulty.submit({ type: 'raiseLevel', level: 3 })).toMatchObject({ code: grpcCodes.failedPrecondition })
   expect(await faulty.submit({ type: 'raiseLevel', level: 99 })).toMatchObject({ code: grpcCodes.failedPrecondition })
+  // Two bytes for the type of operation, and then the key with its length.
   const encodedTouch = Uint8Array.of(0x1f, 200, key.length, 0, 0, 0, ...key)
   const touched = await new Promise((resolve) =>
     faulty.local.replica.submit(encodedTouch, { applied: resolve, failed: resolve, readable: () => {} }),
@@ -196,12 +203,13 @@ test('under PBFT, a faulty member can neither halt a member of this release nor 
   expect(touched).toMatchObject({ message: expect.stringContaining('needs cluster level 3, but the level is 2') })
   expect(await behind.submit(put)).toMatchObject({ revision: revision + 1 })
 
-  // Once all members support the level, the same raise is admitted. A replay and a recovery must decide as before.
+  // Once all members support the level, the same raise is admitted.
   await behind.start(nextRelease)
   await expect.poll(() => faulty.published()).toBe('3 3 3 3')
   expect(await faulty.submit(touch)).toMatchObject({ revision: revision + 2 })
   expect(await behind.submit(put)).toMatchObject({ revision: revision + 3 })
 
+  // Disaster recovery replays the log. It must refuse the early raises and admit the last one, as the members did.
   await new Promise((resolve) => behind.local.replica.recordCommitIndex(resolve))
   await behind.stop()
   const { machine } = await nextSalvage.salvageDirectory(behind.options.dataDir, 'pbft')

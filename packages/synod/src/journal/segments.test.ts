@@ -20,7 +20,9 @@ test('compaction immediately frees the space of a backlog beyond 512 MiB', () =>
   const segments = new Segments(disk as Disk, segmentBytes, { ready: ignored, room: ignored, failed: ignored })
   const head = { version: 3, seed: 0, epoch: 1, length: 4096, checkpoint: new Uint8Array(0) }
   const heads = Array.from({ length: 200 }, (_, i) => ({ ...head, id: i + 1, index: i, start: i * segmentBytes }))
-  segments.restore(heads, [], segmentBytes)
+  const spareFiles: [] = []
+  segments.restore(heads, spareFiles, segmentBytes)
+  // The file for the next segment is already prepared.
   segments.nextReady = true
 
   // Compacting the log through index 198 releases all but the last two segments.

@@ -9,6 +9,7 @@ const perEpoch = 2 ** 32
 test('a run recognizes the numbers of another run with the same or a later epoch', () => {
   const sequences = new Sequences(() => undefined)
   const epoch = 3
+  // The run's numbers begin at a random point in its epoch.
   const random = 0.5
   sequences.begin(epoch, random)
   const used = sequences.take()
@@ -20,7 +21,7 @@ test('a run recognizes the numbers of another run with the same or a later epoch
   expect(sequences.isForeign(used - 1)).toBe(true)
   expect(sequences.isForeign(used + 1)).toBe(true)
   expect(sequences.isForeign(used + perEpoch)).toBe(true)
-  // The simulated PBFT adversaries forge numbers in this range.
+  // The simulated PBFT adversaries forge numbers in this range. A forgery says nothing about the data directory.
   expect(sequences.isForeign(2 ** 50 + 1)).toBe(false)
 })
 

@@ -14,8 +14,10 @@ import { eventually } from '../../test/fixtures/transport/eventually.ts'
 import { freePorts } from '../../../../verify/free-ports.ts'
 
 // Goal: who may join a running group, and what the members then send to it. Method: participants in this process, with
-// real disks and sockets, and a protocol that only relays texts. A joiner is a node beside the founding members: an
-// observer by default, or a signer, which may vote and whose disk the members therefore remember.
+// real disks and sockets, and a protocol that only relays texts.
+//
+// A joiner is a node beside the founding members. By default it is an observer, which does not vote. A signer may vote.
+// If it lost its disk, it could contradict its earlier votes, so the members record which disk each signer has.
 
 /** Forwards each new text to all nodes that it knows. `state` has the texts that it has seen. */
 class Gossip implements Protocol<string[], string, never> {
@@ -159,6 +161,7 @@ test('an observer abstains, and may return with an empty disk at another address
   await expectToReach('a', 'e')
 
   await wipe('e')
+  // Wait until member a has noticed that e is gone.
   await eventually(() => expect(gossipOf('a')?.nodes).toEqual(founders))
   await start('e', { join: { address: addressAt(4) } })
 

@@ -10,8 +10,9 @@ import {
   type Plan,
 } from './index.ts'
 
-// Goal: only a fault during the protocol's work counts as overlapping it. Method: node a gets an input at 1,000 ms,
-// which it decides at 1,500 ms, and again after each restart.
+// Goal: only a fault during the protocol's work counts as overlapping it. The work lasts from the first input to the
+// last new decision. Method: node a gets an input at 1,000 ms, and decides at 1,500 ms. It repeats that decision after
+// each restart, which does not count as work.
 
 type Env = ParticipantEnvironment<never, number>
 
@@ -55,6 +56,7 @@ const subject = describeProtocol({
 function planOf(faults: readonly Fault[], inputs: readonly number[] = [1000]): Plan {
   const operations = inputs.map((at) => ({ at, client: 'client', node: 'a', operation: { ask: null } }))
   const quiet = drawPlan(subject, 1, { nodes: 2, duration: 4000, without: 'all' })
+  // Clock skew lasts for the whole run, and must not count as an overlapping fault.
   return { ...quiet, skew: { a: 5 }, operations, faults, patience: 0 }
 }
 
@@ -74,6 +76,7 @@ test.each<[string, Plan, boolean | undefined]>([
   expect(simulate(subject, plan).faultsOverlapped).toBe(overlapped)
 })
 
+// A protocol that decides only once could finish before any fault, so its plans delay the first input.
 test('with decidesOnce, the first input comes during a fault or just before one', () => {
   const aimed = describeProtocol({ name: 'slow', make: (env: Env) => new Slow(env), decidesOnce: true })
   for (let seed = 1; seed <= 10; seed++) {

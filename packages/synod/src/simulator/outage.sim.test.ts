@@ -37,10 +37,11 @@ for (const type of lastingFaultTypes) {
   test(`PBFT ${title}`, () => expectSurvival(pbftSubject, 4, outage))
 }
 
+// This tests the simulator's own check, which must notice healthy members that report problems too often.
 test.each([
   ['short delays', { kind: 'uniform', min: 0.1, max: 5 }],
   ['delays that can depose the leader', { kind: 'stragglers', min: 0.1, max: 5, straggle: 400 }],
-] as const)('a bare majority that reports a problem a quarter of the time fails with %s', (_, latency) => {
+] as const)('false alarms during a quarter of the time are a violation, with %s', (_, latency) => {
   // Raft, except that every member's health check reports a problem during one second in four.
   const falseAlarms: typeof raftSubject = {
     ...raftSubject,
@@ -79,7 +80,7 @@ test('a leader that depends on a follower with a full disk is replaced', () => {
   expectSurvival(multiPaxosSubject, 5, outage)
 })
 
-// Each of the two can win an election with the other's vote, but neither can commit.
+// The minority has three members. Two of them can each win an election with the other's vote, but neither can commit.
 for (let seed = 1; seed <= 40; seed++)
   test(`two members that cannot commit do not take turns as the leader, with seed ${seed}`, () => {
     const outage = [
@@ -90,7 +91,10 @@ for (let seed = 1; seed <= 40; seed++)
     expectSurvival(raftSubject, 7, outage, seed)
   })
 
-// Every commit needs all four healthy members, and some of their messages take a whole election timeout.
+// In the next two tests, healthy members have reason to report a problem now and then. The simulator must not count
+// that as a violation.
+//
+// Here, every commit needs all four healthy members, and some of their messages take a whole election timeout.
 test('a bare majority with delayed messages may report a problem briefly', () => {
   const outage = (['leader', 'follower', 'follower'] as const).map((role) => ({ type: 'stalledDisk', role }) as const)
   const latency = { kind: 'stragglers', min: 0.1, max: 5, straggle: 200 } as const
@@ -117,7 +121,7 @@ test('members with a spare voter may report a problem briefly if delays exceed t
 })
 
 // This seed draws a plan in which one write fills the leader's limit on uncommitted bytes, and round trips take up to
-// 300 ms. Only its settings, bottlenecks and outage are kept.
+// 300 ms. Only its settings, bottlenecks and outage are kept. The second seed drives the random choices of the run.
 test('a distant member gets its writes through to an overloaded leader', () => {
   const drawn = drawPlan(raftSubject, 1_930_000_838)
   const plan = { ...drawn, seed: 16, faults: [], errands: [], operations: [], duration: 2000 }
@@ -136,6 +140,7 @@ test('some plans have an outage, unless its faults are left out', () => {
   }
 
   expect(outages()).toEqual(new Set(lastingFaultTypes))
+  // `deaf`, `mute` and `partial` count as partitions.
   expect(outages(['fullDisk', 'partition'])).toEqual(new Set(['stalledDisk', 'noDescriptors']))
   expect(outages('all').size).toBe(0)
 })

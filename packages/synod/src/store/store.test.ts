@@ -60,8 +60,7 @@ function isInRange(candidate: string, key: Uint8Array, rangeEnd: Uint8Array): bo
 class Model {
   revision = 1
   compacted = 0
-  readonly leases = new Map<bigint, number>()
-  private grants = 0
+  readonly leases = new Set<bigint>()
   private changes: ModelChange[] = []
   /** The changes of the transaction in progress. */
   private pending: ModelChange[] = []
@@ -148,6 +147,7 @@ class Model {
       case 'txn':
         return this.txn(operation)
       case 'compact':
+        // The revision of the last compaction cannot be compacted again, except that 0 is accepted before the first.
         if (operation.revision < 0 || (operation.revision <= this.compacted && this.compacted > 0))
           return errors.compacted
         if (operation.revision > this.revision) return errors.futureRevision
@@ -155,7 +155,7 @@ class Model {
         return { type: 'compact', revision: this.revision }
       case 'leaseGrant':
         if (this.leases.has(operation.id)) return errors.leaseExists
-        this.leases.set(operation.id, ++this.grants)
+        this.leases.add(operation.id)
         return { type: 'leaseGrant', revision: this.revision, id: operation.id, ttlSeconds: operation.ttlSeconds }
       case 'leaseRevoke': {
         if (!this.leases.delete(operation.id)) return errors.leaseNotFound
@@ -188,27 +188,25 @@ class Model {
     return { type: 'deleteRange', revision: this.newestRevision, deleted: toDelete.length, prevKvs }
   }
 
-  private txn(request: TxnRequest): OperationResult {
+  /** All comparisons see the state at `revision`, from before the outermost transaction. */
+  private txn(request: TxnRequest): (ResponseOp & { type: 'txn' }) | StoreError {
     const before = this.state(this.revision)
-    const run = (txn: TxnRequest): ResponseOp | StoreError => {
-      const succeeded = txn.compare.every((compare) => modelHolds(before, compare))
-      const responses: ResponseOp[] = []
-      for (const op of succeeded ? txn.success : txn.failure) {
-        const response = this.op(op, run)
-        if (response.type === 'error') return response
-        responses.push(response)
-      }
-      return { type: 'txn', revision: this.newestRevision, succeeded, responses }
+    const succeeded = request.compare.every((compare) => modelHolds(before, compare))
+
+    const responses: ResponseOp[] = []
+    for (const op of succeeded ? request.success : request.failure) {
+      const response = this.runInTxn(op)
+      if (response.type === 'error') return response
+      responses.push(response)
     }
-    const result = run(request)
-    return result.type === 'txn' || result.type === 'error' ? result : errors.keyNotFound
+    return { type: 'txn', revision: this.newestRevision, succeeded, responses }
   }
 
-  private op(op: RequestOp, run: (txn: TxnRequest) => ResponseOp | StoreError): ResponseOp | StoreError {
-    if (op?.type === 'put') return this.put(op)
-    if (op?.type === 'deleteRange') return this.delete(op)
-    if (op?.type === 'txn') return run(op)
-    if (op === undefined) return errors.keyNotFound
+  private runInTxn(op: RequestOp): ResponseOp | StoreError {
+    if (op === undefined) throw new Error('the generators make no empty operations')
+    if (op.type === 'put') return this.put(op)
+    if (op.type === 'deleteRange') return this.delete(op)
+    if (op.type === 'txn') return this.txn(op)
     // A transaction cannot ask for its own revision by number.
     return op.revision > this.revision ? errors.futureRevision : this.range(op)
   }
@@ -255,7 +253,8 @@ const anEnd = fc.oneof(
 )
 const aLease = fc.constantFrom(0n, 0n, 1n, 2n, -9n)
 const aRevision = fc.oneof({ weight: 2, arbitrary: fc.constant(0) }, fc.integer({ min: -1, max: 30 }))
-const anOption = fc.oneof({ weight: 4, arbitrary: fc.constant(0) }, fc.integer({ min: -1, max: 15 }))
+/** A bound on the revisions of the pairs that a range returns. It is usually 0, which means no bound. */
+const aRevisionFilter = fc.oneof({ weight: 4, arbitrary: fc.constant(0) }, fc.integer({ min: -1, max: 15 }))
 
 const aPut: fc.Arbitrary<PutRequest> = fc
   .record({
@@ -292,10 +291,10 @@ const aRange: fc.Arbitrary<RangeRequest> = fc.record({
   serializable: fc.boolean(),
   keysOnly: fc.boolean(),
   countOnly: fc.boolean(),
-  minModRevision: anOption,
-  maxModRevision: anOption,
-  minCreateRevision: anOption,
-  maxCreateRevision: anOption,
+  minModRevision: aRevisionFilter,
+  maxModRevision: aRevisionFilter,
+  minCreateRevision: aRevisionFilter,
+  maxCreateRevision: aRevisionFilter,
 })
 const anOperand: fc.Arbitrary<CompareOperand | undefined> = fc.oneof(
   fc.constant(undefined),
@@ -348,6 +347,7 @@ const anOperation: fc.Arbitrary<Operation> = fc.oneof(
   },
 )
 
+/** `reclaim` frees some of the compacted history, and `restore` replaces the store with one from its own snapshot. */
 type Step =
   | { readonly operation: Operation }
   | { readonly range: RangeRequest }
@@ -360,6 +360,7 @@ const aStep: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ restore: true as const }) },
 )
 
+/** The hash of the store's history up to `revision`, where 0 means the newest revision. */
 function hash(store: Store, revision: number): number | StoreError {
   const hashing = store.hashKv(revision)
   return 'finish' in hashing ? hashing.finish() : hashing

@@ -1,4 +1,6 @@
-/** One connection with many calls, or with large ones. */
+// Tests one connection with many calls, or with large ones. `start()` runs a server with the methods Echo, which
+// returns the request, and Keep, which adds its call to `calls` without responding.
+
 import { afterEach, expect, test } from 'vitest'
 import { Code, MemoryBudget, type Route, type Unary } from '../../src/grpc/index.ts'
 import { hello, request } from '../fixtures/grpc/raw-client.ts'
@@ -34,12 +36,15 @@ test('streams beyond the memory for open calls are refused, while unary calls an
   await channel.unary('/t.T/Echo', empty)
   await channelTo(port).unary('/t.T/Echo', empty)
 
+  // Only the refused streams have ended. More than half of the 30 fit.
   expect(new Set(codes)).toEqual(new Set([Code.resourceExhausted]))
   expect(server.counters).toMatchObject({ streamsOpen: 30 - codes.length, limitHits: { open_calls: codes.length } })
   expect(server.counters.streamsOpen).toBeGreaterThan(15)
 })
 
 test('large requests that together exceed the limit for partial requests wait for their turn', async () => {
+  // The requests have 8 MB in all. The server ends calls if it holds more than 4 MB of partly received requests, but
+  // the smaller budget makes the client wait before that.
   const budget = new MemoryBudget({ connectionBytesMax: 1_000_000 })
   const { port, server } = await start({ partialBytesMax: 4_000_000 }, { budget })
   const channel = channelTo(port)
@@ -58,7 +63,8 @@ test('a copy of a request stays intact when its frame was split between two read
   const wire = dial(port)
   wire.socket.write(hello)
 
-  // Each request ends in its own stream ID, and that last byte arrives in a read of its own.
+  // Each request ends in its own stream ID, and that last byte arrives in a read of its own. A client's first two
+  // HTTP/2 streams have the IDs 1 and 3.
   for (const [i, streamId] of [1, 3].entries()) {
     const bytes = Buffer.concat([request(streamId).subarray(0, -1), Uint8Array.of(streamId)])
     await eventually(() => server.connections === 1)

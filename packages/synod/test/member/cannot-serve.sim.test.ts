@@ -123,7 +123,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.present(leader).transfer(full)).toBe(false)
 
     const campaigns = (): boolean => Object(cluster.present(full).engine.state).role !== 'follower'
-    // An earlier release does not know that the disk is full.
+    // A leader of an earlier release does not know that the disk is full. Imitate it by asking the engine directly.
     cluster.act(leader, () => void cluster.present(leader).engine.transfer(full))
     expect(cluster.run(2 * timeout, campaigns)).toBe(false)
 
@@ -159,6 +159,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.node(leader).disk.faults.capacity = 0
     for (let i = 0; i < 12; i++) expect(cluster.write(follower)).toBeTypeOf('number')
 
+    // The journal still has space, so the snapshot alone has caused the handover.
     expect(cluster.present(leader).disk.space.hasSpaceHere).toBe(true)
     expect(cluster.present(leader).status.leading).toBe(false)
   })

@@ -5,7 +5,11 @@ import { HealthCluster, timeout } from '../fixtures/health-cluster.ts'
 
 // Goal: leadership moves to the best voter, and a preferred member that is unreliable does not keep interrupting
 // writes. Method: whole members on virtual disks and links. Times are in election timeouts: `check(n)` runs for n of
-// them. A member's priority counts only after it has been healthy for some time, which is its probation.
+// them. The members are a, b and c, and `cluster.leading` is the current leader.
+//
+// A member's priority counts only after a probation, during which it must be healthy. The probation lasts 10 election
+// timeouts. It grows to 40 after the member's second failure, and to 160 after its third. A member fails if it loses
+// leadership, or does not take over when it is asked to.
 
 const ignore = (): void => undefined
 const unobserved = { applied: ignore, failed: ignore, readable: ignore }
@@ -20,7 +24,7 @@ class Cluster extends HealthCluster {
     return this.run(timeouts * timeout, () => this.leader() === id)
   }
 
-  /** Lets a lead, and forgets the moves so far. */
+  /** Waits until member a leads, and forgets the moves so far. */
   settle(): this {
     assert(this.leadsWithin(15, 'a'), 'the preferred member leads')
     this.check(2)
@@ -28,6 +32,7 @@ class Cluster extends HealthCluster {
     return this
   }
 
+  /** Kills the member, and starts it again four election timeouts later. */
   restart(id: NodeId): void {
     this.kill(id)
     this.check(4)
@@ -73,6 +78,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const cluster = new Cluster(engine, { priorities })
     const followers = cluster.followers()
 
+    // A member reads its priority at its start. The first follower gets 1, and the second, restarted later, gets 2.
     for (const [i, id] of followers.entries()) {
       priorities[id] = i + 1
       cluster.restart(id)
@@ -132,6 +138,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     }
 
     expect(cluster.leading).toBe('b')
+    // Leadership returned after the first failure. Since the second, 15 timeouts are too few for the probation.
     expect(cluster.moves.filter((id) => id === 'a')).toEqual(['a'])
   })
 
@@ -140,6 +147,8 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.restart('a')
     cluster.check(2)
 
+    // An ineligible member ignores transfers. One is tried after 10 timeouts, and another after 40 more.
+    // The third would come after the test has ended.
     cluster.present('a').engine.setEligible?.(false)
     cluster.check(100, () => expect(cluster.write('b')).toBeTypeOf('number'))
 
@@ -161,6 +170,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.restart('a')
     cluster.check(8)
 
+    // The fault comes just before the probation would end.
     fault(cluster)
     cluster.check(8)
 
@@ -179,6 +189,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   })
 
   test('a member that cannot save a snapshot leads again only once it can', () => {
+    // A snapshot is due after every ten entries. `puts(1, 12, …)` writes twelve, through member b.
     const cluster = preferringA({ entries: 10 })
 
     cluster.node('a').disk.faults.capacity = 0

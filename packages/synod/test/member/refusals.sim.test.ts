@@ -12,7 +12,7 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // forwarded commands, and the first refusal of each is dropped. There are only two members, so the leader cannot hand
 // over.
 test('a leader refuses a resent command again', () => {
-  const cluster = new TallyCluster({ nodes: ['a', 'b'], disk: () => ({}) })
+  const cluster = new TallyCluster({ nodes: ['a', 'b'] })
   cluster.startAll()
   cluster.puts(1, 3)
   const leader = cluster.leader() ?? 'a'

@@ -5,6 +5,11 @@ import { HealthCluster, timeout } from '../fixtures/health-cluster.ts'
 
 // Goal: a leader leaves for a slow disk only if the other voters are faster, and a cluster of slow disks keeps working.
 // Method: set the sync time of some or all members of a running cluster.
+//
+// A `HealthCluster` is a simulated cluster that replicates a list of numbers, and `timeout` is its election timeout.
+// It starts with a leader, `cluster.leading`, and with the list [1]. `present(id)` returns a running member.
+// `run(ms)` lets time pass. `check(n, action?)` runs for n election timeouts, calls `action` before each, and returns
+// the problems that the members have reported.
 
 const slow = 3 * timeout
 
@@ -64,9 +69,11 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
       const { leading } = cluster
       const followers = cluster.followers()
       const nextTerms = termsOf(cluster, followers).map((term) => term + 1)
+      // The members learn from these writes how slow the disks are. Then all syncs get time to finish.
       setSyncTime(cluster, cluster.members, slow)
       writeEverywhere(cluster)
       cluster.run(4 * slow)
+      // A busy disk is still syncing this write when the leader crashes.
       if (disks === 'busy') writeInBackground(cluster, leading)
       cluster.run(timeout / 5)
 
@@ -74,6 +81,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
       cluster.run(10 * slow)
 
       writeEverywhere(cluster, followers)
+      // A failed attempt would have used up a term.
       expect(termsOf(cluster, followers)).toEqual(nextTerms)
     },
   )
@@ -100,6 +108,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
     cluster.run(10 * timeout)
 
     setSyncTime(cluster, [leading], syncTime)
+    // With PBFT, the write goes to a backup, which then waits for the primary to order it.
     writeInBackground(cluster, engine === 'pbft' ? (followers[0] ?? '') : leading)
     cluster.run(1.5 * timeout)
 
@@ -122,12 +131,14 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
 
   test('a write that takes longer than the request timeout succeeds if slow disks explain it', () => {
     const cluster = new HealthCluster(engine)
+    // `patience` is the request timeout.
     const { patience } = cluster.present('a').options.proposals
     setSyncTime(cluster, cluster.members, 0.7 * patience)
     // The members learn from this write how slow the disks are.
     writeInBackground(cluster, cluster.leading)
     cluster.run(3 * patience)
 
+    // The second of these writes must wait for the sync of the first, and then for its own.
     writeInBackground(cluster, cluster.leading)
     cluster.run(timeout)
     let answer: unknown
@@ -177,6 +188,8 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.now - askedAt).toBeLessThan(timeout / 10)
   })
 
+  // While its real response waits for a slow disk, a follower sends a "sign of life": a report of the heartbeat round
+  // that it has received. The leader can confirm a read with that.
   test('a sign of life from an earlier term confirms no read', () => {
     const cluster = new HealthCluster(engine)
     const leader = cluster.present(cluster.leading)
@@ -185,8 +198,9 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.isolate(cluster.leading)
     leader.read({ applied: () => {}, failed: () => {}, readable: () => (isServed = true) })
     cluster.run(timeout / 5)
+    const lateRound = 1e6
     const sendSign = (term: number): void => {
-      leader.engine.receiveSignOfLife?.(follower, term, 1e6)
+      leader.engine.receiveSignOfLife?.(follower, term, lateRound)
       leader.afterEngineCall()
       cluster.run(timeout / 5)
     }

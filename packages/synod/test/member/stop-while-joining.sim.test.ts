@@ -2,8 +2,8 @@ import { expect, test, vi } from 'vitest'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import { tallyOperation } from '../../src/testing/tally-machine.ts'
 
-// Goal: a member can be stopped before its engine has started. Method: only member a of a new cluster is started, so
-// it keeps waiting for b and c to accept its disk.
+// Goal: a member can be stopped before its engine has started. Method: only member a of a new cluster is started. Its
+// engine starts only after its peers have accepted the ID of its disk, so it keeps waiting for b and c.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
 // its position or the failure. `present(id)` returns a running member.

@@ -12,11 +12,12 @@ import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 //
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`.
+//
+// With `holdUpgrade`, even a new cluster keeps the formats and limits of earlier Synod releases, so that its members
+// could go back to one. `finalizeUpgrade()` ends that.
 
 /** One run of the simulation, without injected faults. */
 const calm = { seeds: 1, disturbances: false }
-/** A crash without a power loss keeps the writes that are not synced yet. */
-const losesPower = false
 const schema = { names: table<string, number>() }
 const migrations = ['CREATE TABLE names (name TEXT)']
 const initial = (): string[] => []
@@ -63,8 +64,8 @@ test('a rejection keeps its code and data through a retry, a restart and a snaps
   })
 
   await simulateReplicas({ machine, ...calm, members: ['a'] }, async (replicas) => {
-    // After the first `fill`, `pay` would succeed, so only its key can repeat the rejection. The first restart replays
-    // the log, the second follows a snapshot, and the last round only checks.
+    // After the first `fill`, `pay` would succeed. So a later rejection must be the stored outcome of the idempotency
+    // key. The first restart replays the log, the second follows a snapshot, and the last round only checks.
     const enoughForSnapshot = 2 * Number(smallMemberOptions.snapshots?.entries)
     for (const fillCount of [1, enoughForSnapshot, 0]) {
       await expect(replicas.replica().commands.pay(undefined, { key: 'k' })).rejects.toMatchObject({
@@ -73,6 +74,8 @@ test('a rejection keeps its code and data through a retry, a restart and a snaps
       })
 
       for (let i = 0; i < fillCount; i++) await replicas.replica().commands.fill(`${i}`)
+      // Only the process dies, so the writes that are not synced yet survive.
+      const losesPower = false
       replicas.crash('a', losesPower)
       replicas.start('a')
     }
@@ -110,6 +113,7 @@ test('inputs are validated once, before the proposal, and commands keep their or
   const machine = versioned({
     initial,
     inputs: {
+      // The default value counts how often this schema has run.
       zod: z.object({ tags: z.array(z.string()), id: z.number().default(() => ++validations) }),
       valibot: v.objectAsync({ tags: v.array(v.pipe(v.string(), v.trim())) }),
       first: v.pipe(
@@ -127,10 +131,12 @@ test('inputs are validated once, before the proposal, and commands keep their or
 
   await simulateReplicas({ machine, ...calm }, async (replicas) => {
     const member = replicas.replica()
+    // The first command is validated and the second is not, but the second does not overtake the first.
     await Promise.all([member.commands.zod({ tags: [] }), member.commands.unchecked()])
     expect(await member.queries.first('2')).toEqual(['zod 1', 'unchecked'])
     expect(validations).toBe(1)
 
+    // A command gets the output of its schema, here the trimmed tags.
     expect(await member.commands.valibot({ tags: [' a '] })).toEqual(['a'])
 
     // `calls.command(name, input, options, caller)` is how a client's call arrives, with an input of any type.
@@ -185,6 +191,8 @@ test('a machine moves from apply to commands, and its apply never gets a named c
   await simulateReplicas({ machine, upgradeFrom: previous, ...calm }, async (replicas) => {
     await replicas.replica().propose('old')
 
+    // Only one member gets the new code at first. Its named command must wait for the others: `previous.apply` would
+    // append the whole pair ['add', 'new'] to the list.
     const [first = ''] = replicas.members
     replicas.deploy(first)
     const early = replicas.replica(first).commands.add('new')
@@ -195,6 +203,7 @@ test('a machine moves from apply to commands, and its apply never gets a named c
   })
 })
 
+// A member compares `sourceOf(version)` with that of its previous start, to notice that the machine's code has changed.
 test('the source of a version changes with its commands, but not with their order', () => {
   const one = (): string[] => ['one']
   const two = (): string[] => ['two']
@@ -242,7 +251,7 @@ test('a command carries 14 MiB of binary data once the upgrade is finalized', as
   expect(await a.commands.measure(blob)).toBe(blob.length)
 })
 
-test('a rejection has no code until the upgrade is finalized, because earlier releases store none', async () => {
+test('a rejection has no errorCode until the upgrade is finalized, because earlier releases store none', async () => {
   const cluster = await LocalCluster.create()
   const fail = (): never => {
     throw Object.assign(new Error('no'), { code: 7 })

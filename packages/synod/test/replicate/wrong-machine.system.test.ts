@@ -65,6 +65,7 @@ test('a start with another kind of machine, or without the database, fails and c
   await expect(start('a', inDatabase)).rejects.toThrow('are missing or empty')
   expect(checksumsOf(data)).toEqual({ ...before, 'state.sqlite': undefined })
 
+  // Leave a write-ahead log without its database.
   writeFileSync(`${file}-wal`, 'commits')
   await expect(start('a', inDatabase)).rejects.toThrow('its -wal file is there')
 

@@ -84,7 +84,7 @@ test('hashkv: compares at a common revision, and fails if members differ', async
   expect(await runHere(command)).toMatchObject({ code: 1, stderr: expect.stringContaining('the members differ') })
 })
 
-test('status names an unresponsive member that the others know', async () => {
+test('status lists an endpoint that does not respond, and says why', async () => {
   const { url } = await startedNode()
 
   const { code, stdout } = await runHere(['endpoint', 'status', '--endpoints', `${url},${unusedUrl}`])

@@ -19,7 +19,10 @@ type Options = ReplicateOptions<number, number, number, unknown>
 const machine = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
 const longTimeout = { timeout: 30_000 }
 
-/** Up to five members, named a to e. A string of letters names several: `'ab'` means a and b. */
+/**
+ * Up to five members, named a to e. A string of letters names several: `'ab'` means a and b. Each member uses two
+ * consecutive ports, beginning at `port`.
+ */
 class Cluster {
   private readonly folder = temporaryFolder()
   private readonly running: Replicated<number, number, number>[] = []
@@ -96,12 +99,14 @@ test('an operator can see the status, finalize an upgrade, and save a backup tha
     upgrade: { finalized: true },
   })
 
-  // A failed backup leaves no file behind, and does not replace a good one.
   const file = cluster.path('backup')
   expect(await cluster.run('a', 'backup', cluster.path('no/backup'))).toMatchObject(failure(1, 'does not exist'))
   expect(await cluster.run('a', 'backup', cluster.path('a'))).toMatchObject(failure(1, 'is a directory'))
   expect(await cluster.run('a', 'backup', file)).toMatchObject({ code: 0 })
+  // The member has removed the temporary copy in its data directory.
   expect(existsSync(cluster.path('a/outgoing-backup'))).toBe(false)
+
+  // A download that is cut short leaves no file behind, and does not replace the good backup, which is restored below.
   const truncated = Readable.from([readFileSync(file).subarray(0, -1)])
   await expect(saveBackup(file, truncated, new AbortController().signal)).rejects.toThrow('damaged')
   expect(readdirSync(cluster.path('.'))).toEqual(['a', 'backup'])
@@ -139,7 +144,7 @@ test('status reports a failed migration', async () => {
 
 test('failed timers are shown, retried and dropped', async () => {
   const cluster = new Cluster(await freePorts(2))
-  // The command 0 sets two timers that each subtract 1, which fails until the sum has been raised.
+  // The command 0 sets the timers t and u. Each is due at once and adds -1, which fails until the sum has been raised.
   const withTimers = versioned({
     version: 1,
     initial: () => 0,
@@ -169,6 +174,7 @@ test('failed timers are shown, retried and dropped', async () => {
   expect(await cluster.run('a', 'drop-timers', '')).toMatchObject(failure(1, '1 to 256 characters'))
 })
 
+// With `holdUpgrade`, the cluster keeps the rules of earlier Synod releases, which drop a timer that fails.
 test('the list of timers warns while failures are not kept', async () => {
   const cluster = new Cluster(await freePorts(2))
   await cluster.start('a', 'a', { holdUpgrade: true })
@@ -215,8 +221,9 @@ test("with TLS, only a member's certificate is accepted", async () => {
   expect(await cluster.run('a', 'status', ...flags(memberCertificate).slice(1))).toMatchObject(failure(2, '--cacert'))
   expect(await cluster.run('a', 'status')).toMatchObject(failure(1, 'peer.crt and peer.key as --cacert'))
 
-  const asWorker = await cluster.run('a', 'backup', cluster.path('backup'), ...flags(authority.issue({ members: [] })))
-  expect(asWorker).toMatchObject(failure(1, "requires a member's certificate"))
+  const nonMember = authority.issue({ members: [] })
+  const asNonMember = await cluster.run('a', 'backup', cluster.path('backup'), ...flags(nonMember))
+  expect(asNonMember).toMatchObject(failure(1, "requires a member's certificate"))
 })
 
 test('with PBFT, a request goes to all endpoints', async () => {

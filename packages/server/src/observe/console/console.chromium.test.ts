@@ -103,6 +103,7 @@ describe.each(screens)('on $name', (screen) => {
     await page.getByRole('button', { name: 'Save' }).click()
     await page.getByText('Saved.').waitFor()
 
+    // Only that number has changed: the long ID has lost no digits. The history shows the changed line.
     expect(await valueOf('services/billing/production/config')).toBe(config.replace('3', String(screen.width)))
     await page.getByText(`+   "replicas": ${screen.width}`).first().waitFor()
   })
@@ -178,6 +179,7 @@ test.each([true, false])(
     ])
     expect([file.suggestedFilename(), readFileSync(await file.path(), 'utf8')]).toEqual(['app.json', value])
 
+    // A new value removes the notice, but leaves the focus where it is.
     await cluster.ask(1, 'KV/Put', { key: base64('exported/app.json'), value: base64('changed') })
     await page.getByText('Copied.').waitFor({ state: 'detached' })
     expect(await page.evaluate('document.activeElement.textContent')).toBe('Download')
@@ -213,9 +215,11 @@ test('by keyboard alone: a value that another client changes meanwhile is not lo
   for (let left = 20; left > 0 && !(await isInSearchField()); left--) await press('Tab')
   await page.keyboard.type('note')
   await page.getByRole('link', { name: 'note' }).waitFor()
+  // The arrow keys move through the fields to the first row.
   await press('ArrowDown', 'ArrowDown', 'Enter')
   await page.getByRole('button', { name: 'Edit' }).waitFor()
 
+  // Press "Edit".
   await press('Tab', 'Enter')
   await page.getByRole('textbox', { name: 'Value' }).waitFor()
   await page.keyboard.type('all ')
@@ -226,13 +230,15 @@ test('by keyboard alone: a value that another client changes meanwhile is not lo
   expect(await page.getByRole('button', { name: 'Save', exact: true }).isDisabled()).toBe(true)
   expect(await valueOf('note')).toBe('theirs')
 
+  // Tab past "Discard my changes" to "Keep my changes", and save.
   await press('Tab', 'Tab', 'Enter')
   await page.getByRole('button', { name: 'Save', exact: true }).focus()
   await press('Enter')
   await page.getByText('Saved.').waitFor()
   expect(await valueOf('note')).toContain('mine')
 
-  // The first deletion is canceled at the confirmation, and the second is confirmed.
+  // The confirmation opens with the focus on the button that cancels. So the first deletion is canceled, and the second
+  // one moves back to the button that confirms.
   await page.getByRole('button', { name: 'Delete' }).focus()
   await press('Enter', 'Enter')
   expect(await valueOf('note')).toContain('mine')
@@ -261,6 +267,7 @@ test('the old value is never shown as “Saved”, however slowly the new one lo
 })
 
 test('a folder with more than 200 keys stays up to date, and a search looks inside names', async () => {
+  // Create the 300 keys many/s100 to many/s399.
   for (const hundred of [1, 2, 3]) {
     const success = Array.from({ length: 100 }, (_, i) => ({
       requestPut: { key: base64(`many/s${100 * hundred + i}`) },
@@ -276,6 +283,7 @@ test('a folder with more than 200 keys stays up to date, and a search looks insi
   await page.getByText('298 keys').waitFor()
   expect(await page.locator('.rows a').count()).toBe(298)
 
+  // The search ignores case, and finds s250 to s259. The open key survives a reload.
   await page.getByRole('button', { name: 'Up' }).click()
   await page.getByLabel('Name contains').fill('S25')
   await page.getByText(/^10 matches/).waitFor()
@@ -349,7 +357,7 @@ test('the views for leases, load, backups and users fit on a phone, and show nam
   expect(await page.locator('main img').count()).toBe(0)
 })
 
-test('another page can neither read nor frame the console', async () => {
+test('a page from another origin cannot read the console', async () => {
   const page = await browser.newPage()
   onTestFinished(async () => page.close())
   // Another port is another origin.
@@ -417,13 +425,15 @@ test('one dead member of three is a warning, and two are an outage, in color, ti
 
   // One member is down.
   await cluster.member(dead).stop()
-  // A member serves its own copy in an outage only if it has caught up once, which its own write ensures.
+  // A member serves its own copy in an outage only if it has caught up once. A write through it ensures that.
   await cluster.until(async () => 'header' in (await cluster.ask(second, 'KV/Put', { key: base64('late') })))
 
-  const leader = await open({ screen: phone, member: await cluster.leader(), allowsRefusals: true, path: 'cluster' })
-  await leader.locator('tr.unreachable').waitFor()
-  await leader.locator('tr.follower').getByText('0 entries', { exact: true }).waitFor()
-  await leader.locator('tr.follower').getByText(synodVersion(), { exact: true }).waitFor()
+  // The new leader's page shows the dead member, and the lag and release of the remaining follower.
+  const member = await cluster.leader()
+  const leaderPage = await open({ screen: phone, member, allowsRefusals: true, path: 'cluster' })
+  await leaderPage.locator('tr.unreachable').waitFor()
+  await leaderPage.locator('tr.follower').getByText('0 entries', { exact: true }).waitFor()
+  await leaderPage.locator('tr.follower').getByText(synodVersion(), { exact: true }).waitFor()
 
   const page = await open({ member: second, allowsRefusals: true, path: 'cluster' })
   const expectLevel = async (level: string, headline: string, title: string): Promise<void> => {

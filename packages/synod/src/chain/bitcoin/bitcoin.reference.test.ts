@@ -54,7 +54,8 @@ describe('targets', () => {
   test.each(facts.retarget)('$bits is followed by $next ($note)', ({ bits, firstTime, lastTime, next }) => {
     const target = targetOf(Number(bits)) ?? 0n
     const limit = targetOf(mainnet.limit) ?? 0n
-    const period = { target, elapsed: lastTime - firstTime, timespan: 1_209_600, limit }
+    const twoWeeksInSeconds = 1_209_600
+    const period = { target, elapsed: lastTime - firstTime, timespan: twoWeeksInSeconds, limit }
 
     expect(bitsOf(nextTarget(period))).toBe(Number(next))
   })
@@ -89,6 +90,8 @@ test('the proof for block 300025 proves its transactions, but not the depth of t
 
   expect(headerHash(proof.header)).toBe(block)
   expect(proof).toMatchObject({ transactions, proven: matched })
+  // Any size but 64 bytes shows that the transaction is not an inner node. The depth of the tree stays open, because
+  // only a proof that includes the block's first transaction can show it.
   expect(openQuestions(proof, { id: matched[0]?.id ?? '', size: 250 })).toEqual(['depth'])
 })
 

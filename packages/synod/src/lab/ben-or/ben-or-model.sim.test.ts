@@ -5,10 +5,19 @@ import { benOrModel, type BenOrBounds } from './ben-or-model.ts'
 
 // Goal: within small bounds, no order of events or sequence of coin tosses violates a property. Method: model-check the
 // production class, and then a variant that omits one rule.
+//
+// A finding of the kind `always` is a violation. The other findings are goals that the search has reached.
 
+/**
+ * `faults` is how many crashes the protocol is set up to tolerate, and `crashes` how many happen. `ones` is how many
+ * participants begin with 1 instead of 0. With `lateDisk`, each sync is an event of its own.
+ */
 const small: BenOrBounds = { participants: 2, faults: 0, ones: 1, rounds: 2, crashes: 0, lateDisk: false }
 
-/** With `prove`, the search also delivers the messages that it would otherwise prune as irrelevant. */
+/**
+ * With `prove`, the search also delivers the messages that it would otherwise prune as irrelevant. `situations` counts
+ * the distinct states that it has reached, without regard to the messages in flight.
+ */
 function explore(bounds: Partial<BenOrBounds>, prove = false): SearchReport & { situations: unknown } {
   const space = new ActorSpace({ ...benOrModel({ ...small, ...bounds }), prove })
   return { ...search(space), situations: space.statistics()['situations'] }
@@ -35,7 +44,7 @@ describe('an exhaustive search of events and coin tosses', () => {
   })
 })
 
-/** A buggy variant that does not restore its proposals. */
+/** A buggy variant that does not restore its proposals, which are its votes in the second exchange of each round. */
 class Forgetful extends BenOr {
   override restore(record: Durable): void {
     if (record.type !== 'proposal') super.restore(record)
@@ -43,6 +52,7 @@ class Forgetful extends BenOr {
 
   override start(): void {
     super.start()
+    // `propose` sets the node's input. It is 1 unless the node has restored a vote of its own (`said`).
     this.propose(this.state.said.length === 0 ? 1 : 0)
   }
 }

@@ -38,7 +38,10 @@ test('SM(m) and OM(m): loyal generals agree, whatever the traitors send', () => 
   expect(reachedGoals(oralMessagesSubject)).toContain('a lieutenant does not do what the commander told it')
 })
 
-/** No traitor and no crash. Each frame takes between 1 and 100 ms. */
+/**
+ * No traitor and no crash, although the protocol is set up to tolerate one. Each frame takes between 1 and 100 ms, and
+ * the protocol assumes that none takes longer than `delayMax`.
+ */
 function faultlessPlan(seed: number, delayMax: number): Plan {
   const plan = drawPlan(dolevStrongSubject, seed, { nodes: 4, duration: 5000, load: 5, without: 'all' })
   const settings = { sender: 'a', faults: 1, liars: [], delayMax, driftMax: 0 }

@@ -26,12 +26,15 @@ test('random runs violate no invariant and reach the coverage goals', () => {
   )
 })
 
+// While nothing is finalized, validators that seem absent lose stake, which is called a leak. So in a long partition,
+// both sides may finalize their own blocks although nobody has misbehaved. "Accountable safety" allows such a conflict.
 test('a stake that has leaked to zero is not mistaken for a violation of accountable safety', () => {
-  // With this quotient, each half of the partition soon leaks the other half's whole stake.
   const drawn = drawPlan(proofOfStakeSubject, 3, { nodes: 4, duration: 3000, without: 'all' })
+  // With short epochs and a small `leakQuotient`, each half of the partition soon leaks the other half's whole stake.
   const proofOfStake = rulesFor(drawn.nodes, { blockInterval: 100, slotsPerEpoch: 2, leakQuotient: 3, maturity: 0 })
   const stakes = Object.fromEntries(drawn.nodes.map((id) => [id, 32e9]))
   const balances = Object.fromEntries(drawn.nodes.map((id) => [id, 100]))
+  // The partition separates a and b from c and d.
   const links = ['a>c', 'c>a', 'a>d', 'd>a', 'b>c', 'c>b', 'b>d', 'd>b']
 
   const { violation } = simulate(proofOfStakeSubject, {
@@ -43,6 +46,7 @@ test('a stake that has leaked to zero is not mistaken for a violation of account
     skew: {},
     operations: [],
     faults: [{ type: 'partition', shape: 'halves', at: 190, for: 2100, links }],
+    // This skips the liveness check.
     patience: 0,
   })
 

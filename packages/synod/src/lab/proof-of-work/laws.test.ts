@@ -8,8 +8,12 @@ import { selfishRound } from './selfish-miner.ts'
 
 // Goal: attacks on the production block tree and fork choice rule succeed as often as the papers predict. Method: fixed
 // seeds and 99.9% confidence intervals. `synod chain attack` takes more samples.
+//
+// `share` is the attacker's fraction of the hash rate. `mean` returns an average, and the margin of its confidence
+// interval. The tests also limit that margin, because a wide interval would accept any result.
 
 describe("the double-spend rate matches the exact formula, not Nakamoto's approximation in §11", () => {
+  // The attacker must overtake the honest chain (`get-ahead`), or only match it if it has mined one block in advance.
   const cases: [number, number, DoubleSpend][] = [
     [0.3, 2, 'get-ahead'],
     [0.3, 2, 'one-block-in-advance'],
@@ -28,6 +32,8 @@ describe("the double-spend rate matches the exact formula, not Nakamoto's approx
   })
 })
 
+// A selfish miner withholds its blocks. `followed` is the fraction of honest miners that build on its block in a tie.
+// Its revenue is its fraction of the chain's blocks. Each round adds `all` blocks, of which `own` are the miner's.
 test.each([
   [0.3, 0],
   [0.4, 0.5],
@@ -57,6 +63,7 @@ test('pitfall M21: no depth protects a payment from a miner with most of the wor
 })
 
 test('the chain grows by 1/(1 + blocks per delay) with many miners, and faster with four', () => {
+  // The fraction of the mined blocks that extend the chain, if half a block is found per propagation delay.
   const growth = (miners: number): { average: number; margin: number } => {
     const heights = delayedGrowth({ blocksPerDelay: 0.5, miners }, seeded(1))
     // Sample the chain's height after every hundredth block that is found.
@@ -70,5 +77,6 @@ test('the chain grows by 1/(1 + blocks per delay) with many miners, and faster w
   const many = growth(100_000)
   expect(Math.abs(many.average - chainGrowth(0.5))).toBeLessThan(many.margin)
   expect(many.margin).toBeLessThan(0.03)
+  // The formula gives 2/3. Few miners waste less, because each one knows its own blocks at once.
   expect(growth(4).average).toBeGreaterThan(0.72)
 })

@@ -7,12 +7,15 @@ import type { ReplicatedMachine } from '../replicated-machine.ts'
 import type { ClientCall } from './clients.ts'
 import { systemLimits } from './limits.ts'
 
-// Goal: under PBFT, a faulty member may propose a forged command under a client's ID and sequence number. The client's
-// real call must then get `Unknown`, and never the forged outcome. That check must not affect the replicated state.
-// Method: apply operations to a machine without a member. Its table of clients holds only one, so another evicts it.
+// Under PBFT, a faulty member may propose a forged command under a client's ID and sequence number. So each member
+// keeps a hash of the call, its digest, beside the outcome, and gives the outcome only to a call with the same digest.
+//
+// Goal: the client's real call gets `Unknown`, and never the forged outcome. Digests are not part of the replicated
+// state. Method: apply operations to a machine without a member. It remembers only one client, so another evicts it.
 //
 // A client numbers its calls with `sequence`. `lowest` is the oldest call that it still waits for, and `since` is the
 // count of commands that it saw before the call. The member that proposes a call also numbers it, in its own session.
+// So a repeated call can be recognized in two places: in the client's record, and in the member's session.
 
 const appender = { initial: () => '', apply: (text: string, add: string) => text + add }
 const call: ClientCall = { id: 'client', sequence: 1, lowest: 1, since: 0 }
@@ -24,9 +27,11 @@ class TestMachine {
   private index = 0
 
   constructor({ isByzantine } = { isByzantine: true }) {
-    // `standaloneMachine` takes a machine with a filter for Byzantine. This one admits every entry.
+    // A machine counts as Byzantine if it has a filter for its entries. This filter admits every entry.
     const filter = isByzantine ? { admit: (_: number, entry: Uint8Array) => readEntry(entry) } : undefined
     this.machine = standaloneMachine(appender, { filter, limits: { ...systemLimits, clients: 1 } })
+
+    // Raise the cluster level, which enables newer operations, and open session 1 for member a.
     this.perform({ type: 'raise', level: 1 })
     this.perform({ type: 'open', member: 'a', opening: 1 })
   }
@@ -103,6 +108,7 @@ test('a call does not get the outcome of a copy that was made after its record w
   expect(machine.run('real', call)).toBe('Unknown')
 })
 
+// A snapshot has no digests, so its receiver cannot tell a real outcome from a forged one.
 test('an outcome that came in a snapshot is unknown, from the client’s record or from the member’s session', () => {
   const sender = new TestMachine()
   const receiver = new TestMachine()

@@ -4,7 +4,7 @@ import { VirtualDisk } from '../../simulator/index.ts'
 import { Directory } from './directory.ts'
 
 // Goal: an earlier release never starts on a directory that it would misread, and this release starts on older ones.
-// Method: check the version in the file that every start writes.
+// Method: check the format version in the file `openings`, which a member writes at every start.
 
 /** The offset of the format version in a metadata file. */
 const versionAt = 8

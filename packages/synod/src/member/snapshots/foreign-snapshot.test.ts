@@ -5,6 +5,8 @@ import { isForeignSnapshot } from './foreign-snapshot.ts'
 
 // `isForeignSnapshot` tells whether a snapshot file comes from another cluster. Its arguments are the membership in the
 // file, the one in the journal, and whether the file is the last in its chain of incremental snapshots.
+//
+// Two clusters can have the same member IDs. But each member also publishes a random disk ID in the membership.
 
 const lastFile = true
 const earlierFile = false
@@ -16,7 +18,7 @@ function withDisks(disks: Readonly<Record<string, string>>): Membership {
 
 const journal = withDisks({ a: '01', b: '02' })
 
-test('a file with the same members and disks belongs to the journal, even if it predates their publication', () => {
+test('a file with the same members belongs to the journal if its disk IDs are the same or not yet published', () => {
   expect(isForeignSnapshot(journal, journal, lastFile)).toBe(false)
   // These members have not published their disk IDs yet.
   expect(isForeignSnapshot(simpleMembership(['a', 'b']), journal, earlierFile)).toBe(false)
@@ -26,6 +28,7 @@ test('a cluster that was created with the same settings differs in its disks', (
   expect(isForeignSnapshot(withDisks({ a: '03', b: '04' }), journal, earlierFile)).toBe(true)
 })
 
+// All members may have been replaced since an earlier file. The last file is from the same moment as the journal.
 test('only a file that incremental snapshots continue may have entirely different members', () => {
   const replaced = withDisks({ x: '03' })
 

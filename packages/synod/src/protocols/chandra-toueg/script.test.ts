@@ -5,6 +5,7 @@ import { testScripts } from '../../../test/fixtures/scripts/test-scripts.ts'
 // Pitfalls L7, L8, L9, L11 and L12. Each script says which one it covers.
 testScripts(new URL('testdata/', import.meta.url), playChandraTouegScript)
 
+// ◊S and S are Chandra and Toueg's classes of failure detectors: "eventually strong" and "strong".
 describe('a fault-free run with n processes', () => {
   test.each([2, 3, 4, 5, 7])('over ◊S costs 3(n − 1) + n(n − 1) messages: n = %d', (n) => {
     expect(sentBy('processes', n)).toBe(3 * (n - 1) + n * (n - 1))
@@ -31,6 +32,7 @@ test('with ◊S, a process that suspects all others skips to the round that it c
     world.run('propose', [id, id])
   }
 
+  // Of three processes, b coordinates round 1, c round 2, and a round 3.
   const rounds = world.ids.map((id) => world.node(id).state.round)
   expect(rounds).toEqual([3, 1, 2])
 })

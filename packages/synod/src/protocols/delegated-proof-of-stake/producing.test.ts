@@ -8,22 +8,29 @@ import {
 } from '../../../test/fixtures/delegated-proof-of-stake/producers.ts'
 
 // Goal: a wrong clock does no lasting harm. Method: three producers, so that finality needs every one of them.
+//
+// The producers a, b and c take turns to sign a block. `turn` is the length of a turn, and a slot is its number.
 
 const hours = 3_600_000
 
-/** Runs the chain with correct clocks, then for ten turns with these clock errors, and then corrects the clocks. */
-function afterClockErrors(wrong: Record<string, number>, before: (world: Producers) => void = () => {}): Producers {
+/**
+ * Runs the chain with correct clocks, then for ten turns with these clock errors, and then corrects the clocks.
+ * `onceWrong` is called as soon as the clocks are wrong.
+ */
+function afterClockErrors(wrong: Record<string, number>, onceWrong: (world: Producers) => void = () => {}): Producers {
+  // The producers look up their error here whenever they read their clock.
   const errors: Record<string, number> = {}
   const world = startProducers('abc', chainOptions('abc', {}), errors)
   world.runFor(9.5 * turn)
 
   Object.assign(errors, wrong)
-  before(world)
+  onceWrong(world)
   world.runFor(10 * turn)
   for (const id of world.ids) errors[id] = 0
   return world
 }
 
+/** Expects the final blocks (`decided`) of every node to outgrow what is now the longest chain (`applied`). */
 function expectFinalityResumes(world: Producers): void {
   const height = Math.max(...world.ids.map((id) => world.node(id).state.applied.length))
 
@@ -52,6 +59,7 @@ test('finality resumes after a clock was before the genesis', () => {
 })
 
 test('a producer does not sign a slot again when its time really comes', () => {
+  // b signs blocks for slots after 60, while the real slot is below 20. The next 90 turns pass through those slots.
   const world = afterClockErrors({ b: 60 * turn })
   const signedEarly = Object.keys(world.node('b').state.producedSlots ?? {}).filter((slot) => Number(slot) > 60)
   restart(world, 'b')

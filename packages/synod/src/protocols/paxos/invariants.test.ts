@@ -42,6 +42,7 @@ test('one value is chosen', () => {
   expect(violationOf('one value is chosen', [x], [node('b', { chosen: proposal(2, 'x') })])).toBe(undefined)
 })
 
+// Lamport's P2c: if the acceptors that have promised had accepted values, the proposer must choose the latest of them.
 test('P2c', () => {
   const accepted = [node('c', { accepted: proposal(1, 'x') })]
   // b proposes a value in ballot 2, after a promise from `from` that reports nothing.
@@ -49,6 +50,7 @@ test('P2c', () => {
     node('b', { attempt: { ballot: ballot(2, 'b'), promises: { [from]: null }, value: value(text) } })
 
   expect(violationOf('P2c', accepted, [attempt('y', 'c')])).toContain('b proposes y/1 in 2.b, though x/1 was accepted')
+  // Another value is allowed if the promise is from a, which has accepted nothing.
   expect(violationOf('P2c', accepted, [attempt('y', 'a')])).toBe(undefined)
   expect(violationOf('P2c', accepted, [attempt('x', 'c')])).toBe(undefined)
 })
@@ -65,6 +67,7 @@ test('one value per ballot', () => {
 test('promises are kept', () => {
   const before = [node('a', { promised: ballot(2), accepted: proposal(2, 'x') })]
 
+  // A node may forget neither its promise nor what it has accepted, and must have promised the ballot that it accepts.
   expect(violationOf('promises are kept', before, [node('a', {})])).toContain('promised 2.a')
   expect(violationOf('promises are kept', before, [node('a', { promised: ballot(3) })])).toContain('accepted 2.a')
   expect(violationOf('promises are kept', [node('a', { accepted: proposal(1, 'x') })])).toContain(
@@ -89,11 +92,13 @@ test('ballots are never reused', () => {
   expect(violationOf(name, durable, sameAfterRestart)).toContain('a begins round 3 again')
   expect(violationOf(name, durable, begins({ round: 2, onDisk: 3, run: 1 }))).toContain('a begins round 2 again')
   expect(violationOf(name, begins({ round: 3, onDisk: 3, run: 1, id: 'b' }))).toContain('a uses the ballot 3.b')
+  // Nothing is sent in a round before it is on disk, so a round that never got there may be used again.
   expect(violationOf(name, notDurable, sameAfterRestart)).toBe(undefined)
   expect(violationOf(name, durable, begins({ round: 4, onDisk: 4, run: 2 }))).toBe(undefined)
 })
 
 test('durable before sent', () => {
+  // Node a counts a vote or a promise from b. Those in round 1 are on b's disk, and those in round 2 are not.
   const learner = (round: number): PaxosNode => node('a', { votes: [{ ...proposal(round, 'x'), from: ['b'] }] })
   const disk = node('b', {}, { promised: ballot(1), accepted: proposal(1, 'x') })
 

@@ -15,6 +15,7 @@ import { queueOf } from './pipelining.ts'
 /** The distant member d has three requests in flight. */
 function pipelining(): PbftWorld {
   const world = pbftWorld('abcd')
+  // A member pipelines only if its round trips take a significant time.
   world.node('d').env.roundTrip = () => 10
   for (const sequence of [1, 2, 3]) expect(propose(world, 'd', 'x', sequence)).toBe(true)
   return world
@@ -36,6 +37,7 @@ test('the primary orders pipelined requests in turn, whichever arrives first', (
 
   world.deliverAll()
   expect(executed(world)).toEqual([1, 2, 3])
+  // No request is left in a queue.
   expect(world.node('b').state.queues).toEqual({})
 })
 
@@ -43,6 +45,7 @@ test('late requests are resent together, and pause the pipeline for a while', ()
   const world = pipelining()
   loseAll(world)
 
+  // A request is late, and so is resent, after two status intervals.
   for (let i = 0; i < 2; i++) world.fire('d', 'status')
   world.deliverAll()
   expect(executed(world)).toEqual([1, 2, 3])
@@ -51,7 +54,7 @@ test('late requests are resent together, and pause the pipeline for a while', ()
   expect(propose(world, 'd', 'x', 4)).toBe(true)
   expect(propose(world, 'd', 'x', 5)).toBe(false)
 
-  // The pause lasts 100 status intervals. Requests are late, and so resent, after 2.
+  // The pause lasts 100 status intervals.
   for (let i = 0; i < 100; i++) world.fire('d', 'status')
   expect(propose(world, 'd', 'x', 6)).toBe(true)
 })
@@ -113,10 +116,11 @@ test('a queue is bounded, and only its own member can add to it', () => {
   expect(queueOf(world.node('b').state, 'd')).toHaveLength(32)
 })
 
-// Backups replace a primary that does not order the request that they time. If d's pipeline could keep that request
-// waiting, a faulty d could get a correct primary replaced.
+// A backup runs a timer for one request of each member, and replaces a primary that does not order it in time. If d's
+// pipeline could keep that request waiting, a faulty d could get a correct primary replaced.
 test('a faulty member cannot keep the request that backups time behind its pipeline', () => {
   const world = pipelining()
+  // The primary orders d's three requests, but no votes arrive, so none is executed yet.
   world.deliverAll(({ message }) => message.type === 'request' || message.type === 'prePrepare')
 
   // d sends request 100 only to b, which forwards it after two status intervals.

@@ -14,13 +14,18 @@ import type { Snapshot } from './messages.ts'
 import { decidedOf, executedOf, initialState } from './state.ts'
 
 // Goal: a replica that has lost its records never contradicts anything that it may have signed.
-// Method: checkpoints are 2 apart, the window is 4, and a is the primary of view 0. The tests inspect everything that
-// the damaged replica sends.
+//
+// Such a replica "repairs" itself: it follows the others without voting, and signs a new request. If that request gets
+// sequence number s, no lost vote is above s + `window`. The repair ends once a checkpoint at or above that bound is
+// stable. Method: checkpoints are 2 apart, and the window is 4. The tests inspect what the damaged replica sends.
 //
 // `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
 // message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
-// `pbft.checkpoint()` returns the first record of a new journal segment, its "head".
+//
+// At a restart, a replica replays its journal: `restore` passes it a record, and `lost` reports a gap, where records
+// are missing. `checkpoint()` returns the first record of a new journal segment, its "head". `state.first` is the
+// initial membership.
 
 const options = { checkpointInterval: 2, window: 4, commitDelay: 0 }
 const voteTypes = ['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange', 'newView', 'tellCommitted']
@@ -49,7 +54,7 @@ test('a replica that has lost records abstains until a checkpoint one window aft
   const world = pbftWorld('abcd', options)
   loseRecords(world, 'd')
 
-  // Its first request gets sequence number 1, so it may have voted up to 5.
+  // Its first request gets sequence number 1, so it may have voted up to 5. The next checkpoint is at 6.
   for (let sequence = 1; sequence <= 5; sequence++) {
     // Each of these events would normally make it vote.
     propose(world, 'd', '')
@@ -105,6 +110,8 @@ test("a request signed before the loss does not set the repair's bound", () => {
     propose(world, 'b', 'x')
     world.deliverAll()
   }
+
+  // The replicas exchange their status, from which d catches up.
   for (const id of world.ids) world.fire(id, 'status')
   world.deliverAll()
   world.fire('d', 'status')
@@ -152,6 +159,7 @@ test('a restart does not resume a finished repair', () => {
 
 test('a repair trusts the newest voters on disk, even after the gap, and rejects snapshots from earlier ones', () => {
   const world = pbftWorld('abcde', options)
+  // A snapshot at index 8. `configuration` counts the membership changes before it.
   const snapshotOf = (voters: string, configuration: number): Snapshot => {
     const executed = { ...executedOf(initialState(voters.split(''))), configuration }
     return { id: { index: 8, term: 0, membership: executed.membership }, executed, vouchers: [] }
@@ -159,21 +167,23 @@ test('a repair trusts the newest voters on disk, even after the gap, and rejects
   const beforeRemoval = snapshotOf('abcde', 0)
   const afterRemoval = snapshotOf('abcd', 1)
 
+  // After the gap, d's journal has a record of a snapshot without e.
   world.ask('d', (pbft) => {
     pbft.lost()
     pbft.restore({ type: 'snapshot', snapshot: afterRemoval, through: 8 })
     pbft.start()
   })
 
-  // Each letter of `from` is a replica. It offers twice: offers first confirm a snapshot, and a further one installs
-  // it.
+  // Each letter of `from` is a replica that offers the snapshot to d. It offers twice, because d first needs offers
+  // from f + 1 = 2 voters to trust the snapshot, and installs it only at a further offer.
   const decidedAfterOffers = (snapshot: Snapshot, from: string): number => {
     for (const id of from) tell(world, id, 'd', { type: 'offer', snapshot }, { type: 'offer', snapshot })
     return world.node('d').status.decided
   }
 
-  // A snapshot from the earlier configuration is rejected, and the removed e does not count toward f + 1.
+  // A snapshot from the earlier configuration is rejected.
   expect(decidedAfterOffers(beforeRemoval, 'ab')).toBe(0)
+  // The removed e does not count, so the second voter is b.
   expect(decidedAfterOffers(afterRemoval, 'ae')).toBe(0)
   expect(decidedAfterOffers(afterRemoval, 'b')).toBe(8)
 })
@@ -221,6 +231,7 @@ test('a repair uses the newest peer addresses on disk until execution has caught
   expect(decidedOf(state)).toBe(0)
   expect(contactOfB()).toBe('moved')
 
+  // Once d has executed a later change of address, that one replaces the address from the head.
   world.ask('b', (pbft) => pbft.publishContact('moved again', 2))
   propose(world, 'd', '')
   for (let round = 0; round < 3; round++) {
@@ -236,6 +247,7 @@ test('a segment that starts during a repair records the repair', () => {
   loseRecords(world, 'd')
 
   const head = world.node('d').checkpoint()
+  // Replay only this head, into a replica that knows nothing.
   const reader = pbftWorld('abcd', options).node('d')
   reader.state = initialState([])
   reader.restore(head)

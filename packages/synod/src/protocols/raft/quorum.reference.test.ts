@@ -4,7 +4,8 @@ import { describe, expect, inject, test } from 'vitest'
 import { committedIndex, voteResult, type Electorate, type VoteResult } from '../../core/index.ts'
 
 // Goal: quorum arithmetic agrees with etcd's, case by case. Method: the data-driven files of etcd's own tests
-// (etcd-io/raft, quorum/testdata), each case also with the two halves exchanged.
+// (etcd-io/raft, quorum/testdata). A joint configuration has two halves, the new voters and the outgoing ones. Each
+// case is also run with the halves exchanged.
 const folder = join(inject('published')['quorum'] ?? '', 'etcd-raft/quorum')
 
 interface Case extends Electorate {
@@ -53,9 +54,9 @@ function casesOf(file: string): Case[] {
   return cases
 }
 
-const answers: Record<string, VoteResult> = { VoteWon: 'won', VotePending: 'pending', VoteLost: 'lost' }
+const voteResults: Record<string, VoteResult> = { VoteWon: 'won', VotePending: 'pending', VoteLost: 'lost' }
 
-function answer({ verb, values }: Case, electorate: Electorate): string {
+function ourAnswer({ verb, values }: Case, electorate: Electorate): string {
   if (verb === 'committed') {
     return `${committedIndex(electorate, (voter) => (voter in values ? Number(values[voter]) : undefined))}`
   }
@@ -68,13 +69,13 @@ const files = ['majority_vote.txt', 'majority_commit.txt', 'joint_vote.txt', 'jo
 
 describe.each(files)('%s', (file) => {
   test.each(casesOf(file).map((etcdCase) => [etcdCase.line, etcdCase] as const))('%s', (_, etcdCase) => {
-    const expected = answers[etcdCase.answer] ?? etcdCase.answer.replace('∞', 'Infinity')
+    const expected = voteResults[etcdCase.answer] ?? etcdCase.answer.replace('∞', 'Infinity')
     const { voters, outgoing } = etcdCase
 
-    expect(answer(etcdCase, { voters, outgoing })).toBe(expected)
+    expect(ourAnswer(etcdCase, { voters, outgoing })).toBe(expected)
 
     // The two halves are symmetric.
-    expect(answer(etcdCase, { voters: outgoing, outgoing: voters })).toBe(expected)
+    expect(ourAnswer(etcdCase, { voters: outgoing, outgoing: voters })).toBe(expected)
   })
 })
 

@@ -45,7 +45,8 @@ describe('a leader that transfers its leadership', () => {
     world.elect('a')
     world.run(500)
 
-    // The quorum check at one second clears the leader's record of recent responses.
+    // Once per election timeout, the leader checks that a quorum has responded, and then forgets who has. No response
+    // arrives after the check at one second, so the leader must choose a successor without a recent one.
     world.cut.add('b>a').add('c>a')
     world.run(550)
 
@@ -131,6 +132,7 @@ test('entries that a compaction keeps survive a restart, and decisions continue 
 
   const entriesKept = 3
   world.compact('a', entriesKept)
+  // The no-op and the nine commands end at index 10, so the entries 8 to 10 are kept.
   expect(world.raft('a').status).toMatchObject({ compacted: 7, snapshot: { index: 10, term: 1 } })
 
   world.deliver()

@@ -4,6 +4,10 @@ import { silent } from '../options.ts'
 import { Selections } from './selections.ts'
 
 // Checks what happens if the function that is passed to `read` is async or slow.
+// `selections.run(read, version, signal)` runs that function for one version of the machine.
+//
+// Tables change in place, so an async read of them is unsafe. A machine with only an `apply` function gets a warning
+// instead of an error, because existing programs may read this way.
 
 const schema = { rows: table<string, number>() }
 const immutable = { initial: () => 0, apply: () => 0 }

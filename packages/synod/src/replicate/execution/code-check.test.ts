@@ -7,8 +7,9 @@ import { decodeValue, encodeValue, type CommandOperation, type InputSchema } fro
 import { validated } from '../calls/validation.ts'
 import { checkedCommand, ownUseOf } from './code-check.ts'
 
-// Checks that a leader refuses a forwarded call if its code would ignore a field, and runs it if only the logic differs.
-// `forward` passes one call from a sender to a leader, each with its own code, as during a deployment.
+// With `execution: 'leader'`, a member validates a call and forwards it to the leader, which runs it. During a
+// deployment, the two may have different code. These tests check that the leader refuses the call if its code would
+// ignore a field of the input that the sender's code uses, and runs it if only the logic differs.
 
 type Order = Record<string, never>
 
@@ -30,12 +31,14 @@ async function forward(input: unknown, sender: Code, leader: Code | Handlers): P
   const text = encodeValue(['order', value], 'command')
   const unvalidated = encodeValue(['order', input], 'command')
 
+  // The request has the command before and after validation, and says which fields the sender's code uses.
   const command = { text } as CommandOperation
   const request = { command, timeLeft: 1, unvalidated, use: ownUseOf(senderHandlers, text, unvalidated) }
   const handlers = leader instanceof Handlers ? leader : handlersOf(leader)
 
   try {
     const checked = await checkedCommand(request, { handlers, leader: 'a', senderVersion: senderHandlers.version })
+    // A command is encoded as [name, input].
     return (decodeValue(checked.text) as unknown[])[1]
   } catch (error) {
     if (!(error instanceof Rejected)) throw error
@@ -50,6 +53,7 @@ function refusalForIgnoring(field: string): string {
   )
 }
 
+// The older code knows only `sku`, and the newer code also knows `note`.
 const item = z.object({ sku: z.string() })
 const noted = item.extend({ note: z.string().optional() })
 const order = { sku: 'tea', note: 'hot' }
@@ -67,6 +71,7 @@ test.each<[string, unknown, InputSchema, InputSchema, string]>([
   ['a map', new Map([[1, order]]), z.map(z.number(), noted), z.map(z.number(), item), 'note'],
 ])('a field that only the schema of the sender keeps is refused, with %s', async (_, input, newer, older, field) => {
   expect(await forward(input, { schema: newer }, { schema: older })).toBe(refusalForIgnoring(field))
+  // The other way round, the newer leader gets the whole input, although the sender's schema would remove the field.
   expect(await forward(input, { schema: older }, { schema: newer })).toEqual(input)
 })
 
@@ -133,6 +138,7 @@ test('a command that the leader lacks is refused, unless a later version has rem
   expect(await forward(order, {}, without(2))).toEqual(order)
 })
 
+// If the developer has declared a new version, the machine's option `rollout` applies, so no fields are compared.
 test('between versions, `rollout` decides which fields may be sent', async () => {
   expect(await forward(order, { schema: noted, version: 2 }, { schema: item })).toEqual(order)
 })

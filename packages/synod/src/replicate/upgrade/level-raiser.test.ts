@@ -9,9 +9,12 @@ import { featuresOf } from './features.ts'
 import { LevelRaiser } from './level-raiser.ts'
 import { kindFeature, versionsFeature } from './versions.ts'
 
-// Checks that the cluster level is raised only as far as every member's release supports it. A member shows what it
-// supports through the features in its metadata, which is scripted here. `npm run upgrade` runs the earlier releases
-// themselves.
+// The cluster level says which of Synod's formats and rules are in force. Raising it "finalizes" an upgrade, because
+// members can then no longer go back to an earlier release.
+//
+// These tests check that the level is raised only as far as every member's release supports it. A member shows what it
+// supports through the features in its metadata (its contact), which is scripted here. `npm run upgrade` runs the
+// earlier releases themselves.
 
 const code = new MachineCode({ initial: () => 0, apply: (sum: number, add: number) => sum + add })
 const contactWith = (features: string[]): string => writeContact({ disk: 'd', features })
@@ -19,7 +22,8 @@ const contactWith = (features: string[]): string => writeContact({ disk: 'd', fe
 const upgraded = contactWith(
   featuresOf(code, { versions: [0], consentedLevel: newestLevel, runtime: 'Node.js', keyRetention: 1 }),
 )
-// The metadata of the earlier releases that support only level 0, and only up to level 1.
+// The metadata of two earlier releases. The first supports only level 0. The second supports up to level 1, which it
+// shows by listing `reservedVersion`, a version that no machine has.
 const atLevel0 = contactWith([versionsFeature([0])])
 const atLevel1 = contactWith([
   versionsFeature([0, reservedVersion]),
@@ -112,10 +116,12 @@ test('the level rises to the highest that all members support, and further when 
   member.status = statusWith(upgraded)
   member.signals.statusChanged.emit()
 
+  // No more time needs to pass.
   expect(await member.levelAt(10_000)).toBe(newestLevel)
 })
 
 test('a new cluster waits only briefly for a member that has never started', async () => {
+  // A member that has never started has no metadata.
   const member = started({ status: statusWith('') })
   const waitMs = 2 * member.electionTimeout
 

@@ -53,6 +53,7 @@ test('a peer that moved is reached at its new address, and the others keep their
 test('an unreadable contact does not affect the other peers', async () => {
   const b = await start('b')
   const a = await start('a')
+  // The third contact has an unknown version, and the fourth has only invalid URLs.
   const unreadable = ['', 'nonsense', '{"v":2,"peerUrls":[]}', '{"v":1,"peerUrls":["http://10.0.0.256:1","x"]}']
 
   for (const text of unreadable) a.transport.reconfigure({ x: text, b: contactAt(b.port) })
@@ -115,7 +116,7 @@ test('a joining member is told the membership, unless the peer is still starting
   // A process that only asks does not count as a member.
   expect(a.recorder.greetings).toEqual([])
 
-  // The first three bytes of a question ("SYNQ") cause no warning.
+  // A process asks for an introduction by sending "SYNQ". Its first three bytes alone cause no warning.
   const slow = await dial(a.port)
   for (const byte of utf8('SYN')) slow.write(Uint8Array.of(byte))
   expect(a.warnings).toEqual([])

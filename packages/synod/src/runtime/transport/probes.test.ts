@@ -23,10 +23,11 @@ function measure(times: number[]) {
 
 test('three similar measurements in quick succession confirm a longer route', () => {
   const steps = [
-    // A slow start. There are too few measurements to trust it, so another probe follows.
+    // A slow start. A long round trip is trusted only with four measurements, so another probe follows.
     { took: 180, shortest: 180, probesAgain: true },
     { took: 1, shortest: 1, probesAgain: false },
-    // The route becomes longer, and the third measurement confirms that.
+    // The route becomes longer, and the third measurement confirms that. These three are all that is kept, so a fourth
+    // is needed.
     { took: 62, shortest: 1, probesAgain: true },
     { took: 60, shortest: 1, probesAgain: true },
     { took: 61, shortest: 60, probesAgain: true },

@@ -9,6 +9,9 @@ import { fingerprintOf } from '../migrations.ts'
 import { readMigrations } from './drizzle-migrations.ts'
 
 // Goal: the line ends of a checkout do not change a migration. Method: one script with a literal of two lines.
+//
+// A `Store` is the SQLite database of one member. `save(store, index)` makes it durable as of that log index, and
+// `sumOf` is its checksum. The database keeps a fingerprint of each migration that it has run, in its bookmark.
 
 const withLf = `CREATE TABLE mails (body);\n--> statement-breakpoint\nINSERT INTO mails VALUES ('Hello,\nAda');\n`
 const withCrlf = withLf.replaceAll('\n', '\r\n')

@@ -149,6 +149,7 @@ test('reads between the steps of a deletion still see all keys', () => {
   for (let i = 10; i < 40; i++) store.apply(putOf(bytes(`${i}`), bytes('v'), { lease: 1n }))
   const { revision } = store
 
+  // These reads use the newest revision (0), the one before the deletions, an older one and a later one.
   const everything = { rangeEnd: bytes('\0') }
   const readAll = (): unknown[] =>
     [0, revision, revision - 5, revision + 1].flatMap((asked) => [
@@ -162,6 +163,7 @@ test('reads between the steps of a deletion still see all keys', () => {
       }),
       store.read({ ...txn(), compare: [exists('0')] }),
     ])
+  // Each of these deletes ten keys. The first also adds the key '0', which alone remains in the end.
   const deletions: Operation[] = [
     txn(putOf(bytes('0'), bytes('v')), remove('1', '2')),
     remove('2', '3'),
@@ -171,6 +173,7 @@ test('reads between the steps of a deletion still see all keys', () => {
   for (const operation of deletions) {
     const before = readAll()
     let steps = 0
+    // Each step may delete three keys. The result is undefined until the last step.
     for (let result = store.begin(operation, 3); result === undefined; result = store.proceed(3)) {
       expect(readAll()).toEqual(before)
       steps++
@@ -182,12 +185,12 @@ test('reads between the steps of a deletion still see all keys', () => {
 })
 
 test('a step deletes no more keys than its limit', () => {
-  const { machine } = new Member(10)
   const member = new Member(10)
   member.apply([{ type: 'leaseGrant', id: 1n, ttlSeconds: 9 }])
   for (let i = 0; i < 100; i++) member.apply([putOf(bytes(`${1000 + i}`), bytes('v'), { lease: i < 50 ? 1n : 0n })])
-  expect(machine.store.isBusy).toBe(false)
+  expect(member.machine.store.isBusy).toBe(false)
 
+  // The revocation deletes the 50 keys with the lease, and the deletion the other 50. `apply` counts the steps.
   expect(member.apply([{ type: 'leaseRevoke', id: 1n }])).toBeGreaterThan(5)
   expect(member.apply([{ type: 'deleteRange', key: bytes('1'), rangeEnd: bytes('2'), prevKv: false }])).toBe(7)
   expect(member.results.at(-1)).toMatchObject({ type: 'deleteRange', deleted: 50 })
@@ -214,11 +217,14 @@ test('a deletion collects at most pairsMax pairs, and none without a context', (
   member.apply([remove('1', '15', true)], pairsMax)
   expect(member.results.at(-1)).toMatchObject({ deleted: 50, prevKvs: { length: 7 } })
 
-  // Without a context or an observer, nobody needs the pairs, so none may be built.
+  // A command has a context only if a client waits for its result. `observe()` without arguments removes the watch.
+  // Nobody needs the pairs then, so none may be built.
   const keyValue = vi.spyOn(Page.prototype, 'keyValue')
   onTestFinished(() => keyValue.mockRestore())
   member.machine.observe()
-  member.machine.apply(100, commandOf([remove('15', '2', true)]), undefined)
+  const index = 100
+  const contexts = undefined
+  member.machine.apply(index, commandOf([remove('15', '2', true)]), contexts)
   expect(keyValue).not.toHaveBeenCalled()
   expect(member.machine.store.tree.count).toBe(0)
 })

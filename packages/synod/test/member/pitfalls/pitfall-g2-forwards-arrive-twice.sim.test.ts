@@ -9,11 +9,11 @@ import { tallyOperation } from '../../../src/testing/tally-machine.ts'
 // its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
 // returns a running member. `agree()` runs until all members have the same list.
 
-// Goal: "not applied" and "applied once" hold however often the link duplicates a forwarded command (openraft#2095).
-// Method: after all forwarded commands are applied, deliver each to the leader again, in both orders. By then the
-// leader has been told to forget the oldest one.
 const kindOf = (frame: Uint8Array): string => readPeerMessage(openFrame(frame, crc32), raftCodec).type
 
+// Goal: "not applied" and "applied once" hold however often the link duplicates a forwarded command (openraft#2095).
+// Method: a follower, the origin, forwards commands to the leader. After all are applied, deliver each one again, in
+// both orders. By then the origin has told the leader that it need not remember the oldest command any more.
 test.each(['oldest first', 'newest first'])('a command that is forwarded twice is applied once: %s', (order) => {
   const cluster = new TallyCluster()
   cluster.startAll()
@@ -56,7 +56,7 @@ test('a lost refusal is resent, and the origin continues', () => {
     return lost > 4
   }
   const { term } = cluster.present(leader).status
-  // With a second full disk the leader has no reason to hand over.
+  // Mark the leader's disk as full. The third member reports a full disk too, so the leader does not hand over to it.
   for (const id of [leader, third]) cluster.present(id).disk.space.hasSpaceHere = false
   cluster.present(third).disk.reportFullDisk()
 

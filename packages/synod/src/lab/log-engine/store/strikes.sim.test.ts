@@ -7,14 +7,22 @@ import { pbftSubject } from '../../pbft/index.ts'
 import { raftSubject } from '../../raft/index.ts'
 import { checkNames } from '../checks/store-checks.ts'
 
-// Goal: strikes do what they say. A strike is a script of faults, whose steps wait for a moment (`on`), such as a vote,
-// and aim at a role (`target`), such as the leader. `frail` is the member whose disk may be damaged, and `actor` the
-// one at which the moment happened. Method: runs that have one strike and no other fault.
-// In a step, `for` is a duration and `after` a delay, in milliseconds.
+// Goal: strikes do what they say. Method: runs that have one strike and no other fault.
+//
+// A strike is a script of faults, whose steps run in order. A step may first wait for a moment such as a vote (`on`),
+// at a certain member (`of`), or for a delay (`after`). Its effect lasts `for` some time. Times are in milliseconds.
+//
+// A step names members by their roles:
+// - `frail` is the member whose disk may be damaged.
+// - `follower` is a member that is neither `frail` nor the first leader. It is the same one throughout the strike.
+// - `actor` is the member at which the latest moment happened.
 
 const engines = [raftSubject, multiPaxosSubject] as readonly unknown[] as readonly Subject[]
 
-/** A quiet cluster of three with one strike, which begins at 2000 ms. The disk of `c` may be damaged. */
+/**
+ * A cluster of the members a, b and c with one strike, which begins at 2000 ms. The frail member is c. A `patience` of
+ * 0 skips the liveness check at the end of the run.
+ */
 function struck(subject: Subject, steps: readonly Step[]): Plan {
   const quiet = drawPlan(subject, 1, { nodes: 3, duration: 6000, without: 'all' })
   return { ...quiet, operations: [], patience: 0, strikes: [{ at: 2000, for: 4000, frail: 'c', steps }] }
@@ -32,10 +40,11 @@ const raft = raftSubject as unknown as Subject
 test.each(engines)(
   '$name: a voter loses the vote that it has just synced, notices that, and is repaired',
   (subject) => {
-    // The transfer causes an election. Once c has synced its vote, its journal loses that one sync.
     const plan = struck(subject, [
+      // The transfer causes an election. Once c has synced its vote, it crashes, and its journal loses that one sync.
       { type: 'transfer', target: 'follower' },
       { on: 'vote', of: 'frail', type: 'truncation', syncs: 1, for: 10 },
+      // Clients keep the cluster busy during the repair, and read from every member after it.
       { on: 'repairBegan', type: 'requests', target: 'leader', count: 3, every: 100 },
       { on: 'repaired', type: 'reads', for: 100 },
     ])
@@ -43,6 +52,7 @@ test.each(engines)(
     const { outcome } = run(subject, plan)
 
     expect(outcome.violation).toBeUndefined()
+    // `fired` counts the faults that took effect, and the moments for which the strike has waited successfully.
     expect(Object.fromEntries(outcome.fired)).toMatchObject({ truncation: 1, 'strike: repaired': 1 })
   },
 )
@@ -75,7 +85,7 @@ function answered(steps: readonly Step[]): number {
 const requests: Step = { type: 'requests', target: 'leader', count: 3, every: 1 }
 
 test('held messages arrive when they are released', () => {
-  // All messages to the leader are held back, for longer than the run lasts.
+  // All messages to the leader are held back, for longer than the run lasts. No copy of them arrives on time.
   const hold: Step = { type: 'hold', group: ['leader'], direction: 'in', window: 9000, copies: false, for: 9000 }
 
   expect(answered([hold, requests])).toBe(0)
@@ -95,14 +105,14 @@ test('the members get reads after an acknowledgement', () => {
 
   const { outcome } = run(raft, plan)
 
-  // This check was in force, which it can only be if reads were served.
+  // `checks` says which checks had something to verify. This one has only if reads were served.
   expect(outcome.checks?.get(checkNames.readQuorum)).toBe(true)
 })
 
 test('a reverted member that has worked with other peers halts when it meets its only witness', () => {
   const plan = struck(raft, [
-    // c talks to only one follower while its disk is copied, and for a while after. That follower alone sees later
-    // writes of c, which makes it the only "witness" of the revert.
+    // c talks only to `follower` while its disk is copied, and for a while after. So `follower` is the only "witness"
+    // of what c has written since the copy. The revert then restarts c on the copy.
     { type: 'partition', group: ['frail'], direction: 'both', except: 'follower', resets: false, for: 800 },
     { type: 'copy', for: 1 },
     { after: 800, type: 'revert', for: 1 },
@@ -145,6 +155,7 @@ test('a type of fault that is left out does not occur in strikes either', () => 
   const types = plans.flatMap(({ strikes = [] }) => strikes.flatMap(({ steps }) => steps.map(({ type }) => type)))
 
   expect(types).toContain('partition')
+  // `powerCut` and `copy` include a crash, so they go too. Without a copy, there is nothing to revert to.
   expect(types.filter((type) => ['crash', 'powerCut', 'truncation', 'copy', 'revert'].includes(type))).toEqual([])
 })
 

@@ -10,7 +10,10 @@ import { randomWorld, type Dangers, type Met } from './random-world.ts'
 const electionTimeoutMin = electionTimeout
 const heartbeatInterval = electionTimeout / 5
 
-/** Describes Raft to the suite. Small messages hold only a few commands, and `look` needs no conversion. */
+/**
+ * Describes Raft to the suite. Small messages hold only a few commands. `look` converts a node to what the invariants
+ * expect, which for Raft is the node itself.
+ */
 const raft = {
   name: 'Raft',
   create: (env: ConstructorParameters<typeof Raft>[0]) =>
@@ -39,7 +42,7 @@ describe.each([
   { name: raft.name, play: (seed: number, dangers: Dangers) => randomWorld(raft, seed, dangers) },
   { name: multiPaxos.name, play: (seed: number, dangers: Dangers) => randomWorld(multiPaxos, seed, dangers) },
 ])('random runs of $name', ({ play }) => {
-  /** Runs the seeds from 1 to `seeds`, and returns how often each coverage goal was reached. */
+  /** Runs the seeds from 1 to `seeds` with the extra faults in `dangers`, and counts how often each goal was met. */
   const runSeeds = (seeds: number, dangers: Dangers): Met => {
     const sum: Met = {}
     for (let seed = 1; seed <= seeds; seed++) {
