@@ -5,6 +5,7 @@ import { Rejected as MemberRejected, Unknown as MemberUnknown } from 'synod/inte
 import { serve } from 'synod/internal/grpc'
 import type { ServeOptions, Unary } from 'synod/internal/grpc'
 import { TestAuthority } from '../../server/test/fixtures/certificates.ts'
+import { grpcCodes } from '../../server/test/fixtures/grpc-codes.ts'
 import { silent } from '../../server/test/fixtures/one-node.ts'
 import { startedNode } from '../../server/test/fixtures/started-node.ts'
 import { connect, LeaseLost, Rejected, Unknown } from './api/index.ts'
@@ -12,6 +13,10 @@ import type { Client, ConnectOptions } from './api/index.ts'
 
 // Goal: the client behaves as documented. Above all, it never confuses "rejected" with "unknown", and never resends a
 // write that may have been applied. Method: real services without a cluster, and servers with scripted responses.
+//
+// A failed call is `Rejected` if it certainly had no effect, and `Unknown` if it may have had one. `startedNode` gives
+// a server with the real API, but with a fake replica in place of a cluster. Setting `replica.failure` makes it fail
+// calls.
 
 /** Connects a client that is closed when the test ends. */
 function client(endpoints: string | readonly string[], options?: ConnectOptions): Client {
@@ -142,11 +147,15 @@ async function serving(
 }
 
 test.each([
-  { code: 14, message: 'etcdserver: request timed out', outcome: Unknown },
-  { code: 14, message: 'etcdserver: leader changed', outcome: Unknown },
-  { code: 8, message: 'grpc: trying to send message larger than max (3 vs. 2)', outcome: Unknown },
-  { code: 8, message: 'etcdserver: mvcc: database space exceeded', outcome: Rejected },
-  { code: 7, message: 'etcdserver: permission denied', outcome: Rejected },
+  { code: grpcCodes.unavailable, message: 'etcdserver: request timed out', outcome: Unknown },
+  { code: grpcCodes.unavailable, message: 'etcdserver: leader changed', outcome: Unknown },
+  {
+    code: grpcCodes.resourceExhausted,
+    message: 'grpc: trying to send message larger than max (3 vs. 2)',
+    outcome: Unknown,
+  },
+  { code: grpcCodes.resourceExhausted, message: 'etcdserver: mvcc: database space exceeded', outcome: Rejected },
+  { code: grpcCodes.permissionDenied, message: 'etcdserver: permission denied', outcome: Rejected },
 ])(
   'pitfall G2: after "$message" from etcd, a write is neither lost nor repeated',
   async ({ code, message, outcome }) => {
@@ -173,11 +182,11 @@ test('a user logs in once, and again when the token has expired', async () => {
   const url = await serving({
     'Auth/Authenticate': (call, request) => {
       logins.push(Buffer.from(request).toString('latin1'))
-      // Field 2: the token.
+      // A protobuf message whose field 2, the token, is one character: "1" for the first login, and "2" for the second.
       call.respond(Uint8Array.of(0x12, 1, 0x30 + logins.length))
     },
     'KV/Range': (call) => {
-      if (call.metadata('token') === '1') call.fail(16, 'etcdserver: invalid auth token')
+      if (call.metadata('token') === '1') call.fail(grpcCodes.unauthenticated, 'etcdserver: invalid auth token')
       else call.respond(new Uint8Array(0))
     },
   })
@@ -186,13 +195,21 @@ test('a user logs in once, and again when the token has expired', async () => {
   await Promise.all([kv.get('a'), kv.get('b')])
   await kv.get('a')
 
-  // Two logins, each the encoded name and password.
-  expect(logins).toEqual(['\n\u0003ada\u0012\u0001x', '\n\u0003ada\u0012\u0001x'])
+  const nameAndPasswordInProtobuf = '\n\u0003ada\u0012\u0001x'
+  expect(logins).toEqual([nameAndPasswordInProtobuf, nameAndPasswordInProtobuf])
 })
 
+/** The protobuf response that grants a lease. `id` must be below 128, and `ttl`, in seconds, below 16,384. */
+function leaseGranted({ id, ttl }: { id: number; ttl: number }): Uint8Array {
+  const idTag = 0x10
+  const ttlTag = 0x18
+  const ttlVarint = ttl < 128 ? [ttl] : [128 + (ttl % 128), Math.floor(ttl / 128)]
+  return Uint8Array.of(idTag, id, ttlTag, ...ttlVarint)
+}
+
 test('a lease is lost from the start if its response arrives after its TTL', async () => {
-  // An ID, and a TTL of 0.
-  const url = await serving({ 'Lease/LeaseGrant': (call) => call.respond(Uint8Array.of(0x10, 1, 0x18, 0)) })
+  // With a TTL of 0, every response is too late.
+  const url = await serving({ 'Lease/LeaseGrant': (call) => call.respond(leaseGranted({ id: 1, ttl: 0 })) })
 
   expect((await client(url).lease(1)).signal.reason).toBeInstanceOf(LeaseLost)
   await expect(client(url).lock('a', { ttl: 1 })).rejects.toThrow(LeaseLost)
@@ -206,11 +223,11 @@ test('a client whose lease expires while it waits for a lock keeps waiting, even
     'Lease/LeaseGrant': (call) => {
       leases++
       if (leases === 4) stop.abort(new Error('enough'))
-      if (leases === 2) call.fail(14, 'etcdserver: no leader')
-      // An ID, and a TTL of ten minutes.
-      else call.respond(Uint8Array.of(0x10, leases, 0x18, 0xd8, 0x04))
+      if (leases === 2) call.fail(grpcCodes.unavailable, 'etcdserver: no leader')
+      else call.respond(leaseGranted({ id: leases, ttl: 600 }))
     },
-    // The condition does not hold, which means that this client's key is gone.
+    // An empty response says that the transaction's condition did not hold. The client concludes that its key is gone,
+    // and asks for a new lease.
     'KV/Txn': (call) => call.respond(new Uint8Array(0)),
     'Lease/LeaseRevoke': (call) => call.respond(new Uint8Array(0)),
   })
@@ -316,7 +333,9 @@ test('pitfall G2: an aborted write that was sent is unknown, and a waiting lock 
     'KV/DeleteRange': silence,
     'KV/Txn': silence,
     'KV/Range': silence,
-    'Lease/LeaseGrant': (call) => call.respond(Uint8Array.of(0x10, 1, 0x18, 60)),
+    // The lock call gets its lease, so that it goes on to its transaction. The lease's revocation gets no response
+    // either, but is not counted.
+    'Lease/LeaseGrant': (call) => call.respond(leaseGranted({ id: 1, ttl: 60 })),
     'Lease/LeaseRevoke': () => undefined,
   })
 
@@ -343,6 +362,7 @@ test('pitfall G2: an aborted write that was sent is unknown, and a waiting lock 
   const enough = new Error('enough')
   stop.abort(enough)
 
+  // The three writes may have been applied. The read had no effect, so it counts as rejected.
   const unknown = { reason: { name: 'Unknown', cause: enough } }
   const rejected = { reason: { name: 'Rejected', cause: enough } }
   const ended = { value: { done: true, value: undefined } }
@@ -384,7 +404,7 @@ test('a value that is neither a string nor bytes is rejected', async () => {
 
 test('the errors of the client and of `replicate` have the same names', () => {
   const ofMember = [new MemberRejected('', { code: 'no-leader' }), new MemberUnknown('', { code: 'timeout' })]
-  const ofClient = [new Rejected('', 14), new Unknown('')]
+  const ofClient = [new Rejected('', grpcCodes.unavailable), new Unknown('')]
 
   expect(ofClient.map(({ name }) => name)).toEqual(ofMember.map(({ name }) => name))
 })

@@ -8,7 +8,14 @@ import type { RealMember } from './fixtures/real-cluster.ts'
 
 // Goal: an operator who restores the wrong or older files is told what to do. Method: real members, whose files are
 // copied and put back.
+//
+// If most members are restored from older copies, acknowledged writes may be lost. The cluster then waits until the
+// operator accepts that with "the flag", `--accept-reverted-majority`. `synod doctor` diagnoses a running cluster.
+//
 // `cluster.ask(n, method, request)` calls the API of member n, and a response with a `header` is a success.
+
+/** How long a member may take to stop gracefully. */
+const graceMs = 2000
 
 async function startCluster(members: number, flags: Partial<StartOptions> = {}): Promise<RealCluster> {
   const cluster = new RealCluster({ journalSegmentBytes: 256 * 1024, ...flags })
@@ -33,7 +40,7 @@ async function restoreUnevenCopies(cluster: RealCluster): Promise<void> {
   await put(cluster, 'kept')
 
   for (const member of members) {
-    await member.stop(2000)
+    await member.stop(graceMs)
     cpSync(member.directory, `${member.directory}.copy`, { recursive: true })
     await member.start()
     await put(cluster, 'later')
@@ -103,7 +110,7 @@ test('a member refuses the snapshot file of another cluster', async () => {
   const clusters = await Promise.all([startCluster(1, { snapshotCount: 1 }), startCluster(1, { snapshotCount: 1 })])
   for (const cluster of clusters) {
     await cluster.until(async () => snapshotsIn(cluster.member(1)).length > 0)
-    await cluster.member(1).stop(2000)
+    await cluster.member(1).stop(graceMs)
   }
   const own = clusters[0].member(1)
   const other = clusters[1].member(1)

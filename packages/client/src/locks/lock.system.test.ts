@@ -11,6 +11,11 @@ import { Lease } from '../leases/lease.ts'
 
 // Goal: only one client holds a lock at a time, a holder that may have lost it is notified before the next one acquires
 // it, and a program with a blocked event loop keeps it. Method: several clients of one member.
+//
+// Each client that holds a lock or waits for it has one key under the lock's name, attached to a lease of `ttl`
+// seconds. A lock's `signal` aborts once the lock may be lost, and its `token` is the revision at which it was
+// acquired. An election (`campaign`) is a lock with a value. Titles with "pitfall" refer to the project's list of known
+// mistakes.
 
 /** A member that grants leases as short as a second. */
 const node = new OneNode({ heartbeatInterval: 50, electionTimeout: 500 })
@@ -95,6 +100,7 @@ test('pitfall G4: a client whose lease ended while it waited gets the lock only 
 })
 
 test('pitfall G4: after a pause, the signal shows that the lock is lost before any timer fires', () => {
+  // The lease needs a cluster, but this test makes no calls.
   const cluster = new Cluster({ endpoints: [], timeout: 1 })
   const checks = [
     (signal: AbortSignal) => expect(signal.aborted).toBe(true),
@@ -104,6 +110,7 @@ test('pitfall G4: after a pause, the signal shows that the lock is lost before a
   // Each check gets a new lease, so that it is the first to read the clock after the pause.
   for (const expectAborted of checks) {
     const clock = new LeaseClock()
+    // The lease was renewed just now, for 600 seconds.
     clock.renewed(process.hrtime.bigint(), 600)
     const { signal } = new Lease(cluster, 1n, clock, () => undefined)
     signal.throwIfAborted()
@@ -133,29 +140,31 @@ test('observers see each elected leader', async () => {
 
 test('observers that ask for vacancies see them, and others see only leaders', async () => {
   const stop = new AbortController()
-  const all = kv.leaders('V', { vacancies: true })
-  const elected = kv.leaders('V', stop.signal)
-  const first = elected.next()
+  const withVacancies = kv.leaders('V', { vacancies: true })
+  const leadersOnly = kv.leaders('V', stop.signal)
 
-  expect(await all.next()).toEqual({ done: false, value: undefined })
+  // Nobody leads yet. One observer reports that as undefined, while the other waits for the first leader.
+  const firstLeader = leadersOnly.next()
+  expect(await withVacancies.next()).toEqual({ done: false, value: undefined })
 
   const leader = await kv.campaign('V', 'one')
-  expect([(await all.next()).value, (await first).value]).toEqual(['one', 'one'])
+  expect([(await withVacancies.next()).value, (await firstLeader).value]).toEqual(['one', 'one'])
 
   await leader.release()
-  const second = elected.next()
-  expect(await all.next()).toEqual({ done: false, value: undefined })
+  const secondLeader = leadersOnly.next()
+  expect(await withVacancies.next()).toEqual({ done: false, value: undefined })
 
   // An empty value is a leader too, not a vacancy.
   await using _ = await kv.campaign('V', '')
-  expect([(await all.next()).value, (await second).value]).toEqual(['', ''])
+  expect([(await withVacancies.next()).value, (await secondLeader).value]).toEqual(['', ''])
 
   stop.abort()
-  expect(await elected.next()).toMatchObject({ done: true })
-  await all.return()
+  expect(await leadersOnly.next()).toMatchObject({ done: true })
+  await withVacancies.return()
 })
 
 test('exactly one of several attempts takes a free lock, and the others write nothing', async () => {
+  // Every write raises the store's revision by one. `list` is called only to read that revision.
   const { revision } = await kv.list('T')
 
   const attempts = await Promise.all([1, 2, 3].map(async () => kv.tryLock('T', { ttl: 600 })))
@@ -174,6 +183,7 @@ test('exactly one of several attempts takes a free lock, and the others write no
 })
 
 test('an attempt with a deadline leaves the queue when it passes, and takes a lock that is released in time', async () => {
+  // `wait` is in milliseconds. A free lock is taken even if the deadline passes before the member responds.
   const held = await kv.tryLock('W', { wait: 0.001, ttl: 600 })
   expect(held).toBeDefined()
 

@@ -14,8 +14,9 @@ import { LeaderLog } from '../observe/leader-log.ts'
 import { Exposition } from '../observe/metrics/exposition.ts'
 import { AuditFile } from '../observe/request-log/audit-file.ts'
 
-// Goal: an exception in work that only observes a member is reported, and the member keeps serving. Method: make parts
-// of a real member throw.
+// Goal: an exception in a side job, which is work that only observes a member, is reported, and the member keeps
+// serving. Method: make parts of a real member throw.
+//
 // `node` is one real member in this process, and `node.complaints` has the warnings and errors that it has logged.
 
 const folder = temporaryFolder()
@@ -34,17 +35,20 @@ function bug(): never {
 const post = async (path: string, body = '{}'): ReturnType<typeof askHttp> => askHttp(node.port, 'POST', path, body)
 
 test('requests succeed while side jobs throw, and each job reports its error', async () => {
-  vi.spyOn(AuditFile.prototype, 'append').mockImplementation(bug)
-  vi.spyOn(RecentLoad.prototype, 'add').mockImplementation(bug)
-  vi.spyOn(LeaderLog.prototype, 'check').mockImplementation(bug)
-  vi.spyOn(RequestRates.prototype, 'record').mockImplementation(bug)
+  const methodsByJob = {
+    'the audit log': vi.spyOn(AuditFile.prototype, 'append'),
+    'load sampling': vi.spyOn(RecentLoad.prototype, 'add'),
+    'the event log': vi.spyOn(LeaderLog.prototype, 'check'),
+    'the console': vi.spyOn(RequestRates.prototype, 'record'),
+  }
+  for (const method of Object.values(methodsByJob)) method.mockImplementation(bug)
 
   // Three requests: a valid put, an invalid one, and a stream. Each fails to get its audit record.
   expect((await post('/v3/kv/put', '{"key":"aw=="}')).status).toBe(200)
   expect((await post('/v3/kv/put')).text).toContain('key is not provided')
   expect((await post('/v3/maintenance/snapshot')).text).toContain('"blob"')
 
-  for (const job of ['the audit log', 'load sampling', 'the event log', 'the console'])
+  for (const job of Object.keys(methodsByJob))
     await expect.poll(() => node.complaints.join()).toContain(`internal error in ${job}`)
   expect((await askHttp(node.port, 'GET', '/metrics')).text).toContain('\nsynod_audit_write_failures_total 3\n')
 })
@@ -63,11 +67,13 @@ test.for([
 })
 
 test('an exception while keys are counted fails only the load report', async () => {
+  // With `stored`, the load report counts the stored keys, and uses a `TopTable` to rank the results.
   vi.spyOn(TopTable.prototype, 'heaviest').mockImplementationOnce(bug)
   expect((await post('/v3/maintenance/load', '{"stored":true}')).text).toContain('in the load report: a bug')
 })
 
-// The first logger throws, and the second returns a rejected promise. Only the first failure causes a warning.
+// The logger can fail too, so `guardedLogger` reports its first failure as a warning of the process, and no later one.
+// The cases are an `info` method that throws, and one that returns a rejected promise.
 test.for([bug, (): unknown => Promise.reject(new Error('a bug'))])(
   'a failing logger causes a process warning (%#)',
   async (info) => {

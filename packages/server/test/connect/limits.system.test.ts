@@ -26,15 +26,18 @@ test('a client can call only what the machine declares for clients', async () =>
   await withLedger('a', async () => {
     const { commands, queries } = connect<typeof machine>(['a:8000'])
 
+    // `purge` is an internal command, and `constructor` is only a property that every object inherits.
     // @ts-expect-error -- it is internal
     await expect(commands.purge()).rejects.toMatchObject(rejected('undeclared'))
     await expect(queries.constructor()).rejects.toMatchObject(rejected('undeclared'))
     // @ts-expect-error -- a misspelled key would not protect the command
     await expect(commands.add('', { idempotencyKey: 'k' })).rejects.toThrow(TypeError)
+
+    // Without TLS, only a client on the member's own machine may administer it.
     await expect((await connectAdmin('a:8000')).call('status')).rejects.toMatchObject(rejected('denied'))
 
-    // The schema of `visit` turns a text into a URL. It refuses the first input, and its output cannot be stored in the
-    // log.
+    // The command `visit` has a schema that turns its input into a `URL` object. The schema refuses the first input. It
+    // accepts the second, but a `URL` cannot be stored in the log.
     await expect(commands.visit('no URL')).rejects.toMatchObject({
       detail: { code: 'invalid', issues: [{ path: [] }] },
     })
@@ -64,10 +67,12 @@ test('a command that two clients send with the same key is applied once', async 
 
 test('an HTTP request or a malformed message ends its connection, and applies nothing', async () => {
   await withLedger('a', async () => {
+    // Each key is a part of the error that the member must send.
     const inputsByReason = {
       'does not speak': `POST / HTTP/1.1\r\nContent-Type: text/plain\r\n\r\n${hello}${add}`,
       'must be a hello': add,
       'protocol version 2': hello.replace('1', '2') + add,
+      // A command's `sequence` must be less than 4,096 above its `lowest`.
       'invalid fields': hello + add.replace('"sequence":1', '"sequence":5000'),
       'invalid JSON': `${hello}{\n${add}`,
       'too long': '{'.repeat(70_000),
@@ -86,10 +91,11 @@ test('sizes and calls in flight are bounded', async () => {
 
     const { commands, queries } = connect<typeof machine>(['a:8000'])
 
-    // A result and an input of 21 MiB.
+    // A result and an input of 21 MiB both exceed the limit of 20 MiB.
     await expect(queries.text(21 * 2 ** 20)).rejects.toMatchObject(rejected('too-large'))
     await expect(commands.add('x'.repeat(21 * 2 ** 20))).rejects.toMatchObject(rejected('too-large'))
 
+    // The client keeps at most 1,024 calls in flight. The others wait, and are applied in order.
     const results = await Promise.all(Array.from({ length: 5000 }, async () => commands.add('')))
     expect(results).toEqual([...results.keys()])
   })
@@ -101,12 +107,15 @@ test('a subscriber that does not read holds up nothing else, and misses no event
     const events = client.subscribe()
     await client.commands.add('first')
     const { position } = (await events.next()).value
+
+    // Emit 30 events of 100,000 characters, while `events` is not read.
     for (let i = 0; i < 30; i++) await client.commands.add(`${i}`.padEnd(100_000))
 
-    // This raw subscriber acknowledges nothing, so it gets only about 1 MiB of the events.
+    // A raw subscriber acknowledges nothing, so the member stops after 1 MiB, which the eleventh event exceeds.
     const unread = await exchange(`${hello}{"type":"subscribe","id":1,"after":"${position}"}\n`)
     expect(unread.match(/"item"/g)).toHaveLength(11)
 
+    // Even after a long pause, the first subscriber gets all events.
     await sleep(20_000)
     for (let i = 0; i < 30; i++) expect(Number((await events.next()).value.event)).toBe(i)
 

@@ -59,6 +59,8 @@ test('a change to users through one member takes effect on all others at once', 
     await cluster.join(added)
     expect(await ask(2, 'Auth/UserAdd', { name: 'bob', password: 'bob' }, root)).toMatchObject(succeeded)
     expect(await ask(3, 'Auth/UserGet', { name: 'alice' }, alice)).toMatchObject({ roles: ['alice'] })
+    // Member 4 is a learner, which serves only serializable reads. Wait until it has caught up. It then recognizes
+    // alice's token, and refuses her only because her permission was revoked above.
     const serializable = { key: base64('k'), serializable: true }
     await cluster.until(async () => 'kvs' in Object(await ask(4, 'KV/Range', serializable, root)))
     expect(await ask(4, 'KV/Range', serializable, alice)).toMatchObject({ error: { code: grpcCodes.permissionDenied } })

@@ -7,6 +7,9 @@ import { ProofOfStake } from '../protocols/proof-of-stake/index.ts'
 import { VirtualSignatures } from '../simulator/index.ts'
 import { ManualWorld } from '../testing/manual-world.ts'
 
+// Goal: a blockchain node whose signing key does not match its public key stops, instead of storing or sending what its
+// peers would refuse. Method: a single node a, whose environment signs with another node's key.
+
 const signatures = new VirtualSignatures()
 const wrongKey = { sign: (statement: Uint8Array) => signatures.port('someone else').sign(statement) }
 const mismatch = 'the signing key of a does not match its public key'
@@ -19,6 +22,7 @@ test('a producer with the wrong key stops before it stores a block or a vote', (
   expect(() => world.runFor(60_000)).toThrow(mismatch)
 
   world.sync('a')
+  // The disk has only the record that a new chain writes at its start.
   expect(world.disk('a')).toEqual([{ type: 'rules', safeElectionsFrom: 0 }])
 })
 

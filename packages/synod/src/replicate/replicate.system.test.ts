@@ -40,7 +40,7 @@ afterEach(async () => {
   rmSync(root, { recursive: true })
 })
 
-/** Starts member `node`. `among` lists the members in its options, one letter each. */
+/** Starts the member `node`. `among` names its cluster's members, one letter each, as in `start('a', 'abc')`. */
 async function start(node: string, among: string, more: Partial<Options> = {}): Promise<Counter> {
   const listed = Object.fromEntries(among.split('').map((name) => [name, members[name] ?? '']))
   const options = { node, data: join(root, node), members: listed, machine, ...more }
@@ -151,19 +151,21 @@ test('a quorum of PBFT members can remove a member, but one alone cannot', async
   const startSigning = async (name: string, more: Partial<Options> = {}): Promise<Counter> =>
     start(name, 'abcde', { engine: 'pbft', signing: signing(name), ...more })
   // Only the call that must time out gets a short limit, which a busy machine could exceed with any call.
-  const [alone, ...all] = await Promise.all([
+  const [e, ...others] = await Promise.all([
     startSigning('e', { timeout: 2000 }),
     ...['a', 'b', 'c', 'd'].map(async (name) => startSigning(name, { timeout: 60_000 })),
   ])
-  await all[0]?.propose({ add: 1 })
-  await expect.poll(async () => alone.read()).toEqual({ hits: 1 })
+  const [a, b] = others
+  await a?.propose({ add: 1 })
+  await expect.poll(async () => e.read()).toEqual({ hits: 1 })
 
-  await expect(alone.removeMember('d')).rejects.toMatchObject({ name: 'Unknown', detail: { code: 'timeout' } })
-  await Promise.all(all.map(async (member) => member.removeMember('e')))
+  // Only e asks to remove d, so its call times out. Then the four others ask to remove e.
+  await expect(e.removeMember('d')).rejects.toMatchObject({ name: 'Unknown', detail: { code: 'timeout' } })
+  await Promise.all(others.map(async (member) => member.removeMember('e')))
 
-  expect(all[0]?.members.find(({ name }) => name === 'd')?.votes).toBe(true)
-  expect(all[0]?.members.find(({ name }) => name === 'e')?.votes).not.toBe(true)
-  await expect(all[1]?.removeMember('x')).rejects.toMatchObject({ detail: { code: 'unknown-member' } })
+  expect(a?.members.find(({ name }) => name === 'd')?.votes).toBe(true)
+  expect(a?.members.find(({ name }) => name === 'e')?.votes).not.toBe(true)
+  await expect(b?.removeMember('x')).rejects.toMatchObject({ detail: { code: 'unknown-member' } })
 })
 
 test('invalid PBFT options are explained', async () => {
@@ -209,6 +211,7 @@ test('an added member cannot join again with an empty directory', async () => {
 
 test('a command that is too large for a message is rejected, and the member keeps running', async () => {
   const a = await start('a', 'a')
+  // The limit is 19 MiB for the whole encoded command.
   const large = { add: 1, padding: 'x'.repeat(19 * 1024 * 1024) }
 
   await expect(a.propose(large)).rejects.toMatchObject({ name: 'Rejected', detail: { code: 'too-large' } })
@@ -235,14 +238,16 @@ test('a member that restarts without its peers serves local reads from the state
 test('a long replay lets the event loop run, and a local read waits for its end', async () => {
   const first = await start('a', 'a')
   for (let i = 0; i < 6; i++) await first.propose({ add: 1 })
+  // `crash` leaves the directory without the snapshot that `close` takes, so the next start must replay the log.
   await crash(first, join(root, 'a'))
 
-  // The replay blocks for 12 ms in each command. A timer counts ticks, which it can only do if the replay yields.
-  const ticks = new Set<number>()
+  // The replay blocks for 12 ms in each command. A timer counts ticks, which it can only do if the replay yields. So
+  // the commands see different ticks.
+  const ticksSeenByCommands = new Set<number>()
   let tick = 0
   const timer = setInterval(() => tick++, 1)
   const apply: typeof machine.apply = (state, command) => {
-    ticks.add(tick)
+    ticksSeenByCommands.add(tick)
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 12)
     return machine.apply(state, command)
   }
@@ -251,7 +256,7 @@ test('a long replay lets the event loop run, and a local read waits for its end'
 
   expect(await restarted.read((state) => state.hits, { consistency: 'local' })).toBe(6)
   clearInterval(timer)
-  expect(ticks.size).toBeGreaterThan(2)
+  expect(ticksSeenByCommands.size).toBeGreaterThan(2)
 })
 
 test('a single member keeps its state across restarts and snapshots', async () => {
@@ -301,12 +306,14 @@ test.each<[string, Partial<Options>, RegExp]>([
 })
 
 test('the types of command, response, state and effect are inferred from the machine', async () => {
+  const mails = Promise.withResolvers<string>()
   await using queue = await replicate({
     node: 'a',
     data: join(root, 'queue'),
     members: { a: members['a'] ?? '' },
     machine: {
       initial: () => ({ size: 0 }),
+      // `reply` takes the new state, the response, and the effects, which are passed to `perform`.
       apply: (state, command: { title: string }) =>
         reply({ size: state.size + 1 }, `job ${state.size}`, [{ mail: command.title }]),
     },
@@ -314,7 +321,6 @@ test('the types of command, response, state and effect are inferred from the mac
       mails.resolve(mail.toUpperCase())
     },
   })
-  const mails = Promise.withResolvers<string>()
 
   const answer: string = await queue.propose({ title: 'sweep' })
   expect(answer).toBe('job 0')
@@ -350,7 +356,7 @@ test('a slow `apply` yields to the event loop, in a large batch and during the r
   const second = await start('a', 'a', { machine: { ...machine, apply } })
 
   expect(await second.read()).toEqual({ hits: 100 })
-  // A busy machine applies fewer commands in a time slice, never more.
+  // A time slice of 15 ms has room for eight commands, so 25 leaves a margin. A busy machine applies fewer, never more.
   expect(mostInOneTick).toBeLessThanOrEqual(25)
 })
 

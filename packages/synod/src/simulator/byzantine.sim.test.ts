@@ -90,9 +90,11 @@ function planOf(byzantine: unknown, seed = 1): Plan {
   }
 }
 
-/** The messages that the other nodes receive from a, in each of four runs, as `receiver type value`. */
+const seeds = [1, 2, 3, 4]
+
+/** The messages that the other nodes receive from a, with one list for each seed, as `receiver type value`. */
 function heardFromA(attack: string): string[][] {
-  return [1, 2, 3, 4].map((seed) => {
+  return seeds.map((seed) => {
     const heard: string[] = []
     const { violation } = simulate(echo(3), planOf({ a: attack }, seed), {
       log: (_at, id, _level, event, fields) => {
@@ -118,7 +120,7 @@ describe('a Byzantine node', () => {
 
     expect(honestMessages).toEqual(expect.arrayContaining(heard))
     expect(heard.length).toBeGreaterThan(0)
-    expect(heard.length).toBeLessThan(4 * honestMessages.length)
+    expect(heard.length).toBeLessThan(seeds.length * honestMessages.length)
   })
 
   test('that replays sends an old message again', () => {
@@ -132,6 +134,7 @@ describe('a Byzantine node', () => {
     expect(heardFromA('forge').flat()).toContainEqual(expect.stringMatching(/ [01]$/))
   })
 
+  // In this attack, the node runs two instances with different inputs, and each of them talks to some of the peers.
   test('with a twin sends each node one of two values, consistently', () => {
     for (const heard of heardFromA('twins')) {
       const values = new Set(heard.map((line) => line.split(' ')[2]))
@@ -174,6 +177,7 @@ describe('a Byzantine node', () => {
     expect(calls).toEqual([1000])
   })
 
+  // The core is the set of nodes that must make progress in the liveness check.
   test('is neither checked nor in the core, and signs only as itself', () => {
     const seen = new Set<NodeId>()
     const signers = new Map<NodeId, Signs>()
@@ -184,10 +188,12 @@ describe('a Byzantine node', () => {
         return new Echo(env, nodes, 3)
       },
       inputs: { broadcast: () => 1 },
+      // This invariant only records the nodes for which it is checked.
       invariants: [{ name: 'seen', watch: () => (node) => void seen.add(node.id) }],
       byzantine: faults,
     })
 
+    // A `patience` above 0 turns the liveness check on.
     const { progress } = simulate(subject, { ...planOf({ b: 'silent' }), patience: 1000 })
 
     expect([...seen].toSorted()).toEqual(['a', 'c', 'd'])
@@ -221,6 +227,7 @@ test('seeds choose every attack, and never more Byzantine nodes than are tolerat
   }
 
   expect(attacksDrawn(faults)).toEqual(['forge', 'omit', 'replay', 'silent', 'twins'])
+  // The attack `forge` needs the protocol's `forge` function.
   expect(attacksDrawn({ tolerates: faults.tolerates })).toEqual(['omit', 'replay', 'silent', 'twins'])
   expect(() => attacksDrawn({ tolerates: () => 0.5 })).toThrow(/tolerates\(\d\) must return an integer/)
 })

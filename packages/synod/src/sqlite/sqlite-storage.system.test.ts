@@ -8,7 +8,20 @@ import { StorageFailure } from '../machine/index.ts'
 import { sqlite, type Database, type ReadonlyDatabase, type SqlParameters } from './index.ts'
 
 // Goal: one member's database is deterministic, atomic and can be copied. Method: the `Storage` calls that Synod makes.
+//
+// `open(directory?, machine?)` opens a store. The default machine, `first`, has one migration, `schema`:
+//
+//     CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE, at DEFAULT CURRENT_TIMESTAMP); CREATE TABLE loose (v)
+//
+// - `followedBy(sql)` is version 2 of that machine, with `sql` as its second migration.
+// - `perform(store, fn)` applies a function as a command, and commits it, or rolls it back if it throws.
+//   `run(store, sql)` does so for one statement, and `tentatively(store, fn)` for any other change.
+// - `values(store)` lists the column `v` of `t`, and `sumOf(store)` is the checksum that members compare.
+// - `save(store, index)` makes the store durable as of that log index, together with one named record, `head`.
+//   `progress(index)` is what such a store reports as saved.
+// - `copy(snapshot, store, index, between?)` installs a snapshot, and calls `between` after each chunk.
 
+// In each command's context, the time is 2001-02-03 04:05:06.700, and every random number is 0.25 (as a byte, 0x40).
 test.each([
   ['CURRENT_TIMESTAMP', '2001-02-03 04:05:06'],
   ['CURRENT_DATE', '2001-02-03'],
@@ -50,6 +63,7 @@ test.each<[string, SqlParameters, string]>([
   ['SELECT :a, $b', [{ a: 1 }], 'SQL parameter $b is missing'],
   ['SELECT @a, ?', [{ a: 1 }], 'SQL parameter 1 is missing'],
   ['SELEC 1', [], 'syntax error'],
+  // The result exceeds 2^53, so the error names the option that returns it as a bigint.
   ['SELECT random()', [], 'readBigInts'],
 ])('the error for %s with %j says: %s', (sql, parameters, reason) => {
   expect(() => perform(open(), (db) => db.prepare(sql).get(...parameters))).toThrow(reason)
@@ -95,6 +109,7 @@ test.each([
   ['-- nothing', 'no statement'],
 ])('apply may not run %s', (sql, reason) => {
   const store = open()
+  // Forbidden words are allowed inside a string.
   run(store, `INSERT INTO t (v) VALUES ('insert or rollback')`)
 
   expect(() => run(store, sql)).toThrow(reason)
@@ -110,6 +125,7 @@ test.each([
   ['CREATE INDEX u ON t (date(v))', 'non-deterministic functions'],
   ['PRAGMA journal_mode = OFF', 'begins with PRAGMA'],
   ['BEGIN; CREATE TABLE u (v); COMMIT', 'atomic already'],
+  // SQLite treats a byte-order mark as white space, so it must not hide a keyword.
   ['CREATE TABLE u (v REFERENCES t DEFERRABLE INITIALLY \ufeffDEFERRED)', 'deferred foreign keys'],
   ['ALTER TABLE t RENAME TO synod_state', 'already another table'],
   ['VACUUM', 'begins with VACUUM'],
@@ -159,6 +175,7 @@ test('a Date is refused as a parameter', () => {
 
 test('an async apply, a result that is not a value and a violated foreign key reject the command', () => {
   const store = open(undefined, followedBy('CREATE TABLE child (parent REFERENCES t)'))
+  // Bring the new store to version 2, which has the table `child`.
   store.reset(2)
 
   const late = async (db: Database): Promise<unknown> => db.prepare('INSERT INTO t (v) VALUES (1)').run()
@@ -181,7 +198,14 @@ test('the stored row and the checksum, which members of different releases compa
   const row =
     db.prepare('SELECT format, applied, sum, migrations, key, value FROM synod_state, synod_records').get() ?? {}
 
-  expect(Object.values(row)).toEqual([1, 7, 3805976389, '461960418 ', 'head', '7'])
+  expect({ ...row }).toEqual({
+    format: 1,
+    applied: 7,
+    sum: 3805976389,
+    migrations: '461960418 ',
+    key: 'head',
+    value: '7',
+  })
 })
 
 test('the checksum follows the data, and not the SQL or the commands that were rolled back', () => {
@@ -236,6 +260,7 @@ test('after a crash, the data and the index are those of one save', () => {
   const sum = sumOf(store)
   run(store, 'INSERT INTO t (v) VALUES (2)')
 
+  // Copying the files of the open store gives what a crash would leave.
   cpSync(directory, crashed, { recursive: true })
 
   const again = open(crashed)
@@ -248,6 +273,7 @@ test('a save changes only the records that it names', () => {
   const store = open(folder())
 
   store.files?.save(1, new Map(Object.entries({ a: '1', b: '2', c: '3' })))
+  // Undefined deletes a record.
   store.files?.save(2, new Map(Object.entries({ a: '4', b: undefined })))
 
   expect(store.files?.saved()).toEqual({ index: 2, records: new Map(Object.entries({ a: '4', c: '3' })) })
@@ -291,15 +317,16 @@ test('a damaged page is a failure of the storage, even if apply catches the erro
   run(store, 'INSERT INTO loose VALUES (zeroblob(100000))')
   save(store, 1)
 
-  const page = store.state
-    .prepare<{ at: number }>(`SELECT rootpage AS at FROM sqlite_master WHERE name = 'loose'`)
-    .get()
+  const rootPage =
+    store.state.prepare<{ rootpage: number }>(`SELECT rootpage FROM sqlite_master WHERE name = 'loose'`).get()
+      ?.rootpage ?? 0
   store.close()
 
   const again = open(directory)
-  // Overwrite the table's root page after the start has verified the file.
+  // Overwrite the table's root page after the start has verified the file. Pages are numbered from 1.
   const path = join(directory, 'state.sqlite')
-  writeFileSync(path, readFileSync(path).fill(7, ((page?.at ?? 0) - 1) * 4096, (page?.at ?? 0) * 4096))
+  const pageBytes = 4096
+  writeFileSync(path, readFileSync(path).fill(7, (rootPage - 1) * pageBytes, rootPage * pageBytes))
 
   const careless = (db: Database): unknown => {
     try {
@@ -317,8 +344,10 @@ test('a snapshot replaces another database, and takes the index of its installat
   const other = open(folder())
   run(store, 'INSERT INTO t (v) VALUES (1)')
   run(other, 'INSERT INTO t (v) VALUES (9)')
+  // A query that was prepared before the installation must see the new data.
   const query = other.state.prepare('SELECT v FROM t')
 
+  // Neither this index and record, nor the changes after the snapshot was taken, may reach the other store.
   store.files?.save(50, new Map([['effect:1', 'null']]))
   const source = store.snapshot()
   const sum = sumOf(store)
@@ -332,15 +361,17 @@ test('a snapshot replaces another database, and takes the index of its installat
   expect(sumOf(other)).toBe(sum)
 })
 
+// SQLite appends changed pages to a write-ahead log (WAL), and a checkpoint copies them into the database file.
 test('overlapping snapshots are exact while commits and checkpoints rewrite every page', async () => {
   const directory = folder()
   const store = open(directory)
+  // Insert 600 rows. Their column `at` serves as the payload.
   run(
     store,
     'WITH n (i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n WHERE i < 600) INSERT INTO t (v, at) SELECT i, 0 FROM n',
   )
 
-  // Each round fills every row with 4,000 copies of another letter, followed by the round's number.
+  // Each round fills every row with 4,000 copies of another letter, about one page, followed by the round's number.
   let round = 0
   const rewrite = (): void => {
     round++
@@ -349,7 +380,7 @@ test('overlapping snapshots are exact while commits and checkpoints rewrite ever
   }
 
   for (let i = 0; i < 5; i++) {
-    // Leave the WAL and the checkpoints in another state each time.
+    // Run 1, 5, 9 and so on rounds, so that each pair of snapshots finds the WAL and the checkpoints in another state.
     for (let more = 4 * i; more >= 0; more--) {
       rewrite()
       await new Promise((resolve) => setTimeout(resolve, 10))
@@ -358,19 +389,23 @@ test('overlapping snapshots are exact while commits and checkpoints rewrite ever
     // Two snapshots of successive rounds are open at once, and more rounds run while each is copied.
     const sources = [0, 1].map(() => {
       rewrite()
-      return { source: store.snapshot(), at: round }
+      return { source: store.snapshot(), takenInRound: round }
     })
 
-    for (const { source, at } of sources) {
+    for (const { source, takenInRound } of sources) {
       const other = open(folder())
-      let steps = 0
-      copy(source, other, 1, () => (steps++ % 12 === 0 ? rewrite() : undefined))
-      expect(other.state.prepare('SELECT DISTINCT substr(at, 4001) AS at FROM t').all()).toEqual([{ at: `${at}` }])
+      let chunks = 0
+      const rewriteEvery12Chunks = (): void => (chunks++ % 12 === 0 ? rewrite() : undefined)
+      copy(source, other, 1, rewriteEvery12Chunks)
+
+      const roundsInCopy = other.state.prepare('SELECT DISTINCT substr(at, 4001) AS at FROM t').all()
+      expect(roundsInCopy).toEqual([{ at: `${takenInRound}` }])
       expect(other.state.prepare('SELECT * FROM pragma_integrity_check').get()).toEqual({ integrity_check: 'ok' })
     }
   }
 
-  // The WAL starts over, although a transaction is nearly always open. Its header counts how often.
+  // The WAL must start over at some point, although a transaction is nearly always open. Its header counts the restarts
+  // at offset 12.
   const restarts = (): number => readFileSync(join(directory, 'state.sqlite-wal')).readUInt32BE(12)
   const before = restarts()
   const restartsAfterRewrite = (): number => {

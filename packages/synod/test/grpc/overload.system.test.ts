@@ -33,12 +33,14 @@ test('a flood of requests leaves time for other work', async () => {
     })
   }
   const { port } = await listening({ routes: new Map([['/t.T/Echo', { unary }]]) })
+  // These are the raw frames of 10,000 calls. A client's stream IDs are odd.
   const requests = Array.from({ length: 10_000 }, (_, i) => request(2 * i + 1))
 
   dial(port).socket.write(Buffer.concat([hello, ...requests]))
   await eventually(() => callsByTick.reduce((sum, calls) => sum + calls, 0) === requests.length)
 
-  // One read is handled as a whole, and a socket that resumes may have a second one ready.
+  // The server handles all calls in one read of up to 64 KiB before it can pause the socket. When the socket resumes, a
+  // second read may be ready in the same tick.
   const callsPerRead = Math.ceil((64 * 1024) / request(1).length)
   expect(Math.max(...callsByTick)).toBeLessThanOrEqual(2 * callsPerRead)
 })
@@ -50,6 +52,8 @@ test('once clients give up, excess calls are refused, while other methods and ot
     spend(1)
     kept.push(call)
   }
+  // `Keep` takes 1 ms and does not respond. Only a route with an `overloadRefusal` has its calls refused in an
+  // overload.
   const routes = new Map<string, Route>([
     ['/t.T/Keep', { unary: keep, overloadRefusal: { message: 'busy', trailers: { outcome: 'rejected' } } }],
     ['/t.T/Echo', { unary: (call, sent) => call.respond(sent) }],
@@ -62,30 +66,35 @@ test('once clients give up, excess calls are refused, while other methods and ot
       channel.unary('/t.T/Keep', empty, { signal }).catch((error: GrpcError) => failures.push(error))
   }
 
+  // An overload begins after at least 500 ms in which the server was busy, and many calls ended unserved. So keep it
+  // busy with 600 calls, and cancel them all.
   const impatient = new AbortController()
   flood(600, impatient.signal)
   await eventually(() => kept.length === 600)
   impatient.abort()
   await eventually(() => server.counters.streamsOpen === 0)
 
+  // Each call of the next flood is either kept or refused. Once `Echo` has responded, the server has seen them all.
   flood(900, new AbortController().signal)
   await channel.unary('/t.T/Echo', empty)
 
   const refusals = failures.filter(({ code }) => code === Code.resourceExhausted)
   expect(refusals.length).toBeGreaterThan(0)
-  expect(kept.length + refusals.length).toBe(1500)
+  expect(kept.length + refusals.length).toBe(600 + 900)
   expect(server.counters.limitHits.open_calls).toBe(refusals.length)
   expect(refusals.at(-1)?.message).toContain('busy')
   expect(refusals.at(-1)?.trailers.get('outcome')).toBe('rejected')
 
   // Another client's call is still admitted.
   const single = channelTo(port).unary('/t.T/Keep', empty)
-  await eventually(() => kept.length + refusals.length === 1501)
+  await eventually(() => kept.length + refusals.length === 600 + 900 + 1)
   kept.at(-1)?.respond(empty)
   expect(await single).toHaveLength(0)
 })
 
 test('a status that differs from the previous one only in its trailers is sent as it is', async () => {
+  // The server caches the last status that it has encoded. The repetitions get the cache used, and the later entries
+  // change, add and remove a trailer.
   const trailers: Record<string, string>[] = [
     { a: '1' },
     { a: '1' },

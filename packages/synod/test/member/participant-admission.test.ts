@@ -6,11 +6,18 @@ import { jsonCommand, World } from '../../src/simulator/index.ts'
 
 // Goal: a participant's first start can be interrupted at any point, and a missing file is reported. Method: three
 // Paxos participants, assembled as in production, on virtual disks.
+//
+// A `Participant` runs one protocol on a disk and a network. Its admission keeps the files `identity` and `peers`,
+// which identify its own disk and those of its peers. `world.kill` ends a process, and `world.powerCut` also loses
+// unsynced writes.
 
 type Simulated = Participant<Paxos, Message, Durable>
 
 const nodes = ['a', 'b', 'c']
 const contacts = Object.fromEntries(nodes.map((id) => [id, '']))
+
+/** The world of the current run. Each test assigns a new one. */
+let world: World<Simulated>
 
 function newWorld(): World<Simulated> {
   return new World<Simulated>({
@@ -33,16 +40,17 @@ function newWorld(): World<Simulated> {
         codec: paxosCodec,
         observer: {},
         segmentBytes: 64 * 1024,
-        alive: aliveIn(() => world, id),
+        alive: livenessOf(id),
       }),
   })
 }
 
-let world: World<Simulated>
-
-/** Returns whether the node's current process is still alive. The power may fail just as a sync completes. */
-function aliveIn(current: () => World<Simulated>, id: NodeId): () => boolean {
-  const node = current().node(id)
+/**
+ * Returns a function that tells whether the node's current process is still alive. The power may fail just as a sync
+ * completes.
+ */
+function livenessOf(id: NodeId): () => boolean {
+  const node = world.node(id)
   const { life } = node
   return () => node.lives(life)
 }
@@ -52,8 +60,8 @@ function phases(): (string | undefined)[] {
 }
 
 /**
- * Starts all nodes, lets a complete `skipped` disk operations, and calls `interrupt` at its next one. Returns false
- * if a's start was over before that, so that nothing was interrupted.
+ * Starts all nodes, lets node a complete `skipped` disk operations, and calls `interrupt` at its next one. Returns
+ * false if a's start was over before that, so that nothing was interrupted.
  */
 function interruptFirstStart(skipped: number, interrupt: () => void): boolean {
   let operations = 0
@@ -87,12 +95,14 @@ test('after a power cut at any point of the first start, the next start succeeds
   }
   expect(cuts).toBeGreaterThan(10)
 
+  // The participants of the last run can reach a decision.
   world.act('a', () => world.node('a').member?.call((paxos) => paxos.propose(jsonCommand('red'))))
   world.run(1000)
   expect(nodes.map((id) => world.node(id).member?.protocol.state.chosen !== undefined)).toEqual([true, true, true])
 })
 
 test('a start syncs the directory before it relies on file names', () => {
+  // A killed process may have created files whose names are not durable yet. Each run kills one operation later.
   let kills = 0
   for (; ; kills++) {
     world = newWorld()
@@ -138,8 +148,10 @@ test.each(['identity', 'peers'])('a participant is not advised to restore a dama
   for (const id of nodes) world.start(id)
   world.run(1000)
   world.kill('a')
+
+  // Overwrite some bytes after the file's 16-byte header, so that its checksum fails. A virtual disk ignores the writes
+  // of a dead process, so start one just for this.
   world.start('a')
-  // Overwrite some bytes after the file's 16-byte header, so that its checksum fails.
   world.node('a').disk.write(name, 20, Uint8Array.of(1, 2, 3, 4))
   world.kill('a')
 

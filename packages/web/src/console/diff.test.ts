@@ -2,6 +2,8 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { diffLines, type Run } from './diff.ts'
 
+// A diff is a list of runs. A run is a group of consecutive lines that are all the `same`, `removed` or `added`.
+
 /** The lines of a diff, except those of the given kinds. */
 function linesWithout(runs: readonly Run[], ...kinds: Run['kind'][]): string[] {
   return runs.filter(({ kind }) => !kinds.includes(kind)).flatMap(({ lines }) => lines)

@@ -21,6 +21,7 @@ test('a value that is opened for editing and not changed keeps its bytes', () =>
     fc.property(texts, (text) => {
       const form = editable(text)
 
+      // A text area would turn CR into LF, so the form must not show one. A value without a form passes both checks.
       expect(form?.text ?? '').not.toContain('\r')
       expect(form?.restore(form.text) ?? text).toBe(text)
     }),
@@ -83,6 +84,7 @@ test('a long value survives the conversion to base64 and back', () => {
 })
 
 test('deeply nested JSON is shown and edited as it is', () => {
+  // Indentation grows with the square of the depth, so JSON with more than 64 levels is not pretty-printed.
   for (const text of ['['.repeat(40_000) + ']'.repeat(40_000), `${'{"a":'.repeat(100)}1${'}'.repeat(100)}`]) {
     expect(readable(text)).toBe(text)
     expect(editable(text)?.restore(text)).toBe(text)

@@ -17,6 +17,9 @@ import type { RunOptions } from '../../../test/fixtures/processes.ts'
 /** The last line that the supervisor prints once the cluster serves. */
 const ready = /Ctrl-C stops the cluster/
 
+/** The flags for journal segments of only 8 MiB. */
+const smallSegments = ['--journal-segment-bytes', '8388608']
+
 async function startCluster(
   path: string,
   port: number,
@@ -150,16 +153,16 @@ describe('its settings', () => {
     })
 
     expect(cluster.stdout).toContain('--max-wals has no effect: journal files are kept')
-    // A member would save its code cache outside the data directory.
+    // The supervisor turns off its members' code cache, which would be written outside the data directory.
     const memberEnvironment = readFileSync(`/proc/${pids(cluster)[0]}/environ`, 'utf8')
     expect(memberEnvironment.includes('NODE_DISABLE_COMPILE_CACHE=1')).toBe(true)
 
-    // The member enforces both limits.
+    // The member enforces the limits from the environment: no learners, and no requests above 1,024 bytes.
     const learner = ['member', 'add', 'm2', '--learner', '--peer-urls', 'http://127.0.0.1:1']
     const added = await runHere([...learner, '--endpoints', `127.0.0.1:${port}`])
-    expect(added.code + added.stderr).toContain('too many learner')
+    expect(added.stderr).toContain('too many learner')
     const largePut = await runHere(['put', 'a', 'x'.repeat(5000), '--endpoints', `127.0.0.1:${port}`])
-    expect(largePut.code + largePut.stderr).toContain('request is too large')
+    expect(largePut.stderr).toContain('request is too large')
 
     // A restart with another size and other ports is refused.
     cluster.signal('SIGTERM')
@@ -183,15 +186,15 @@ describe('its settings', () => {
   test('a directory with a newer format version is rejected and left unchanged', async () => {
     using folder = temporaryFolder()
     const file = `${folder.path}/cluster.json`
-    const later = '{"v":2,"anything":true}'
+    const newerFormat = '{"v":2,"anything":true}'
     mkdirSync(`${folder.path}/m1`)
-    writeFileSync(file, later)
+    writeFileSync(file, newerFormat)
 
     const refused = await runHere(['cluster', 'dev', '--data-dir', folder.path])
 
     expect(refused.stderr).toContain(`${file} has format version 2, but this release reads version 1`)
     expect(refused.code).toBe(1)
-    expect(readFileSync(file, 'utf8')).toBe(later)
+    expect(readFileSync(file, 'utf8')).toBe(newerFormat)
   })
 
   test('it keeps running and logging when its output is closed', async () => {
@@ -227,12 +230,12 @@ test('with PBFT a second start finds its primary, names the engine, and refuses 
   using folder = temporaryFolder()
   const path = `${folder.path}/dev`
   const port = await freePorts(8)
-  // Small journal segments of 8 MiB.
-  const shape = ['--nodes', '4', '--journal-segment-bytes', '8388608']
+  const commonFlags = ['--nodes', '4', ...smallSegments]
   const refusal = async (...flags: string[]): Promise<string> =>
-    (await runHere(['cluster', 'dev', '--base-port', String(port), '--data-dir', path, ...shape, ...flags])).stderr
+    (await runHere(['cluster', 'dev', '--base-port', String(port), '--data-dir', path, ...commonFlags, ...flags]))
+      .stderr
   const startAndStop = async (...flags: string[]): Promise<Running> => {
-    const cluster = await startCluster(path, port, [...shape, '--engine', 'pbft', ...flags])
+    const cluster = await startCluster(path, port, [...commonFlags, '--engine', 'pbft', ...flags])
     cluster.signal('SIGINT')
     expect(await cluster.ended()).toMatchObject({ code: 0 })
     return cluster
@@ -240,8 +243,10 @@ test('with PBFT a second start finds its primary, names the engine, and refuses 
 
   const honest = await startAndStop()
   expect(honest.stdout).toMatch(/pid \d+ +primary\n/)
+  // Without `--engine`, the command would use the default engine on a directory of PBFT.
   expect(await refusal()).toContain('with --engine pbft')
 
+  // To equivocate is to sign contradictory messages. A directory in which a member has run that attack is refused.
   await startAndStop('--adversary', 'm2=equivocate')
 
   expect(await refusal('--engine', 'pbft')).toContain('m2 has equivocated')
@@ -250,16 +255,18 @@ test('with PBFT a second start finds its primary, names the engine, and refuses 
 test('with PBFT, the exported endpoints serve --agree and status, and the audit finds the keys', async () => {
   using folder = temporaryFolder()
   const path = `${folder.path}/dev`
-  const flags = ['--nodes', '4', '--engine', 'pbft', '--journal-segment-bytes', '8388608']
+  const flags = ['--nodes', '4', '--engine', 'pbft', ...smallSegments]
   const cluster = await startCluster(path, await freePorts(8), flags)
   const [, endpoints = ''] = await cluster.said(/export SYNOD_ENDPOINTS=(.+)\n/)
   const ask = async (...args: string[]): ReturnType<typeof runHere> => runHere([...args, '--endpoints', endpoints])
 
+  // With `--agree`, the client believes only a result on which several members agree.
   expect((await ask('put', 'k', 'v', '--agree')).code).toBe(0)
   // The lease 1234 does not exist, so all members reject this write.
   expect((await ask('put', 'k', 'w', '--agree', '--lease', '1234')).code).toBe(1)
   const [lease = ''] = /[\da-f]{8,}/.exec((await ask('lease', 'grant', '600')).stdout) ?? []
   expect((await ask('lease', 'keep-alive', '--once', lease)).stdout).toContain('600')
+  // The window is the range of sequence numbers that PBFT currently accepts. Its default size is 256.
   expect((await ask('status')).stdout).toMatch(/view \d+, primary m\d, window 1 to 256\n/)
 
   // When a member is killed, status lists it as missing.
@@ -275,14 +282,14 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
   for (const pid of others) process.kill(pid, 'SIGKILL')
   await cluster.ended()
 
-  // The audit finds the keys beside the directories, and fails if they are wrong or missing.
+  // The audit searches journals for contradictory signed messages. It finds the public keys beside the directories.
   expect(await runHere(['audit', `${path}/m2`, `${path}/m3`])).toMatchObject({ code: 0, stderr: '' })
 
+  // It exits with code 2 if the keys or the path are wrong. Code 1 would tell a script that a member is Byzantine.
   const foreign = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'der' }).toString('base64')
   writeFileSync(`${path}/certificates/members/m2/signers`, `m1 ${foreign}\n`)
   const refused = (text: string): object => ({ code: 2, stdout: '', stderr: expect.stringContaining(text) })
   expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('no signature in these journals matches'))
-  // A script must not mistake a wrong path for a Byzantine member.
   expect(await runHere(['audit', path])).toMatchObject(refused('is not a member’s data directory'))
   rmSync(`${path}/certificates`, { recursive: true })
   expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('add --signers-file FILE'))
@@ -314,7 +321,7 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
     for (const memberNumber of honest) await put(memberNumber, 'before')
     if ((await runHere(['audit', ...directories])).stdout.includes('has signed both')) break
     const [, primary] = /primary (m\d)/.exec((await ask(1, 'status')).stdout) ?? []
-    // Leadership can move only to the next primary in order.
+    // Leadership can move only to the next primary in order, so try the other members until one is accepted.
     for (const name of ['m1', 'm3', 'm4', 'm2'].filter((other) => other !== primary))
       if (!(await ask(1, 'move-leader', name)).stderr.includes('bad leader transferee')) break
   }
@@ -332,18 +339,20 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
 
   const text = await runHere(['audit', ...directories])
   expect(text).toMatchObject({ code: 1, stderr: '' })
-  // Two digests for the same kind of message, number and view.
-  const proof = /^m2 has signed both:\n {2}((.+ for sequence number \d+ in view \d+): \w+)\n {2}(\2: \w+)\n$/
+  // The proof is two messages with the same kind, sequence number and view, but with different digests.
+  const proof =
+    /^m2 has signed both:\n {2}(?<first>(?<place>.+ for sequence number \d+ in view \d+): \w+)\n {2}(?<second>\k<place>: \w+)\n$/
   expect(text.stdout).toMatch(proof)
-  const [, first, , second] = proof.exec(text.stdout) ?? []
+  const { first, second } = proof.exec(text.stdout)?.groups ?? {}
   expect(first).not.toBe(second)
 
   const json = await runHere(['audit', '--json', ...directories])
   expect(json).toMatchObject({ code: 1, stderr: '' })
   const signature: unknown = expect.stringMatching(/^[\w+/]{128}$/)
-  // Match by peer URL: a Byzantine first primary never gets to publish its name.
-  // m2's peer port is the fourth of the cluster's ports.
-  const [, id] = new RegExp(`([\\da-f]{8,}).*:${port + 3}\\b`).exec(members) ?? []
+  // Find m2's ID in the member list by its peer port. Its name may be missing there, because a Byzantine first primary
+  // never gets to publish it.
+  const peerPortOfM2 = port + 3
+  const [, id] = new RegExp(`([\\da-f]{8,}).*:${peerPortOfM2}\\b`).exec(members) ?? []
   const signed = [first, second].map((message) => ({ message, signature }))
   expect(JSON.parse(json.stdout)).toMatchObject({ liars: [{ member: 'm2', id: id?.padStart(16, '0'), signed }] })
 })

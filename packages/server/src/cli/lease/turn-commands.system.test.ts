@@ -98,7 +98,8 @@ test('Ctrl-C interrupts a lock command when no member responds', async () => {
 
   waiting.signal('SIGINT')
 
-  expect((await waiting.ended()).code).toBe(130)
+  const interruptedBySigint = 128 + 2
+  expect((await waiting.ended()).code).toBe(interruptedBySigint)
 })
 
 test('listeners see the elected candidate, and the next one when it stops', async () => {

@@ -47,13 +47,13 @@ async function streamRange(client: EtcdClient, request: Json, between = (): void
 }
 
 test.each([
-  { what: 'all', options: {} },
-  { what: 'some', options: { limit: '9000' } },
-  { what: 'as many as there are', options: { limit: '10000' } },
-  { what: 'the names', options: { keysOnly: true } },
-  { what: 'the number', options: { countOnly: true } },
+  { what: 'all keys', options: {} },
+  { what: 'a limit below the number of keys', options: { limit: '9000' } },
+  { what: 'a limit equal to the number of keys', options: { limit: '10000' } },
+  { what: 'keys without values', options: { keysOnly: true } },
+  { what: 'only the count', options: { countOnly: true } },
   { what: 'an earlier revision', options: { revision: '5000' } },
-  { what: 'this state', options: { serializable: true } },
+  { what: 'a serializable read', options: { serializable: true } },
   { what: 'the lowest values', options: { sortTarget: 'VALUE', limit: '100' } },
   { what: 'one key', options: { rangeEnd: '' } },
 ])('$what: the merged parts equal the range', async ({ options }) => {
@@ -87,11 +87,13 @@ test('writes and a slow client do not affect the result, and large values produc
   expect(responses.length).toBeGreaterThan(10)
   const kvs = (responses as Range[]).flatMap((part) => part.kvs ?? [])
   expect(kvs).toHaveLength(40)
+  // An empty store has revision 1, so 41 is the revision after the first 40 puts.
   expect(responses.at(-1)).toMatchObject({ header: { revision: '41' }, count: '40' })
   const base64LengthOfOldValue = 533_336
   expect(kvs.every((kv) => (kv as { value?: string }).value?.length === base64LengthOfOldValue)).toBe(true)
 })
 
+// A stream can continue only in the order of the keys. Another order works only if the range fits in one response.
 test('a sorted range that needs several responses is refused before any is sent', async () => {
   const node = await startedNode()
   fill(node, { count: 5, bytes: 400_000 })
@@ -106,6 +108,7 @@ test.each([
   { options: { sortTarget: 'MOD', sortOrder: 'ASCEND' }, code: grpcCodes.unimplemented },
   { options: { maxModRevision: '7' }, code: grpcCodes.unimplemented },
   { options: { key: '' }, code: grpcCodes.invalidArgument },
+  // The empty store has not reached this revision.
   { options: { revision: '100' }, code: grpcCodes.outOfRange },
 ])('$options is refused with code $code', async ({ options, code }) => {
   const client = connected(await startedNode())

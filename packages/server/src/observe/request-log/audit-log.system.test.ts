@@ -95,7 +95,7 @@ test('writes, logins and denied requests are recorded with their user, and witho
 test('a transaction is recorded with the branch that ran, and only if that branch writes', async () => {
   const { calls, finish } = await audited()
   const key = bytes('k')
-  // The comparison holds only while the key does not exist, so the second call only reads.
+  // This compares the key's version with 0. It holds only while the key does not exist, so the second call only reads.
   const compare = [{ key, target: 0, result: 0, version: 0 }]
   const create = { compare, success: [{ requestPut: { key } }], failure: [{ requestRange: { key } }] }
 
@@ -200,13 +200,15 @@ test('a real member records gateway requests, snapshots, and allowed and denied 
     return stream.next(60_000)
   }
 
-  await askHttp(node.port, 'POST', '/v3/kv/put', '{"key":"aw=="}')
-  await ask('Watch/Watch', { createRequest: { key: 'aw==' } })
+  await askHttp(node.port, 'POST', '/v3/kv/put', JSON.stringify({ key: btoa('k') }))
+  await ask('Watch/Watch', { createRequest: { key: btoa('k') } })
   await askHttp(node.port, 'POST', '/v3/maintenance/snapshot', '{}')
+
+  // Once authentication is enabled, a watch without a login is denied.
   await client.call('Auth/UserAdd', { name: 'root', password: 'secret' })
   await client.call('Auth/UserGrantRole', { user: 'root', role: 'root' })
   await client.call('Auth/AuthEnable', {})
-  await ask('Watch/Watch', { createRequest: { key: 'bA==' } })
+  await ask('Watch/Watch', { createRequest: { key: btoa('l') } })
   client.close()
   await node.halt()
 

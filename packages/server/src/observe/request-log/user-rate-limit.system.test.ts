@@ -11,6 +11,8 @@ import { withMonitors } from './monitors.ts'
 
 // Goal: a user over the limit is rejected without effect, and nobody else is. Method: `calls` calls the routes of one
 // node directly, as the user who has last logged in. The test moves the clock.
+//
+// The limit is a token bucket for each user. A request takes one token, and a full bucket holds one second's worth.
 
 const put = '/etcdserverpb.KV/Put'
 const range = '/etcdserverpb.KV/Range'
@@ -77,8 +79,9 @@ test('each user has its own limit, which saves up at most a second, and root has
   expect(await accepted(5)).toBe(5)
 })
 
-// The put and the range use up both tokens, and the response then costs one more for each 64 KiB. The user must wait
-// for that debt and for one new token, at 500 ms each. The debt is limited to ten seconds.
+// The put and the range use up both tokens, and the response then costs one more for each 64 KiB, which leaves a debt.
+// The user must wait for that debt and for one new token, at 500 ms per token. So 3 tokens of debt take 4 × 500 ms.
+// The debt is limited to ten seconds' worth, so 23 count as 20, and take 21 × 500 ms.
 test.each([
   [3, 2000],
   [23, 10_500],
@@ -127,14 +130,15 @@ test('a real member rejects a limited write with the reason, limits streamed ran
   ]
   for (const line of setUpUsers) expect(await synod(line)).toMatchObject({ code: 0 })
 
-  const { token } = Object(await client.call('Auth/Authenticate', { name: 'app', password: 'pw' })) as { token: string }
+  const login = Object(await client.call('Auth/Authenticate', { name: 'app', password: 'pw' })) as { token: string }
   const firstResponse = async (method: string, request: Parameters<EtcdClient['call']>[1]): Promise<unknown> => {
-    const stream = client.stream(method, { token })
+    const stream = client.stream(method, { token: login.token })
     stream.send(request)
     return stream.next(30_000).finally(() => stream.cancel())
   }
 
-  // The response of 1 MiB blocks the user for eleven seconds.
+  // The first range is served. Its response of 1 MiB causes the maximum debt, which blocks the user for the rest of the
+  // test. A stream that is refused yields `Ended`, with its status.
   expect(await firstResponse('KV/RangeStream', { key: btoa('k') })).not.toBeInstanceOf(Ended)
   const resourceExhausted = 8
   expect(await firstResponse('KV/RangeStream', { key: btoa('k') })).toEqual(new Ended(resourceExhausted, tooMany))

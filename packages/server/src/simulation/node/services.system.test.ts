@@ -19,14 +19,18 @@ import { simulateCluster } from '../simulate-cluster.ts'
 import type { World } from '../world.ts'
 
 // Ordinary services run unchanged in a simulation: plain HTTP, Express, Hono and pino. The tests cover their requests,
-// machines and shutdown, and the I/O that is refused. `world.process(name, main)` runs `main` on a simulated machine
-// with that host name. `world.inject` begins a fault and returns the function that ends it, so `inject(…)()` restarts
-// at once.
+// machines and shutdown, and the I/O that is refused.
+//
+// - `world.process(name, main)` runs `main` on a simulated machine with that host name.
+// - `world.inject(fault, name)` begins a fault, and returns the function that ends it. So `inject('crash', name)()`
+//   crashes a process and restarts it at once.
+// - The timeline lists the requests, output and faults of a run. It is part of the message of a failed simulation.
 
-/** One seed, without a cluster and without random faults. */
+/** One seed, without a cluster and without random faults. A run that is not deterministic fails. */
 const alone = { members: 0, seeds: 1, faults: [], determinism: 'fail' } as const
 /**
- * References as a library would save them when it is loaded. The prototype of a redirected function is the original.
+ * Node's functions, as a library would save them when it is loaded. Calls through them must be simulated too. The
+ * global `setImmediate` has been replaced by now, and the replacement has the original as its prototype.
  */
 const saved = {
   fetch,
@@ -34,6 +38,7 @@ const saved = {
   connect: net.connect,
   fs: { ...fs },
 }
+/** A logger that is created outside any simulation. */
 const sharedLog = pino()
 
 /** Returns the message with which the simulation rejects. */
@@ -111,6 +116,7 @@ async function observeHttp(): Promise<unknown[]> {
     async () => (await post('/gzip', 'x'.repeat(600_000))).length,
     async () => [...(await fetch(`${url}/port`)).headers.keys()],
     async () => (await fetch(`${url}/port`)).clone().ok,
+    // Both requests use the same connection.
     async () => (await get(`${url}/port`)) === (await get(`${url}/port`)),
     ...['/close', '/reset', '/cut'].flatMap((path) => [async () => fetchText(url + path), async () => get(url + path)]),
     async () => fetch(`${url}/moved`, { redirect: 'error' }),
@@ -169,6 +175,7 @@ describe('HTTP', () => {
 
     await simulateCluster(alone, async (world) => (simulated = await world.process('api', observeHttp)))
 
+    // Spot-check the first steps, so that the two runs cannot agree merely by failing alike.
     expect(simulated.slice(0, 4)).toEqual(['kept', 'ab', true, 600_000])
     expect(simulated).toEqual(await observeHttp())
   })
@@ -190,8 +197,10 @@ describe('HTTP', () => {
       expect(await timeoutOf('/stall')).toEqual(['UND_ERR_BODY_TIMEOUT', 300])
       expect(await get('http://api/port')).not.toBe(port)
 
+      // Simulated time begins at midnight, and the two timeouts took five minutes each.
       expect((await fetch('http://api/port')).headers.get('date')).toBe('Tue, 01 Jan 2030 00:10:00 GMT')
 
+      // Let the idle connections close, so that the next request must connect.
       await sleep(10_000)
       world.inject('partition', 'api')
       expect(await timeoutOf('/port')).toEqual(['UND_ERR_CONNECT_TIMEOUT', 10])
@@ -230,6 +239,7 @@ describe('HTTP', () => {
   })
 
   test('under faults, a seed does not depend on the seeds before it', async () => {
+    /** Runs two clients for 30 seconds under random faults, and returns the outcome and time of each request. */
     const traceOf = async (seed: number): Promise<unknown[]> => {
       let trace: unknown[] = []
       await simulateCluster({ members: 0, seed }, async (world) => {
@@ -252,8 +262,9 @@ describe('HTTP', () => {
     const traces = new Map<number, unknown[]>()
     for (let seed = 1; seed <= 5; seed++) traces.set(seed, await traceOf(seed))
 
-    // Each seed must give the same trace when the seeds run in the opposite order.
+    // Some orders succeed despite the faults.
     expect([...traces.values()].flat()).toContainEqual({ host: 'express', got: { n: 1 } })
+    // Each seed must give the same trace when the seeds run in the opposite order.
     for (const [seed, trace] of [...traces].toReversed()) expect(await traceOf(seed)).toEqual(trace)
   })
 })
@@ -281,6 +292,7 @@ describe('machines', () => {
 
   test.each([['crash'], ['shutdown']] as const)('after a %s, a finished process runs no more code', async (type) => {
     await simulateCluster(alone, async (world) => {
+      // This promise belongs to the scenario, so it still resolves after the process has ended.
       const shared = sleep(100)
       const seen: string[] = []
       await world.process('job', async () => {
@@ -302,6 +314,7 @@ describe('machines', () => {
         await listen(plainServer(), 80, 'localhost')
         const port = await get('http://localhost/port')
 
+        // Despite these faults, a second request is fast, and uses the same connection.
         const ends = (['partition', 'half-open', 'slow-network'] as const).map((type) => world.inject(type, 'api'))
         expect(await get('http://localhost/port', { signal: AbortSignal.timeout(15) })).toBe(port)
         for (const end of ends) end()
@@ -343,6 +356,7 @@ describe('machines', () => {
   })
 })
 
+// The fault `lost-response` resets a connection just before it delivers the response to a write, such as a POST.
 test('a lost response hits the write, and not a request that is answered sooner', async () => {
   await simulateCluster(alone, async (world) => {
     await world.process('api', async () =>
@@ -373,6 +387,7 @@ describe('shutdown', () => {
     const timeline = await timelineOf(async (world) => {
       await world.process('api', async () => {
         net.createServer().listen(80)
+        // The process sends itself SIGTERM, and ignores it. It ignores the SIGTERM of the shutdown too.
         process.on('SIGTERM', () => undefined).kill(process.pid)
       })
 
@@ -441,6 +456,7 @@ describe('other I/O', () => {
       const seen: string[] = []
       const start = (name: string): NodeJS.Immediate => saved.setImmediate((value) => seen.push(value), name)
 
+      // `late` is cleared by an immediate that runs just before it.
       setImmediate(() => clearImmediate(late))
       const late = start('cleared later')
       clearImmediate(start('cleared at once'))
@@ -480,6 +496,7 @@ describe('other I/O', () => {
     expect(tlsFailure).toContain('TLS, which is not simulated. Use http://')
 
     const useEtcd3 = async (): Promise<unknown> => {
+      // This server is simulated, and only has the same port number as the real one.
       net.createServer().listen(port)
       return new Etcd3({ hosts }).get('key').string()
     }

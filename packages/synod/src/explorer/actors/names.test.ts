@@ -80,6 +80,7 @@ test('symmetry reduction preserves the order of node lists', () => {
   const full = explore({ properties: orderProperty })
   const reduced = explore({ properties: orderProperty, symmetric: true })
 
+  // Both searches find the one violation, by a path of two events.
   for (const { findings } of [full, reduced]) expect(findings.map(({ path }) => path.length)).toEqual([2])
   expect(reduced.states).toBeLessThan(full.states)
 })
@@ -105,7 +106,7 @@ describe('symmetry is refused', () => {
       'if a timer fires only on some nodes',
       { bounds: { fires: (_, { seen }) => seen[0] !== 'a' }, make: createSelfAware },
     ],
-    // `sets` names the fields that hold sorted lists of nodes.
+    // `sets` names the fields that hold sorted lists of nodes. But `latestFirst` is ['b', 'a'] if a decides first.
     ['if a field that is declared a set is not sorted', { sets: ['latestFirst'] }],
   ])('%s', (_, change) => {
     expect(() => explore(change)).not.toThrow()

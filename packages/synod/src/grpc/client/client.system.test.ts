@@ -1,5 +1,8 @@
 // Tests of the gRPC client against Synod's server and against node:http2, and of Synod's server against grpc-js. They
 // use real sockets on the loopback interface.
+//
+// `channelTo(port)` creates Synod's client, which connects in the background. A failed call's `mayHaveBeenSent` is
+// false only if the server has certainly not processed it, so that it is safe to send again.
 import http2 from 'node:http2'
 import net from 'node:net'
 import { Client, credentials, Metadata, type ServiceError } from '@grpc/grpc-js'
@@ -27,6 +30,7 @@ async function start(limits: Partial<Limits> = {}): Promise<{ server: GrpcServer
       ],
       [
         '/t.T/Fail',
+        // The message has characters that gRPC must percent-encode.
         { unary: (call: Unary) => call.fail(failedPrecondition, 'nö, 100%', { 'synod-outcome': 'rejected' }) },
       ],
       ['/t.T/Never', { unary: () => {} }],
@@ -56,7 +60,7 @@ test('a channel closes after its last stream ID, and a later call is certainly n
   const channel = channelTo(port)
   await channel.ready()
 
-  // Skip ahead, so that two stream IDs are left.
+  // Skip ahead, so that two stream IDs are left. A client's IDs are odd, and end at 2^31 - 1.
   Object.assign(channel, { nextStreamId: 0x7fff_fffd })
 
   expect(await channel.unary('/t.T/Echo', Buffer.from('a'))).toEqual(Buffer.from('a'))
@@ -73,7 +77,10 @@ test('a channel closes after its last stream ID, and a later call is certainly n
   expect(await last).toEqual(Buffer.from('b'))
 })
 
-/** Makes a call that must time out. If it has not done so long after its timeout, it fails with `Code.cancelled`. */
+/**
+ * Makes a call that must time out, with the request "marker". If the timeout does not work, the channel is closed much
+ * later, so that the call fails with `Code.cancelled` instead of hanging.
+ */
 async function failureAfterTimeout(channel: GrpcChannel, timeout: number, path: string): Promise<GrpcError> {
   const timer = setTimeout(() => channel.close(), 20 * timeout)
   const failure = await failureOf(channel.unary(path, Buffer.from('marker'), { timeout }))
@@ -275,7 +282,7 @@ describe('a failed call reports whether it may have been sent', () => {
     const { port } = await start({ concurrentStreamsMax: 1 })
     const channel = channelTo(port)
 
-    // The first call takes the only place, and keeps it.
+    // The first call takes the only stream that the server allows, and never gets a response.
     const first = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0)))
     const second = await failureAfterTimeout(channel, 50, '/t.T/Echo')
 
@@ -379,6 +386,7 @@ describe('our client and a node:http2 server', () => {
       'no trailers',
       (stream) => {
         stream.respond({ ':status': 200 })
+        // An empty message, which is only its prefix of five zeros.
         stream.end(Buffer.alloc(5))
       },
       Code.unknown,

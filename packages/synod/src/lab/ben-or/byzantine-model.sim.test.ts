@@ -6,10 +6,14 @@ import type { UnderWay } from '../../testing/manual-world.ts'
 import { byzantineModel, explorableByzantineBenOr, type ByzantineBounds } from './byzantine-model.ts'
 import { benOrWorld } from './worst-scheduler.ts'
 
-// Goal: one Byzantine participant of six cannot violate a property, but two can. Method: model-check the production
-// class, delivering a whole exchange per step. To validate that abstraction, check that random message-by-message runs
-// reach only configurations of the model.
+// Goal: in Ben-Or's algorithm, one Byzantine participant (a liar) of six cannot violate a property, but two can.
+// Method: model-check the production class. A finding of the kind `always` is a violated invariant.
+//
+// A round has two exchanges of votes: reports, and then proposals. To save states, the model delivers a whole exchange
+// to a participant in one step. The last test validates that shortcut, by comparing the model with random runs that
+// deliver one message at a time. It compares _configurations_: the votes and decisions of the honest participants.
 
+/** `ones` is how many of the honest participants start with 1. The others start with 0. */
 const small: ByzantineBounds = { ones: 2, rounds: 1, liars: 1 }
 
 function explore(bounds: Partial<ByzantineBounds>): SearchReport {
@@ -27,6 +31,7 @@ test('one Byzantine participant violates no property', () => {
 test('the values 0 and 1 are symmetric', () => {
   for (const ones of [0, 1, 2]) {
     const { states, generated } = explore({ ones })
+    // Swap the initial values of the five honest participants.
     const mirrored = explore({ ones: 5 - ones })
 
     expect({ states, generated }).toEqual({ states: mirrored.states, generated: mirrored.generated })
@@ -36,6 +41,7 @@ test('the values 0 and 1 are symmetric', () => {
 test('two Byzantine participants can violate agreement', () => {
   const broken = explore({ ones: 1, liars: 2 }).findings.filter(({ kind }) => kind === 'always')
   expect(broken.map(({ property }) => property)).toContain('agreement')
+  // The shortest counterexample has two steps.
   expect(broken[0]?.path).toHaveLength(2)
 })
 
@@ -48,6 +54,7 @@ test.each([1, 2])('message-by-message runs reach only configurations of the mode
   }
 
   expect([...reached].filter((configuration) => !modeled.has(configuration))).toEqual([])
+  // The runs are varied enough for the comparison to mean something.
   expect(reached.size).toBeGreaterThan(40)
 })
 
@@ -103,6 +110,7 @@ function configurationsOfARun(ones: number, seed: number): string[] {
     found.push(encodeConfiguration(states))
 
     const candidates = deliverable(world.underWay, { favored, delayed }, stream)
+    // `choose` needs a range of at least 1. If no message is left, `next` is undefined, and the run ends.
     const next = candidates[choose(stream, Math.max(1, candidates.length))]
     if (next === undefined) return found
 
@@ -133,6 +141,7 @@ function deliverable(
   return notDelayed.length > 0 && choose(stream, 10) > 0 ? notDelayed : inFlight
 }
 
+/** The same message with a random value, or undefined to send nothing. The value '?' proposes neither 0 nor 1. */
 function lieFor({ message }: UnderWay<Message>, stream: RandomState): Message | undefined {
   const value = ([0, 1, '?', undefined] as const)[choose(stream, 4)]
   if (value === undefined || message.type === 'missing') return undefined

@@ -7,6 +7,9 @@ import { explorableGenerals } from './generals-model.ts'
 //
 // The conditions are IC1 (all loyal lieutenants obey the same order) and IC2 (they obey a loyal commander). OM(m) is
 // the algorithm with oral messages for m traitors, and SM(m) the one with signed messages.
+//
+// Among the bounds, `faults` is m (by default 1), `liars` is the actual number of traitors (by default 1), and
+// `signed: 1` selects SM(m).
 
 function explore(bounds: Readonly<Record<string, number>>, order: 'breadth' | 'depth' = 'breadth'): SearchReport {
   return search(explorableGenerals.space(bounds), { stop: 'violation', order })
@@ -18,6 +21,8 @@ function violatedCondition({ findings }: SearchReport): string | undefined {
 }
 
 test('three generals: each of the 256 pairs of rules fails, and so does the majority', () => {
+  // A lieutenant's rule maps the two orders that it has heard to its decision, so there are 16 rules. The values 1 to
+  // 256 of `rules` select a pair for the two lieutenants, and 0 selects the paper's majority rule.
   const found = Array.from({ length: 257 }, (_, rules) =>
     violatedCondition(explore({ participants: 3, rules }, 'depth')),
   )

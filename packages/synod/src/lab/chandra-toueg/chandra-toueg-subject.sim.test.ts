@@ -33,6 +33,8 @@ test('with S, no invariant is violated and the surviving processes decide', () =
 
 test("with S, a partition that outlasts the detector's bound violates agreement", () => {
   const plan = drawPlan(strongConsensusSubject, 1, { nodes: 2, without: 'all', duration: 5000 })
+  // The detector suspects a node whose messages take more than 2,400 ms. At 3,500 ms, each node suspects the other, and
+  // is asked to propose its own color.
   const faults = [{ type: 'partition' as const, shape: 'halves' as const, at: 100, for: 4000, links: ['a>b', 'b>a'] }]
   const operations = ['blue', 'green'].map((color, i) => ({
     at: 3500,
@@ -46,7 +48,10 @@ test("with S, a partition that outlasts the detector's bound violates agreement"
   expect(violation?.invariant).toBe('agreement')
 })
 
-/** Makes the first `crashes` nodes crash permanently before any proposal. */
+/**
+ * Makes the first `crashes` nodes crash before any proposal, and then asks all nodes to propose. The subjects below
+ * never restart a crashed node, so the faults' duration (`for`) does not matter.
+ */
 function withCrashes(plan: Plan, crashes: number): Plan {
   const faults = plan.nodes.slice(0, crashes).map((node) => ({ type: 'crash' as const, node, at: 50, for: 10 }))
   const operations = plan.nodes.map((node, i) => ({
@@ -58,6 +63,7 @@ function withCrashes(plan: Plan, crashes: number): Plan {
   return { ...plan, faults, operations, settings: { detector: 'heartbeat', timeout: 100 } }
 }
 
+/** The algorithm for ◊S, in a simulation where crashed nodes stay down, and all the others are required to decide. */
 const crashStop = describeProtocol({ ...chandraTouegDescription, recovers: false, quorum: 'all that work' })
 
 describe.each([
@@ -72,6 +78,7 @@ describe.each([
 
     const { violation } = simulate(crashStop, plan)
 
+    // The simulator reports a missing decision as a violation of `progress`.
     expect(violation?.invariant).toBe(n - f >= majority(n) ? undefined : 'progress')
   })
 
@@ -81,6 +88,7 @@ describe.each([
     const { violation, progress } = simulate(strongConsensusSubject, plan)
 
     expect(violation).toBe(undefined)
+    // The core is the set of nodes that were required to decide.
     expect(progress?.core).toHaveLength(n - f)
   })
 })

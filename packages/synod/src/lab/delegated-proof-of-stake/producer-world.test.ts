@@ -4,14 +4,23 @@ import { ProducerWorld } from './producer-world.ts'
 
 // Goal: complete delegated proof-of-stake nodes meet the protocol's guarantees. Method: producers in lockstep, with
 // only the faults that each test injects.
+//
+// Time is divided into slots, and the producers take turns: b has slot 1, c slot 2, d slot 3, a slot 4, and so on. A
+// block is also a vote, which confirms its branch from the height `confirmsFrom` on. A producer must never confirm a
+// height twice. Enough confirmations make a block irreversible.
+//
+// `world.pass(n)` runs n slots, and delivers all messages. With `disks: 'by hand'`, nothing is durable until
+// `world.sync`. In a node's state, `applied` is its current chain, `decided` the irreversible part, and `produced` has
+// its own last block and greatest height.
 
 const four = ['a', 'b', 'c', 'd']
+const slotMs = 3000
 
 test('pitfall N20: a block is sent only after its confirmed heights are durable', () => {
   const world = new ProducerWorld(four, { disks: 'by hand' })
   const blocksInFlight = (): number => world.underWay.filter(({ message }) => message.type === 'blocks').length
 
-  world.now += 3000
+  world.now += slotMs
   world.fire('b', 'turn')
   expect(world.node('b').state.produced.height).toBe(1)
   expect(blocksInFlight()).toBe(0)
@@ -24,6 +33,7 @@ test('pitfall N20: a producer that restarts on another branch confirms no height
   const world = new ProducerWorld(four)
   world.pass(8)
 
+  // Alone, a builds a branch that loses. After its restart, it produces blocks on the others' branch.
   world.partition(['a'], ['b', 'c', 'd'])
   world.pass(8)
   world.crash('a')
@@ -44,8 +54,9 @@ test('pitfall N20: a producer that restarts on another branch confirms no height
 test('pitfall N20: a restarted producer has every block that it sent', () => {
   const world = new ProducerWorld(four, { disks: 'by hand' })
 
+  // b produces in its slots 1 and 5, and syncs only afterward.
   for (const slots of [1, 4]) {
-    world.now += slots * 3000
+    world.now += slots * slotMs
     world.fire('b', 'turn')
   }
   world.sync('b')
@@ -54,6 +65,7 @@ test('pitfall N20: a restarted producer has every block that it sent', () => {
   world.crash('b')
   world.start('b')
   const { tree } = world.node('b').state
+  // Slot 0 has the genesis block.
   expect(Object.values(tree.entries).map(({ block }) => block.slot)).toEqual([0, 1, 5])
 })
 
@@ -64,6 +76,7 @@ test('a producer that has no record of its own blocks signs valid ones, and can 
   // Its peers return the blocks after a disk was replaced, but not the records of having produced them.
   const { state } = world.node('a')
   state.produced = { ...state.produced, height: 0 }
+  // Slot 8 is a's turn. All nodes accept its block.
   world.pass(2)
   expect(world.nodes.map((node) => node.state.applied.length)).toEqual([8, 8, 8, 8])
 
@@ -88,6 +101,7 @@ test('an invalid block that a producer has recorded stays out of the tree after 
   expect(restarted.chain.tree.get(block.id)).toBeUndefined()
   expect(restarted.state.produced.block.slot).toBe(8)
 
+  // a does not sign a second block for slot 8, so five more slots add four blocks to the first seven.
   world.pass(5)
   expect(world.node('b').state.applied).toHaveLength(11)
 })
@@ -98,7 +112,8 @@ test('a producer leaves its longer branch for one on which it was elected as the
   world.deliverAll()
   world.partition(['c'], ['a', 'b', 'd'])
 
-  // The others stop as soon as the new schedule begins. c does not see it begin, and keeps its old turns.
+  // The others elect c, and stop producing as soon as that schedule begins. c does not see it begin, and keeps its old
+  // turns, so its own branch grows longer.
   world.pass(60)
   const a = world.node('a').state
   const c = world.node('c').state

@@ -2,20 +2,29 @@ import { expect, test } from 'vitest'
 import { drawPlan, simulate, storyOf, type Plan, type VirtualDisk } from '../../simulator/index.ts'
 import { raftSubject } from '../raft/index.ts'
 
-// Goal: the liveness checks do not rely on a member that will halt when its journal reaches a bad block. Method: a
-// block is read and rewritten as at startup, but the rewrite is misdirected, so that the member cannot know about it.
+// At startup, a member overwrites the unreadable blocks of its journal, which repairs them. If the disk misdirects that
+// write to another place, the block stays bad without the member knowing. This is a _missed block_. The member runs
+// normally until its journal grows into the block, and then halts.
+//
+// Goal: the simulator's liveness checks do not rely on such a member. There are two checks. First, a quorum of members
+// (the core) must make progress after the plan's faults. Then comes the plan's outage, in which a minority of the
+// members gets lasting faults, and the rest must keep serving. Method: plant a missed block just before either check.
 
 const journal = 'journal-0000000001'
 const blockBytes = 4096
+/** The length of the plan's phase with faults. The check of the core follows it. */
 const duration = 4000
-/** A time after the liveness check, and before the "outage": a final phase in which a minority of the members fails. */
+/** A time between the two checks. */
 const beforeOutage = duration + 10_000
+/** Blocks of the journal file: the one that an idle member is writing to, and one that it reaches during the outage. */
+const currentBlock = 1
+const laterBlock = 3
 
-/** Raft, with a bad block in the journal of `node` from time `at`. `block` counts from the start of the file. */
+/** Raft, with a missed block in the journal of `node` from time `at`. */
 function withMissedBlock(node: string, { block, at }: { block: number; at: number }): typeof raftSubject {
   const offset = block * blockBytes
   const miss = (disk: VirtualDisk): void => {
-    // The block goes bad. The write that would repair it, which is the journal's next write, lands elsewhere.
+    // The block goes bad. Read it and overwrite it as a startup would, but let that write land elsewhere.
     expect(disk.spoil(journal, offset)).toBe(true)
     disk.read(journal, offset, blockBytes, () => {
       disk.faults.misdirects = [{ writes: 1, of: (name) => name === journal }]
@@ -38,10 +47,9 @@ function idle(nodes: number): Plan {
 }
 
 test.each(['a', 'b', 'c'])('%s is not required to make progress if its next write will fail', (node) => {
-  const { violation, progress } = simulate(withMissedBlock(node, { block: 1, at: duration }), idle(3))
+  const { violation, progress } = simulate(withMissedBlock(node, { block: currentBlock, at: duration }), idle(3))
 
   expect(violation).toBeUndefined()
-  // The core is the set of members that must make progress after the faults.
   expect(progress?.core).toHaveLength(2)
   expect(progress?.core).not.toContain(node)
 })
@@ -52,19 +60,19 @@ test('a member is not counted as healthy in an outage if a later write will fail
     { type: 'stalledDisk', role: 'follower' },
   ] as const
 
-  const subject = withMissedBlock('b', { block: 3, at: beforeOutage })
+  const subject = withMissedBlock('b', { block: laterBlock, at: beforeOutage })
 
   const { violation, minority } = simulate(subject, { ...idle(5), outage })
 
   expect(violation).toBeUndefined()
-  // Only one of the two planned faults is injected, because b already counts as failed.
+  // `minority` lists the members that the outage hit. Five members tolerate two failures, and b already counts as one.
   expect(minority).toHaveLength(1)
 })
 
 test('the timeline shows that a member halted, and why', () => {
   const plan = { ...idle(5), outage: [{ type: 'deaf', role: 'follower' }] } as const
 
-  expect(storyOf(withMissedBlock('b', { block: 3, at: beforeOutage }), plan)).toContainEqual(
+  expect(storyOf(withMissedBlock('b', { block: laterBlock, at: beforeOutage }), plan)).toContainEqual(
     expect.stringMatching(/b halted: write journal-\d+: input\/output error/),
   )
 })

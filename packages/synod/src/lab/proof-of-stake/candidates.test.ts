@@ -2,11 +2,14 @@ import { expect, test } from 'vitest'
 import { signVote } from '../../protocols/proof-of-stake/index.ts'
 import { StakeWorld } from './stake-world.ts'
 
-// Goal: the fork choice may leave out an old branch only while that branch cannot win. Method: seven validators, of
-// which too few run for finality.
+// The fork choice picks the head of a node's chain. To stay fast while nothing is finalized, it searches only the
+// _candidates_, a recent part of the block tree.
+//
+// Goal: it may leave out an old branch only while that branch cannot win. Method: seven validators, of which only three
+// run, which is too few for finality. `world.pass(n)` runs n slots.
 
 test('votes alone bring back a branch that the fork choice has left out', () => {
-  // c builds a rival branch, which loses and is later dropped from the candidates for the head.
+  // c builds a rival branch alone. After the partition, that branch loses, and falls far behind the head.
   const absent = ['d', 'e', 'f', 'g']
   const world = new StakeWorld(['a', 'b', 'c', ...absent], { nodes: ['a', 'b', 'c'] })
   world.partition(['a', 'b'], ['c'])
@@ -14,6 +17,8 @@ test('votes alone bring back a branch that the fork choice has left out', () => 
   const rival = world.node('c').chain.head
   world.heal()
   world.pass(80)
+
+  // The rival is still in a's tree, but is no longer among the candidates.
   const { state, chain } = world.node('a')
   expect(chain.tree.get(rival)).toBeDefined()
   expect(state.candidates?.places[rival]).toBeUndefined()
@@ -29,6 +34,8 @@ test('votes alone bring back a branch that the fork choice has left out', () => 
     )
     world.ask('a', (node) => node.receive({ type: 'vote', vote }, 'b'))
   }
+
+  // One slot later, and without hearing from anybody else, a has switched to a chain that contains the rival.
   world.partition(['a'])
   world.pass(1)
 

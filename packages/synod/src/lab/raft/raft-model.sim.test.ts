@@ -24,10 +24,16 @@ import {
 type Env = RaftEnvironment & AsksReads
 type Model = System<Raft, Env, EnginePast>
 
-/** The bounds from which each test starts. `RaftBounds` explains them. */
+/**
+ * The bounds from which each test starts. The numbers limit how often something may happen in a run. With `lateDisk`,
+ * a sync is an event of its own, which the search can delay.
+ */
 const small: RaftBounds = { ...plainRaft, servers: 3, terms: 1, rounds: 1, elections: 3, proposals: 0 }
 
-/** Each instance covers a different part of the protocol. `change` 1 removes the last server, and 2 the first. */
+/**
+ * Each instance covers a different part of the protocol. `change` selects a membership change: 1 removes the last
+ * server, and 2 the first.
+ */
 const instances: readonly Partial<RaftBounds>[] = [
   { servers: 2, rounds: 2, elections: 2, preVote: true, checkQuorum: true },
   { servers: 2, rounds: 2, elections: 2, reads: 1 },
@@ -53,8 +59,8 @@ describe('an exhaustive search', () => {
   })
 })
 
-// A prefix is a scripted run after which the search starts. Those after the ninth need their own bounds, and are
-// covered by the rows of verify/state-counts.md.
+// A prefix is a scripted run after which the search starts. `beginnings` lists them, and the bound `begin` selects one,
+// counting from 1. Those after the ninth need their own bounds, and are covered by the rows of verify/state-counts.md.
 test.each(beginnings.slice(0, 9).map(({ what }, i) => [what, i + 1] as const))(
   'each predefined prefix can be replayed, and violates no property: %s',
   (_, begin) => {
@@ -87,7 +93,7 @@ test('symmetry reduction gives the same findings with fewer states', () => {
   expect(pathLengths(reduced)).toEqual(pathLengths(all))
 })
 
-/** A change to the model: messages of this type are sent without waiting for the disk. */
+/** Overrides for a model, so that messages of this type are sent without waiting for the disk. */
 const ahead = (type: Message['type']): Partial<Model> => sendingAhead(modelOf({}), type)
 
 /** Forgets its vote when it restarts. */
@@ -101,7 +107,8 @@ class Forgetful extends Raft {
 interface OmittedRule {
   readonly what: string
   readonly bounds: Partial<RaftBounds>
-  readonly change: Partial<Model>
+  /** The parts of the model to replace. */
+  readonly bug: Partial<Model>
   /** The property that must be violated, and the length of the shortest path to that. */
   readonly property: string
   readonly steps: number
@@ -112,26 +119,27 @@ describe('omitting a rule yields a shortest counterexample', () => {
     {
       what: 'a restart forgets the vote',
       bounds: { crashes: 1, elections: 2 },
-      change: { make: (env) => new Forgetful(env, { ...defaultRaftOptions, preVote: false, checkQuorum: false }) },
+      bug: { make: (env) => new Forgetful(env, { ...defaultRaftOptions, preVote: false, checkQuorum: false }) },
       property: 'election safety, state machine safety',
       steps: 10,
     },
     {
       what: 'an acknowledgement is sent before its entry is durable',
       bounds: { elections: 1, lateDisk: true },
-      change: ahead('appended'),
+      bug: ahead('appended'),
       property: 'durable quorum',
       steps: 9,
     },
     {
       what: 'a vote is sent before it is durable (pitfall A1)',
       bounds: { crashes: 1, elections: 2, lateDisk: true },
-      change: ahead('vote'),
+      bug: ahead('vote'),
       property: 'election safety, state machine safety',
       steps: 12,
     },
-  ])('$what', ({ bounds, change, property, steps }) => {
-    const { findings } = explore({ ...modelOf(bounds), ...change }, 'never')
+  ])('$what', ({ bounds, bug, property, steps }) => {
+    // Do not stop at the first violation, which may be of another property.
+    const { findings } = explore({ ...modelOf(bounds), ...bug }, 'never')
 
     const finding = findings.find((found) => found.property === property)
     expect(finding?.path.map(({ event }) => event)).toHaveLength(steps)

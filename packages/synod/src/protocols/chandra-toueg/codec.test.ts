@@ -5,7 +5,7 @@ import { chandraTouegCodec, strongCodec } from './codec.ts'
 import type { Durable, Message, StrongMessage } from './messages.ts'
 
 // Goal: messages and records survive a round trip, and invalid bytes throw `Malformed`. Method: generated messages and
-// random bytes.
+// random bytes. A record is what a node stores on disk (`Durable`), whereas `fc.record` generates any object.
 
 const type = <const T extends string>(...names: T[]): fc.Arbitrary<T> => fc.constantFrom(...names)
 const number = fc.maxSafeNat()

@@ -7,8 +7,11 @@ import { roundLength } from './timing.ts'
 
 /** How long after the end of this round a message arrives, in the worst case. */
 function lateness(length: number, round: number, delay: number, drift: number): number {
-  const arrives = delay + ((round - 1) * length) / (1 - drift) + delay
-  return arrives - (round * length) / (1 + drift)
+  const senderStarts = delay
+  const sent = senderStarts + ((round - 1) * length) / (1 - drift)
+  const arrives = sent + delay
+  const receiverEndsRound = (round * length) / (1 + drift)
+  return arrives - receiverEndsRound
 }
 
 test.each([

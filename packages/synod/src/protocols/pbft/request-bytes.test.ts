@@ -52,6 +52,8 @@ function order(
   const request: Request = { type: 'request', command, content: 'operations', signature }
 
   const prePrepare = signedPhase({ env, options }, 'prePrepare', { view: 0, sequence, digest: requestDigest })
+  // A backup keeps only the newest request of each member, unless a pre-prepare is waiting for an older one. So the
+  // request is sent both before and after its pre-prepare.
   for (const id of to) tell(world, 'a', id, request, prePrepare, request)
 }
 
@@ -77,7 +79,8 @@ test('after an undecided sequence number, a backup stores four maximum-size requ
   )
   expect(holding.map(([sequence]) => sequence)).toEqual(['2', '3', '4', '5'])
 
-  // It then fills the gap, and sends the deferred request again.
+  // The primary then fills the gap with a small request. A backup has room for request 6 only once earlier ones are
+  // decided, so the primary repeats it. Request 7 needs no repetition, because the backups kept it as a's newest.
   for (let round = 0; round < 3; round++) {
     order(world, 1, 10, backups)
     order(world, 6, requestBytesMax, backups)
@@ -96,6 +99,7 @@ test('a replica that repeatedly fetches a large request gets it at most twice pe
     { type: 'fetch', after: 0 },
     { type: 'fetchRequest', sequence: 1, digest: requestDigest },
   ] as const) {
+    // Begin a new status interval, which renews the budget for responses, and drop the messages so far.
     world.fire('b', 'status')
     loseAll(world)
 
@@ -108,13 +112,15 @@ test('a replica that repeatedly fetches a large request gets it at most twice pe
 
 test('a request deferred by the size limit is prepared once a snapshot covers the earlier ones', () => {
   const world = largeWorld()
+  // Four requests use up b's room, so it defers the one for sequence number 2, but keeps it as a's newest.
   for (const sequence of [3, 4, 5, 6]) order(world, sequence, requestBytesMax, ['b'])
   const newestCommandNumber = 7
   order(world, 2, requestBytesMax, ['b'], newestCommandNumber)
   const { state } = world.node('b')
   expect(state.slots[2]?.accepted).toBe(undefined)
 
-  // Offers from c and d confirm a snapshot at 1, and the third offer installs it.
+  // A snapshot at 1 makes 2 the next number to be decided, which is exempt from the limit. b installs a snapshot only
+  // up to its stable checkpoint. Offers from c and d confirm the snapshot, and the third offer installs it.
   state.stable = { ...state.stable, sequence: 1 }
   const id = { index: 1, term: 0, membership: state.membership }
   for (const from of 'cdc')

@@ -9,89 +9,103 @@ import type { Vote } from './vote.ts'
 
 // Goal: a branch's blocks determine its votes, stakes and checkpoints. Method: a short chain of unsigned blocks, with
 // two slots per epoch. A block's ID is its slot number, so '2' is the checkpoint of epoch 1.
+//
+// A checkpoint is the block at which an epoch begins, and its `root` is that block's ID. A vote links a justified
+// checkpoint (its source) to a later one (its target). `branchIn(epoch, branch, lastBlockId, options)` advances a
+// branch to that epoch without further blocks. While nothing is finalized, validators that do not vote lose stake (the
+// leak), and a higher `leakQuotient` makes that slower.
 
 const stakes = { a: 3000, b: 3000, c: 3000 }
 const genesis = { time: 0, balances: {}, stakes }
 const options = { ...defaultProofOfStakeOptions, genesis, slotsPerEpoch: 2, leakQuotient: 10 }
-const first = genesisOf(options)
-const root: TreeEntry<Block, Branch> = { ...firstBranch(first.id, options), block: first, height: 0, arrival: 0 }
-const start = { epoch: 0, root: first.id }
+const genesisBlock = genesisOf(options)
+const root: TreeEntry<Block, Branch> = {
+  ...firstBranch(genesisBlock.id, options),
+  block: genesisBlock,
+  height: 0,
+  arrival: 0,
+}
+const genesisCheckpoint = { epoch: 0, root: genesisBlock.id }
 
-function vote(validator: string, target: string, epoch = 1, source = start): Vote {
+function vote(validator: string, target: string, epoch = 1, source = genesisCheckpoint): Vote {
   return { validator, source, target: { epoch, root: target }, head: target, signature: new Uint8Array() }
 }
 
 /** Appends a block in this slot. Returns undefined if the block is invalid. */
 function extend(parent: TreeEntry<Block, Branch>, slot: number, content: Partial<Block> = {}): typeof root | undefined {
-  const block = { ...first, parent: parent.block.id, id: `${slot}`, producer: 'a', slot, ...content }
+  const block = { ...genesisBlock, parent: parent.block.id, id: `${slot}`, producer: 'a', slot, ...content }
   const branch = branchAfter(parent, block, options)
   return branch && { ...branch, block, height: parent.height + 1, arrival: parent.arrival + 1 }
 }
 
-const second = present(extend(root, 2), 'the first block of epoch 1')
+const atSlot2 = present(extend(root, 2), 'the first block of epoch 1')
 
 test('a block may contain one vote per validator, for the checkpoints of its own branch', () => {
   const a = vote('a', '2')
   const b = vote('b', '2')
 
-  expect(extend(second, 3, { votes: [a, b] })?.votes).toEqual([a, b])
-  expect(extend(second, 3, { votes: [a, a] })).toBe(undefined)
-  expect(extend(second, 3, { votes: [vote('a', 'another')] })).toBe(undefined)
-  expect(extend(second, 3, { votes: [vote('a', '2', 1, { epoch: 0, root: 'another' })] })).toBe(undefined)
+  expect(extend(atSlot2, 3, { votes: [a, b] })?.votes).toEqual([a, b])
+  expect(extend(atSlot2, 3, { votes: [a, a] })).toBe(undefined)
+  expect(extend(atSlot2, 3, { votes: [vote('a', 'another')] })).toBe(undefined)
+  expect(extend(atSlot2, 3, { votes: [vote('a', '2', 1, { epoch: 0, root: 'another' })] })).toBe(undefined)
 })
 
 test('two thirds of the stake justify a checkpoint when its epoch ends', () => {
-  const third = present(extend(second, 3, { votes: [vote('a', '2'), vote('b', '2')] }), 'it is valid')
+  const atSlot3 = present(extend(atSlot2, 3, { votes: [vote('a', '2'), vote('b', '2')] }), 'it is valid')
 
-  expect(third.justified).toEqual([start])
-  expect(branchIn(2, third, '3', options).justified).toEqual([start, { epoch: 1, root: '2' }])
+  expect(atSlot3.justified).toEqual([genesisCheckpoint])
+  expect(branchIn(2, atSlot3, '3', options).justified).toEqual([genesisCheckpoint, { epoch: 1, root: '2' }])
 })
 
 test('pitfall N4: a validator can be slashed only once', () => {
+  // Two votes of one validator for different targets in one epoch prove an offense, which costs it its whole stake.
   const proof = [vote('b', '2'), vote('b', 'another')] as const
 
-  expect(extend(second, 3, { proofs: [proof] })?.stakes).toEqual({ ...stakes, b: 0 })
-  expect(extend(second, 3, { proofs: [proof, proof] })).toBe(undefined)
-  expect(extend(second, 3, { proofs: [[vote('b', '2'), vote('c', 'another')]] })).toBe(undefined)
+  expect(extend(atSlot2, 3, { proofs: [proof] })?.stakes).toEqual({ ...stakes, b: 0 })
+  expect(extend(atSlot2, 3, { proofs: [proof, proof] })).toBe(undefined)
+  expect(extend(atSlot2, 3, { proofs: [[vote('b', '2'), vote('c', 'another')]] })).toBe(undefined)
 
   // Two blocks for one slot are the other kind of evidence.
-  const twice: Equivocation = { producer: 'b', slot: 1, blocks: [first, second.block] }
-  expect(extend(second, 3, { equivocations: [twice] })?.stakes).toEqual({ ...stakes, b: 0 })
-  expect(extend(second, 3, { proofs: [proof], equivocations: [twice] })).toBe(undefined)
+  const twice: Equivocation = { producer: 'b', slot: 1, blocks: [genesisBlock, atSlot2.block] }
+  expect(extend(atSlot2, 3, { equivocations: [twice] })?.stakes).toEqual({ ...stakes, b: 0 })
+  expect(extend(atSlot2, 3, { proofs: [proof], equivocations: [twice] })).toBe(undefined)
 
   // A slashed validator can no longer produce blocks.
-  const third = present(extend(second, 3, { proofs: [proof] }), 'it is valid')
-  expect(extend(third, 4, { producer: 'b' })).toBe(undefined)
+  const atSlot3 = present(extend(atSlot2, 3, { proofs: [proof] }), 'it is valid')
+  expect(extend(atSlot3, 4, { producer: 'b' })).toBe(undefined)
 })
 
 test('pitfall N15: only inactive validators lose stake, starting in the fifth epoch without finality', () => {
-  expect(branchIn(5, second, '2', options).stakes).toEqual(stakes)
+  // Reaching epoch 5 ends only the first four epochs after the finalized genesis block.
+  expect(branchIn(5, atSlot2, '2', options).stakes).toEqual(stakes)
 
   // Only a votes in epoch 6.
-  const twelfth = present(extend(second, 12), 'epoch 6')
-  const next = present(extend(twelfth, 13, { votes: [vote('a', '12', 6)] }), 'it contains a vote')
+  const atSlot12 = present(extend(atSlot2, 12), 'epoch 6')
+  const atSlot13 = present(extend(atSlot12, 13, { votes: [vote('a', '12', 6)] }), 'it contains a vote')
 
-  const { stakes: remaining } = branchIn(8, next, '13', options)
+  const { stakes: remaining } = branchIn(8, atSlot13, '13', options)
   expect(remaining['a']).toBeGreaterThan(remaining['b'] ?? 0)
   expect(remaining['b']).toBe(remaining['c'])
 })
 
 test('rounding does not increase the leak for small stakes', () => {
   const slow = { ...options, leakQuotient: 2 ** 24 }
-  expect(branchIn(200, second, '2', slow).stakes).toEqual(stakes)
+  expect(branchIn(200, atSlot2, '2', slow).stakes).toEqual(stakes)
 })
 
 test('a branch that justifies without finalizing keeps a short list, and still accepts its oldest source', () => {
-  // Links that skip two epochs justify their targets, and finalize nothing.
+  // Every third epoch has a block, whose votes link the genesis block to that epoch's checkpoint. Such long links
+  // justify their targets, and finalize nothing. Here a block's ID is its epoch.
   const slow = { ...options, leakQuotient: 2 ** 24 }
   let tip = root
   for (let epoch = 3; epoch <= 30; epoch += 3) {
     const votes = ['a', 'b', 'c'].map((id) => vote(id, tip.block.id, epoch))
-    const block = { ...first, id: `${epoch}`, producer: 'a', slot: 2 * epoch + 1, votes }
+    const block = { ...genesisBlock, id: `${epoch}`, producer: 'a', slot: 2 * epoch + 1, votes }
     const branch = present(branchAfter(tip, block, slow), 'the genesis block is a justified source')
     tip = { ...branch, block, height: epoch / 3, arrival: epoch / 3 }
   }
 
-  expect(tip.finalized).toEqual(start)
+  expect(tip.finalized).toEqual(genesisCheckpoint)
+  // The list keeps the last six. The votes of epoch 30 are not counted until that epoch ends.
   expect(tip.justified.map(({ epoch }) => epoch)).toEqual([12, 15, 18, 21, 24, 27])
 })

@@ -8,10 +8,15 @@ import type { DifficultyRules, Genesis } from './options.ts'
 
 // Goal: the target tracks the hash rate using its own branch's timestamps, and false timestamps cannot inflate it.
 // Method: blocks with chosen timestamps and no proof of work. A period has 12 blocks, which should be 600 s apart.
+//
+// A block's hash must not exceed its target, so a lower target is harder. `bits` is the target in compact form. After
+// each period, the target is multiplied by the time that the period took, divided by the time that it should have
+// taken. Timestamps are in seconds, but the durations in `rules` are in milliseconds.
 
 type Entry = TreeEntry<Block, Branch>
 
 const rules: DifficultyRules & { readonly genesis: Genesis } = {
+  // These `bits` are the highest target that is allowed.
   genesis: { time: 0, bits: 0x2000_ffff, balances: {} },
   blockInterval: 600_000,
   period: 12,
@@ -24,6 +29,7 @@ class Branches {
   readonly tree: BlockTree<Block, Branch>
   private made = 0
 
+  /** `bits` is the first block's target. The default is 256 times below the highest one, so it has room to rise. */
   constructor(bits = 0x1f00_ffff) {
     this.state = initialTree(blockAt('0', '', 0, bits), { work: 0n })
     this.tree = new BlockTree(() => this.state, { orphansMax: 0, derive: () => ({ work: 0n }) })
@@ -64,8 +70,11 @@ test('the target scales with the block interval, and changes only at the end of 
   const last = branches.chain(11, 300)
   expect(ratio(last, branches.first)).toBe(1)
 
-  // The first period has one interval fewer.
-  expect(ratio(branches.after(last, 4000), last)).toBeCloseTo(11 / 24, 2)
+  // The first period has only 11 intervals, so it took 11 × 300 s instead of 12 × 600 s. The timestamp of the new block
+  // does not affect its own target.
+  const anyTime = 4000
+  expect(ratio(branches.after(last, anyTime), last)).toBeCloseTo(11 / 24, 2)
+  // A second period at twice the intended speed halves the target again.
   expect(ratio(branches.chain(24, 300), last)).toBeCloseTo(11 / 48, 2)
 })
 
@@ -89,9 +98,12 @@ test('pitfall M7: a minority of false timestamps does not control the median of 
   expect(medianTime(head, branches.tree)).toBe(3600)
 })
 
+// If a period is timed from its own first block, as in Bitcoin, miners can backdate that block, so that every period
+// seems long. Timing it from the last block of the previous period prevents that.
 test('pitfall M5: a majority of miners cannot raise the target with a timewarp attack', () => {
   const targetGrowth = (timedFrom: DifficultyRules['timedFrom']): number => {
     const options = { ...rules, period: 24, timedFrom }
+    // Start with a very low target, so that the highest allowed one does not limit its growth.
     const branches = new Branches(0x1d00_ffff)
     let head = branches.first
     for (let height = 1; height < 24 * 12; height++) {

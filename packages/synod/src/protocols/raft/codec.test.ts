@@ -18,7 +18,11 @@ import type { Durable, Message } from './messages.ts'
 const number = fc.oneof(fc.nat(), fc.maxSafeNat())
 const node = fc.string({ maxLength: 12 })
 const flag = fc.boolean()
-/** Gives a few members random roles, and builds a valid membership from them. */
+/**
+ * Gives a few members random roles, and builds a valid membership from them. During a joint membership, `outgoing` is a
+ * voter only in the old set, `both` is one in both sets, and `staged` is an old voter that will become a learner.
+ * `joining` is a learner that will become a voter.
+ */
 const membership = fc
   .record({
     roles: fc.dictionary(
@@ -100,6 +104,7 @@ const message: fc.Arbitrary<Message> = fc.oneof(
   }),
 )
 
+// The records that Raft stores on disk, and their parts.
 const hardState = { currentTerm: number, votedFor: optional(node) }
 const position = fc.record({ index: number, term: number })
 const repair = fc.record({
@@ -134,6 +139,7 @@ const intactRecord: fc.Arbitrary<Durable> = fc.oneof(
 const writtenDuringRepair = (written: Durable): Durable => ({ ...written, repairing: true })
 const record = fc.oneof(intactRecord, intactRecord.map(writtenDuringRepair))
 
+/** The encoder has two outputs: `payload` has the bytes of commands, and `control` everything else. */
 function bytesOf(write: (out: Writer) => void): { control: Uint8Array; payload: Uint8Array } {
   const out = new Writer()
   write(out)
@@ -173,13 +179,14 @@ describe('decoding returns what was encoded', () => {
   })
 })
 
+// `readMembership` caches its recent results, and recognizes their bytes without decoding them.
 describe('a membership that was read before', () => {
-  const bytesOf = (membership: Membership): Uint8Array => {
+  const encodeMembership = (membership: Membership): Uint8Array => {
     const out = new Writer()
     writeMembership(membership, out)
     return out.control.slice(0, out.length)
   }
-  const bytes = bytesOf(simpleMembership(['a', 'b', 'c'], { a: 'here' }))
+  const bytes = encodeMembership(simpleMembership(['a', 'b', 'c'], { a: 'here' }))
 
   test('is returned as the same object, and the input continues after it', () => {
     const input = new Reader(Uint8Array.of(...bytes, ...bytes, 7))
@@ -192,7 +199,9 @@ describe('a membership that was read before', () => {
   test('is not confused with one that has the same prefix, or with a truncated one', () => {
     readMembership(new Reader(bytes))
 
-    expect(readMembership(new Reader(bytesOf(simpleMembership(['a', 'b', 'c'], { a: 'hers' }))))).toMatchObject({
+    expect(
+      readMembership(new Reader(encodeMembership(simpleMembership(['a', 'b', 'c'], { a: 'hers' })))),
+    ).toMatchObject({
       contacts: { a: 'hers' },
     })
     expect(() => readMembership(new Reader(bytes.subarray(0, -1)))).toThrow(Malformed)
@@ -203,6 +212,7 @@ describe('invalid bytes throw Malformed, and no other error', () => {
   test.each(['readMessage', 'readRecord'] as const)('%s: random bytes', (read) => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(9), (bytes, tag) => {
+        // The first byte selects the type. Keep it small, so that most inputs get past it.
         const control = Uint8Array.of(tag, ...bytes)
         try {
           raftCodec[read](new Reader(control))
@@ -217,11 +227,15 @@ describe('invalid bytes throw Malformed, and no other error', () => {
   test('every truncated message and record', () => {
     fc.assert(
       fc.property(message, record, fc.nat(), (sent, written, cut) => {
-        const first = bytesOf((out) => raftCodec.message(sent, out)).control
-        expect(() => raftCodec.readMessage(new Reader(first.subarray(0, cut % first.length)))).toThrow(Malformed)
+        const messageBytes = bytesOf((out) => raftCodec.message(sent, out)).control
+        expect(() => raftCodec.readMessage(new Reader(messageBytes.subarray(0, cut % messageBytes.length)))).toThrow(
+          Malformed,
+        )
 
-        const second = bytesOf((out) => raftCodec.record(written, out)).control
-        expect(() => raftCodec.readRecord(new Reader(second.subarray(0, cut % second.length)))).toThrow(Malformed)
+        const recordBytes = bytesOf((out) => raftCodec.record(written, out)).control
+        expect(() => raftCodec.readRecord(new Reader(recordBytes.subarray(0, cut % recordBytes.length)))).toThrow(
+          Malformed,
+        )
       }),
     )
   })
@@ -236,9 +250,9 @@ describe('invalid bytes throw Malformed, and no other error', () => {
     ['autoLeave is set outside joint consensus', { ...abc, autoLeave: true }],
     ['x has contact information, but is not a member', { ...abc, contacts: { x: 'nowhere' } }],
   ])('an invalid membership: %s', (reason, impossible) => {
-    const snapshotOf = { index: 1, term: 1, membership: impossible }
+    const offered = { index: 1, term: 1, membership: impossible }
     const { control } = bytesOf((out) =>
-      raftCodec.message({ type: 'installSnapshot', term: 1, round: 1, snapshot: snapshotOf }, out),
+      raftCodec.message({ type: 'installSnapshot', term: 1, round: 1, snapshot: offered }, out),
     )
 
     expect(() => raftCodec.readMessage(new Reader(control))).toThrow(reason)

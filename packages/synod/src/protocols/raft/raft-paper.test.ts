@@ -5,6 +5,10 @@ import type { AppendEntries, Message, RequestVote } from './messages.ts'
 
 // Goal: each rule in §5 of the Raft paper holds. Method: most tests start only member a, and play its peers by sending
 // it messages. The names in parentheses are those of the corresponding tests in etcd's raft_paper_test.go.
+//
+// `world.fire(id, timer)` expires a timer, and `world.deliver()` completes all messages and disk writes in flight. A
+// log is given as the list of its entries' terms. A new leader first appends a no-op entry of its own term.
+
 const abc = ['a', 'b', 'c']
 
 /** A cluster without the invariants that made-up votes and acknowledgements would violate. */
@@ -55,6 +59,7 @@ function sendToA(world: World, message: Message, from: NodeId): Message[] {
   return events.flatMap((event) => (event.type === 'sent' && event.from === 'a' ? [event.message] : []))
 }
 
+/** Makes a the candidate of term 1. */
 function candidate(): World {
   const world = follower()
   world.fire('a', 'election')
@@ -62,6 +67,7 @@ function candidate(): World {
   return world
 }
 
+/** Makes a the leader of the term after its log's last one, with the vote of b. */
 function leader(log: readonly number[] = []): World {
   const world = follower(log)
   world.fire('a', 'election')
@@ -88,6 +94,7 @@ describe('§5.1 terms', () => {
     const world = follower([1, 2], 3)
 
     const [answer] = sendToA(world, append(2, { prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 9 }] }), 'b')
+    // A rejection at index 0, where all logs match, only tells the sender the newer term.
     expect(answer).toMatchObject({ type: 'appended', term: 3, rejection: { prevLogIndex: 0 } })
     expect(world.state('a').log.map(({ term }) => term)).toEqual([1, 2])
     expect(sendToA(world, voteRequest(2, 9, 9), 'c')).toMatchObject([{ type: 'vote', term: 3, granted: false }])
@@ -183,6 +190,7 @@ describe('§5.2 leader election', () => {
       tenthsOfASecond.add(Math.floor(timeout / 100))
     }
 
+    // T is 1,000 ms.
     expect([...tenthsOfASecond].toSorted((a, b) => a - b)).toEqual([10, 11, 12, 13, 14, 15, 16, 17, 18, 19])
   })
 })
@@ -192,16 +200,17 @@ describe('§5.3 log replication', () => {
 
   test('a leader appends a command and sends it, after the entry before it (LeaderStartReplication)', () => {
     const world = leader()
+    // Both followers acknowledge the no-op.
     sendToA(world, { type: 'appended', term: 1, matchIndex: 1, rejection: undefined, round: 1 }, 'b')
     sendToA(world, { type: 'appended', term: 1, matchIndex: 1, rejection: undefined, round: 1 }, 'c')
     const before = world.sent('appendEntries').length
 
     expect(world.raft('a').propose(command)).toBe(true)
 
-    const head = { prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 1, command }], leaderCommit: 1 }
+    const expected = { prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 1, command }], leaderCommit: 1 }
     expect(world.sent('appendEntries').slice(before)).toMatchObject([
-      { to: 'b', ...head },
-      { to: 'c', ...head },
+      { to: 'b', ...expected },
+      { to: 'c', ...expected },
     ])
     expect(world.state('a').commitIndex).toBe(1)
   })
@@ -225,6 +234,8 @@ describe('§5.3 log replication', () => {
     'with %i members, an entry that %j acknowledge is committed: %s (LeaderAcknowledgeCommit)',
     (size, acks, committed) => {
       const world = worldForMadeUpPeers(['a', 'b', 'c', 'd', 'e'].slice(0, size))
+      // Elect a with real peers, and then isolate it, so that only the made-up acknowledgements count. The command gets
+      // index 2, after the no-op.
       world.elect('a')
       world.partition(['a'])
       world.propose('a', 1)
@@ -260,6 +271,7 @@ describe('§5.3 log replication', () => {
     expect(world.member('a').machine.applied).toBe(1)
 
     sendToA(world, append(1, { entries, leaderCommit: 2 }), 'b')
+    // The machine names a command by its origin and sequence number.
     expect(world.member('a').machine).toEqual({ applied: 2, commands: ['a1'] })
   })
 
@@ -310,11 +322,12 @@ describe('§5.3 log replication', () => {
       const member = world.member(id)
       const entries = log.map((term) => ({ term }))
       member.journal.push({ type: 'entries', currentTerm: 7, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
-      member.synced = 2
+      member.synced = member.journal.length
     }
 
     world.elect('a')
 
+    // The last entry is the no-op of term 8.
     for (const id of abc) expect(world.state(id).log.map(({ term }) => term)).toEqual([...leaderLog, 8])
   })
 })

@@ -7,6 +7,7 @@ import { Page } from './revision-page.ts'
 // is the previous one, and `jump` skips further back. `page.supersede(place, revision)` records that a newer change
 // replaced the one at `place`. A compaction at that revision or later makes it obsolete.
 
+/** The key "k". */
 const bytes = Uint8Array.of(107)
 const largeRevision = 2 ** 32 + 5
 
@@ -47,7 +48,7 @@ test('a page keeps revisions and places on both sides of 2³², also when it gro
   for (let i = 0; i < 40; i++) append(firstRevision + i, first + i - 1)
   for (let i = 0; i < 40; i++) expect(read(i)).toEqual(expected(i))
 
-  // Reclaim the changes 1 to 34, so that it shrinks.
+  // Make the changes 1 to 34 obsolete, and reclaim them with bounds that keep none. Six changes remain.
   for (let i = 1; i < 35; i++) page.supersede(first + i, largeRevision + 100)
   page.reclaim({ compacted: largeRevision + 100, wholeAfter: largeRevision + 100, keptFrom: Infinity }, () => undefined)
   page.shrink()

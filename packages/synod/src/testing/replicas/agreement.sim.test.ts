@@ -7,7 +7,12 @@ import { simulateReplicas } from './simulate-replicas.ts'
 // Goal: members never differ silently, and one wrong clock does no lasting harm. Method: simulated clusters in which one
 // member has other code or another time. A member that stops fails the simulation through `replicas.fault`, so a test
 // that expects the stop clears that field.
+//
+// Members compare checksums of their states, and one that differs from the majority stops. `replicas.deploy(member,
+// machine)` restarts a member with other code, or without `machine`, with the code that the simulation was given.
+// `replicas.replica()` without a name returns any running member.
 
+/** Two runs without random faults. */
 const calm = { seeds: 2, disturbances: false }
 const raft = { engine: 'raft' } as const
 const others = [{ engine: 'multi-paxos' }, { engine: 'pbft', members: ['a', 'b', 'c', 'd'] }] as const
@@ -27,6 +32,7 @@ test.each(engines)(
       expect((await replicas.replica('c').closed)?.message).toContain('differs from the majority')
       replicas.fault = undefined
 
+      // The right code does not help any more.
       replicas.deploy('c')
       expect((await replicas.replica('c').closed)?.message).toContain('an earlier run marked this member as diverged')
       replicas.fault = undefined
@@ -59,6 +65,8 @@ test('two members that differ serve nothing until the third decides', async () =
     replicas.crash('c')
     await replicas.replica('a').propose(0)
     await replicas.sleep(4000)
+
+    // Restart b with the same code. That must not end the dispute.
     replicas.deploy('b', adding(2))
     await replicas.sleep(500)
 
@@ -100,6 +108,7 @@ test('after a replay with the wrong code, the previous code runs again', async (
     await replicas.replica().propose(0)
     await replicas.sleep(2000)
 
+    // The log was written with `adding(1)`. Both attempts to replay it with other code stop the member.
     for (let start = 0; start < 2; start++) {
       replicas.deploy('a', adding(2))
       expect(await replicas.replica('a').closed).toMatchObject({
@@ -133,6 +142,7 @@ test('the cluster does not switch while its members have different migrations', 
       // A voter that has not published its first metadata yet would not prevent the switch.
       await replicas.sleep(2000)
 
+      // All three get version 1, but c gets another migration.
       replicas.deploy('a')
       replicas.deploy('b')
       replicas.deploy(
@@ -142,6 +152,7 @@ test('the cluster does not switch while its members have different migrations', 
       await replicas.sleep(5000)
       expect(replicas.members.map((member) => replicas.replica(member).version)).toEqual([0, 0, 0])
 
+      // `upgrade` deploys the same code everywhere, and its migration doubles the total.
       await replicas.upgrade()
       expect(await replicas.replica().read()).toBe(10)
     },
@@ -169,6 +180,7 @@ test.each(engines)(
 
       const all = await replicas.replica().read()
       expect(all.slice(0, 2)).toEqual(before)
+      // The three commands and the migration each saw other values, and the simulated date.
       expect(new Set(all).size).toBe(4)
       for (const entry of all) expect(entry).toContain('2030-01-01')
       for (const member of replicas.members) expect(await replicas.replica(member).read()).toEqual(all)
@@ -199,12 +211,14 @@ test.each(engines)('one wrong clock neither moves nor stops the time: $engine', 
       await replicas.sleep(500)
       const now = await replicas.replica(proposer).propose(null)
       expect(now).toBeGreaterThan(last)
+      // Less than ten minutes have passed, so the skew of a year has had no effect.
       expect(now).toBeLessThan(600_000)
       last = now
     }
 
     for (const member of replicas.members) for (const skew of [year, -year, 0]) await proposeWith(member, skew, member)
 
+    // The same holds with one member down, and right after another has restarted.
     replicas.crash('c')
     for (const skew of [year, -year]) {
       replicas.deploy('b')

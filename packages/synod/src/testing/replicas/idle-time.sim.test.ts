@@ -3,16 +3,18 @@ import { collections, table, type CommandContext } from '../../machine/index.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 
 // Goal: a scenario can sleep for weeks, with timers and retries at the right times, and one that hangs fails early.
-// Method: each timer records how late it has fired. Without skipping, these scenarios would reach the time limit.
+// Method: each timer records how late it has fired. The simulation must skip idle time, or these scenarios would reach
+// its time limit.
 
 const minute = 60_000
 const day = 1440 * minute
 const calm = { seeds: 1, disturbances: false }
 
-/** Sets a timer `times` more times, each after `every` ms. `due` is when this one should have fired, if it is a timer's. */
+/** The input of the command `remind`, which schedules itself `times` more times, each after `every` ms. */
 interface Reminder {
   readonly every: number
   readonly times: number
+  /** When the timer that runs this command should have fired. It is missing in the scenario's own call. */
   readonly due?: number
 }
 

@@ -32,7 +32,7 @@ test('no acknowledgement or vote is sent while its sync is in progress', () => {
     return true
   }
 
-  // The acknowledgement waits for the entry's sync.
+  // The acknowledgement waits for the entry's sync. That takes 1,500 ms, so it is still in progress after 1,000.
   cluster.node(slow).disk.faults.syncTime = 1_500
   cluster.puts(6, 6, () => leader)
   cluster.run(1_000)

@@ -23,6 +23,7 @@ quit
 
 /** The arguments that run a fast chain in this folder, on free ports. */
 async function flagsFor(folder: string, engine: ChainEngineName): Promise<string[]> {
+  // One port each for the nodes a to d, and for e and f, which join in some tests.
   const port = String(await freePorts(6))
   const interval = engine === 'proof-of-work' ? '100' : '300'
   const flags = `chain dev --engine ${engine} --base-port ${port} --block-interval ${interval} --data-dir`
@@ -45,10 +46,13 @@ async function spendTwice(engine: ChainEngineName): Promise<void> {
     expect.stringMatching(/^alice 0, bob (?:10, carol 0|0, carol 10): the same at a, b, c, d$/),
   ])
 
-  // Both payments are pending, one side reorganizes, and either payment is dropped in favor of the other.
-  expect(stdout).toMatch(
-    /(\w{4}): pending at a, b\n[^]*(\w{4}): pending at c, d\n[^]*reorganizes?: undo [^]*(?:\1 is dropped: payment 1 of alice is \2|\2 is dropped: payment 1 of alice is \1)\n/,
-  )
+  // Both payments are pending, and each is named by four characters of its ID. Then one side switches to the other's
+  // chain (it reorganizes), and either payment is dropped in favor of the other.
+  const bothPending = String.raw`(?<toBob>\w{4}): pending at a, b\n[^]*(?<toCarol>\w{4}): pending at c, d\n`
+  const dropped = (loser: string, winner: string): string =>
+    String.raw`\k<${loser}> is dropped: payment 1 of alice is \k<${winner}>`
+  const eitherDropped = `(?:${dropped('toBob', 'toCarol')}|${dropped('toCarol', 'toBob')})`
+  expect(stdout).toMatch(new RegExp(`${bothPending}[^]*reorganizes?: undo [^]*${eitherDropped}\n`))
 }
 
 test('only one of two conflicting payments survives a partition', async () => {
@@ -64,6 +68,7 @@ test('Ctrl-C interrupts a wait', async () => {
   const { code, stdout } = await running.ended()
 
   expect(code).toBe(0)
+  // Each command is echoed when it begins, so the one after the wait has not run.
   expect(stdout).not.toContain('status')
 })
 

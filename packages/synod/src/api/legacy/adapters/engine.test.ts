@@ -4,15 +4,17 @@ import { defaultPbftOptions } from '../../../protocols/pbft/index.ts'
 import { currentEngine, type Distrust, type LogEngine } from './engine.ts'
 import { Pbft } from './pbft.ts'
 
-// Checks how `currentEngine` adapts engines of earlier releases, in which the field `distrust` marked a Byzantine engine.
+// Checks how `currentEngine` adapts engines of earlier releases. Today, an engine declares a `faultModel`, and a
+// Byzantine one has extra methods such as `publishContact`. It used to keep those in an object named `distrust`, where
+// that method was called `publish`.
 
 type AnyEngine = LogEngine<unknown, unknown, unknown>
 
 const newPbft = (): Pbft => new Pbft({ self: 'a' } as Pbft['env'], defaultPbftOptions)
 
-/** An engine with only the members that the test reads. */
-function wrapper(members: Partial<AnyEngine>): AnyEngine {
-  return { status: newPbft().status, ...members } as AnyEngine
+/** A user's own engine, with only the fields that the test reads. */
+function wrapper(fields: Partial<AnyEngine>): AnyEngine {
+  return { status: newPbft().status, ...fields } as AnyEngine
 }
 
 test('an engine without `distrust` or a fault model is crash-tolerant, and keeps its identity', () => {
@@ -32,16 +34,22 @@ test.each<[string, (distrust: Distrust) => AnyEngine]>([
   ['an engine that inherits crash faults', (distrust) => wrapper({ distrust, faultModel: crashFaults })],
   ['a modified PBFT', (distrust) => Object.assign(newPbft(), { distrust })],
 ])('%s with `distrust` is Byzantine', (_, create) => {
+  // Borrow the `distrust` of a real engine, with a spy in place of `publish`.
   const inner = newPbft()
   const publish = vi.fn<Distrust['publish']>(() => true)
   const engine = currentEngine(create(overlay(inner.distrust, { publish })))
+
+  // The adapter must follow later changes. With four replicas, `witnesses` (f + 1) becomes 2.
   inner.restore(inner.bootstrap(simpleMembership(['a', 'b', 'c', 'd'])))
+
   expect(isByzantineEngine(engine) && [engine.witnesses, engine.publishContact('moved', 7)]).toEqual([2, true])
   expect(publish.mock.calls).toEqual([['moved', 7]])
 })
 
 test('an engine whose methods contradict its fault model is refused', () => {
   expect(() => currentEngine(wrapper({ faultModel: byzantineFaults }))).toThrow('a Byzantine engine needs')
+
+  // The reverse: an engine with the Byzantine methods that does not declare itself Byzantine.
   const mislabeled = Object.assign(newPbft(), { faultModel: undefined, distrust: undefined })
   expect(() => currentEngine(mislabeled)).toThrow('a Byzantine engine needs')
 })

@@ -2,10 +2,15 @@ import { expect, test } from 'vitest'
 import { drawPlan, simulate, type Fault } from '../../../simulator/index.ts'
 import { raftSubject } from '../../raft/index.ts'
 
-// The liveness check chooses a core of nodes that must make progress. It adds the members under repair to that core.
+// After a run's faults, the liveness check chooses a _core_ of nodes that must make progress. It normally adds the
+// members with a damaged journal to that core, because they must repair themselves from their peers.
+//
+// But an initial member starts its Raft engine only after all the others have accepted its disk. If one of them has
+// halted before that, the member can never start, and so cannot repair itself.
 
 test('no repair is demanded of an initial member that still waits to be accepted by a halted one', () => {
-  // In this seed, g loses its journal before it has accepted f's disk, and halts. Then f's journal is damaged too.
+  // In this seed, the truncation costs g its journal before it has accepted f's disk, so g halts. Later, blocks of f's
+  // journal become unreadable. A blackout restarts all nodes, and cuts the power of those that are not in `except`.
   const nodes = ['a', 'b', 'c', 'f', 'g']
   const faults: Fault[] = [
     { type: 'truncation', at: 60, for: 2181, node: 'g' },
@@ -14,6 +19,7 @@ test('no repair is demanded of an initial member that still waits to be accepted
     { type: 'blackout', at: 6100, for: 3500, except: ['f', 'c', 'g'] },
   ]
   const drawn = drawPlan(raftSubject, 1_952_000_294)
+  // Keep the seed's settings, but none of its clock skews, slow parts, admin operations and client operations.
   const plan = { ...drawn, nodes, faults, duration: 20_000, skew: {}, bottlenecks: [], errands: [], operations: [] }
 
   const { violation, progress } = simulate(raftSubject, plan)
