@@ -9,8 +9,13 @@ import { startedNode } from '../../server/test/fixtures/started-node.ts'
 import { Compacted, connect, Rejected } from './api/index.ts'
 import type { Client } from './api/index.ts'
 
-// Goal: nothing that a client keeps outlives the history that it came from, and a member that only lags or is left over
-// changes nothing. Method: single members with chosen IDs and writes, behind an address that moves between them.
+// When a cluster is recovered from a backup, or replaced, its clients find another history at the same address.
+//
+// Goal: a client then gives up whatever it has from the old history: watches, mirrors, locks, leases and pages. But it
+// gives up nothing because of a member that only lags, or that is left over from an earlier cluster.
+//
+// Method: clusters of one member, and a proxy that moves from one to another. An empty cluster is at revision 1, and
+// each put adds 1. Setting `replica.failure` to `noLeader` makes a member act as if it had lost its quorum.
 
 function client(...endpoints: string[]): Client {
   const connected = connect(endpoints)
@@ -66,6 +71,7 @@ function grantIn({ etcd }: OneNode, id: bigint): Promise<void> {
   })
 }
 
+// The old cluster has the token "old", and ends with `e/a=old` at revision 3. Each row describes its replacement.
 for (const [what, token, puts, why] of [
   ['a new cluster ID', 'new', 'x=1 e/a=new x=2', /its ID changed/],
   ['a revision that went back', 'old', 'e/a=new', /went back from 3 to 2/],
@@ -75,12 +81,12 @@ for (const [what, token, puts, why] of [
     const old = await clusterWith('old', 'x=1 e/a=old')
     const address = await proxyTo(old)
 
-    // Each has its own client, so that none learns of the change from another.
+    // Follow the key in three ways. Each has its own client, so that none learns of the change from another.
     const mirror = await client(address.url).mirror({ prefix: 'e/' })
     const leaders = client(address.url).leaders('e')
     const watch = client(address.url).watch('e/a', { from: 1 })
     await Promise.all([leaders.next(), watch.next()])
-    const leader = leaders.next()
+    const nextLeader = leaders.next()
     await waitForWatches(old, 3)
 
     const recovered = await clusterWith(token, puts)
@@ -89,7 +95,7 @@ for (const [what, token, puts, why] of [
     const error: unknown = await watch.next().catch((reason: unknown) => reason)
     expect(error).toBeInstanceOf(Compacted)
     expect(String(error)).toMatch(why)
-    expect((await leader).value).toBe('new')
+    expect((await nextLeader).value).toBe('new')
     await expect.poll(() => mirror.get('e/a')?.value, { timeout: 20_000 }).toBe('new')
 
     // The mirror keeps following the new cluster.
@@ -105,9 +111,9 @@ for (const [what, token] of [
   test(`${what} is not mistaken for a recovery`, async () => {
     const current = await clusterWith('current', 'a=1 a=2')
     const stale = await clusterWith(token, 'a=1')
-    // It accepts watches, but cannot reach a quorum.
+    // The stale member accepts watches, but cannot reach a quorum.
     stale.replica.failure = noLeader
-    const asked = vi.spyOn(stale.replica, 'read')
+    const readAtStale = vi.spyOn(stale.replica, 'read')
     const address = await proxyTo(current)
 
     const kv = client(current.url, stale.url)
@@ -115,10 +121,13 @@ for (const [what, token] of [
     const watch = kv.watch('a', { from: 3 })
     await watch.next()
 
-    // The watch fails over to the stale member, which cannot confirm its history, and then returns to the current one.
+    // The restart closes the watch's connection, and the watch fails over to the stale member. The client tries to
+    // confirm that member's history with a linearizable read, which fails.
     await current.restart()
     const next = watch.next()
-    await expect.poll(() => asked).toHaveBeenCalled()
+    await expect.poll(() => readAtStale).toHaveBeenCalled()
+
+    // Another restart sends the watch back to the current member, where it continues.
     await stale.restart()
     await client(current.url).put('a', '3')
     expect((await next).value).toMatchObject({ changes: [{ value: '3' }] })
@@ -151,6 +160,7 @@ test('a mirror leaves a survivor once another call of its client has reached the
   const mirror = await kv.mirror('a')
   await waitForWatches(old, 1)
 
+  // The read fails at the old member, and so goes on to the new cluster.
   old.replica.failure = noLeader
   await kv.get('a')
 
@@ -161,6 +171,7 @@ test('a lock is lost although its lease was recovered, and a registration is wri
   const address = await proxyTo(await clusterWith('old', 'a=1'))
   const recovered = await clusterWith('new', 'a=1')
   const kv = client(address.url)
+  // With a TTL this long, neither lease is renewed or expires during the test.
   const lock = await kv.lock('job', { ttl: 600 })
   await kv.register('service', 'here', { ttl: 600 })
   await grantIn(recovered, (await kv.get(lock.key))?.lease ?? 0n)
@@ -175,7 +186,9 @@ test('a lock is lost although its lease was recovered, and a registration is wri
 test('a renewal in another cluster does not extend a lease', async () => {
   const address = await proxyTo(await clusterWith('old', 'a=1'))
   const recovered = await clusterWith('new', 'a=1')
-  const { id, signal } = await client(address.url).lease(6)
+  // The lease is renewed after a third of its TTL, which is when the client reaches the other cluster.
+  const ttlSeconds = 6
+  const { id, signal } = await client(address.url).lease(ttlSeconds)
   await grantIn(recovered, id)
 
   address.moveTo(recovered)
@@ -191,6 +204,7 @@ test('pages and new watches do not continue at a revision of the old cluster', a
   await pages.next()
   const { revision } = await kv.put('c', '1')
 
+  // The old cluster is now at revision 4, and the new one at 3.
   address.moveTo(await clusterWith('new', 'a=2 b=2'))
   await waitForReconnection(kv)
 

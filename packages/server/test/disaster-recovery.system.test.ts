@@ -201,7 +201,7 @@ test('a forced start applies --bump-revision once, and a later start refuses a d
     await survivor.stop()
   }
 
-  // This start would ignore the flags too, so it must not pretend to apply another amount.
+  // The recovery is done, so this start would not bump the revision either. It fails rather than ignore the new amount.
   await expect(survivor.start({ ...flags, ...force, bumpRevision: 5 })).rejects.toThrow(/not with --bump-revision 5/)
 })
 

@@ -8,13 +8,21 @@ import type { EtcdParts } from '../../src/etcd/parts.ts'
 import { AutomaticRaise } from '../../src/etcd/cluster/automatic-raise.ts'
 import { publishedFeatures } from '../../src/etcd/cluster/features.ts'
 
-// Goal: leases expire despite leader changes, never early, and at little cost. For that, the leader writes checkpoints
-// to the log, which tell its successor how much of each lease's time has passed.
-// Method: each new leader is a new lessor that has only the replicated store. The test controls the clock.
+// Goal: leases expire despite leader changes, never early, and at little cost.
 //
-// The lessor is the part of a member that tracks the leases' time. `lessor.remaining(id)` returns the seconds left.
-// `lessor.renewHere(id)` returns the TTL, or undefined if the renewal has to be written to the log first. Waits are in
-// milliseconds, and TTLs in seconds.
+// Only the leader counts leases down, in its _lessor_. So that its successor need not start over, it writes
+// _checkpoints_ to the log. A checkpoint has two parts:
+//
+// - A reading of the _lease clock_, which shows how much time has passed. The leader takes a new reading after a tenth
+//   of a lease's TTL, a third of its term so far, or a minute, whichever is shortest.
+// - A list of renewed leases. Each of them may then be renewed for a minute without another write.
+//
+// A new leader takes the time for which a lease has been idle off its TTL, except for a grace period of 2 seconds.
+//
+// Method: each new leader is a new lessor that has only the replicated store. The test controls the time, in
+// milliseconds. TTLs are in seconds, and `lessor.remaining(id)` returns the seconds left. `lessor.renewHere(id)`
+// returns the TTL, or undefined if the renewal must first be listed in a checkpoint. While `replica.failure` is set,
+// proposals fail.
 
 const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
 let replica: ImmediateReplica
@@ -56,6 +64,11 @@ async function wait(milliseconds: number, { step = 500 } = {}): Promise<void> {
     etcd.lessor.tick()
     await settle()
   }
+}
+
+/** Lets a minute of the term pass. Early in a term, the leader would read the lease clock at almost every tick. */
+async function ageTerm(): Promise<void> {
+  await wait(60_000, { step: 60_000 })
 }
 
 /** Grants the leases with the IDs from 1 to `count`. */
@@ -134,6 +147,7 @@ test("a renewal is recorded once in each leader's term, also if it comes through
   const question = 77n
   const told = vi.spyOn(etcd.lessor, 'told')
   etcd.member.submit({ type: 'leaseRenew', id: 1n, question }, ignored)
+  // The question, a checkpoint and the response follow one another in the log.
   await settle()
   await settle()
   expect(told.mock.calls).toEqual([[question, 10]])
@@ -156,7 +170,7 @@ test('a renewal that cannot be recorded is not acknowledged', async () => {
 
 test('the first renewals of new leases do not wait for the log', async () => {
   await upgrade()
-  await wait(60_000, { step: 60_000 })
+  await ageTerm()
   await grant(600, { count: 5 })
 
   for (let id = 1n; id <= 5n; id++) {
@@ -165,18 +179,21 @@ test('the first renewals of new leases do not wait for the log', async () => {
   }
 })
 
-/** Grants leases, and renews them 8 seconds after the first checkpoint. The next checkpoint is due 2 seconds later. */
-async function renewBeforeRecord(count = 1): Promise<void> {
+/**
+ * Grants leases with a TTL of 100, and renews them 8 seconds after the first checkpoint. The renewals are acknowledged,
+ * but no checkpoint lists them yet. The next reading of the lease clock is due 2 seconds later.
+ */
+async function renewBetweenCheckpoints(count = 1): Promise<void> {
   await upgrade()
-  await wait(60_000, { step: 60_000 })
+  await ageTerm()
   await grant(100, { count })
-  await wait(500)
+  await wait(500) // This tick writes the first checkpoint.
   await wait(8000, { step: 8000 })
   for (let id = 1n; id <= count; id++) expect(etcd.lessor.renewHere(id)).toBe(100)
 }
 
 test('a renewal that is acknowledged before its record is listed in the next checkpoint', async () => {
-  await renewBeforeRecord()
+  await renewBetweenCheckpoints()
 
   await wait(2000, { step: 2000 })
   await changeLeader()
@@ -185,7 +202,7 @@ test('a renewal that is acknowledged before its record is listed in the next che
 })
 
 test('an acknowledged renewal outlasts a checkpoint that fails', async () => {
-  await renewBeforeRecord()
+  await renewBetweenCheckpoints()
 
   replica.failure = noLeader
   await wait(500)
@@ -198,9 +215,10 @@ test('an acknowledged renewal outlasts a checkpoint that fails', async () => {
 
 test('a checkpoint that cannot list every renewal does not advance the clock', async () => {
   // One renewal more than a checkpoint can list.
-  await renewBeforeRecord(10_001)
+  await renewBetweenCheckpoints(10_001)
 
-  // The leader is lost after the first of the two checkpoints.
+  // The leader needs two checkpoints, and is lost after the first. Had that one advanced the lease clock, the lease
+  // that it does not list would seem to have been idle for 10 seconds.
   now += 2000
   etcd.lessor.tick()
   vi.spyOn(etcd.member, 'submit').mockImplementation(() => {})
@@ -214,6 +232,8 @@ test('the renewal of a new lease waits after two checkpoints that may still be a
   await upgrade()
   await grant(100)
 
+  // Two checkpoints fail, but the leader cannot rule out that they are applied later. The lease would then seem idle
+  // from the first reading to the second, so a renewal must be listed in a checkpoint before it is acknowledged.
   replica.failure = noLeader
   await wait(20_000, { step: 10_000 })
 
@@ -225,6 +245,8 @@ test('a checkpoint says nothing about a lease that was granted after the leader 
   now = 9000
   await grant(10)
 
+  // A checkpoint arrives late. It was read at time 0, when no lease had been granted. If it counted for the new lease,
+  // the next checkpoint would make that lease seem idle for more than 9 seconds.
   const { term } = replica
   etcd.member.store.apply({ type: 'leaseCheckpoint', term, time: 0, grantedThrough: 0, renewed: [], renewableUntil: 0 })
   await wait(500)
@@ -242,7 +264,8 @@ test('a leader change adds at most a minute to a long lease', async () => {
 
   await changeLeader()
 
-  // Half the TTL, a minute, and the grace period.
+  // Half the TTL is really left. The lease also gets the minute in which it could have been renewed without a write,
+  // and the grace period.
   expect(etcd.lessor.remaining(1n)).toBe(1800 + 60 + 2)
 })
 

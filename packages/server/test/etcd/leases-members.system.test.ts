@@ -36,7 +36,7 @@ test.each([
   { size: 1, signal: 'SIGKILL' },
   { size: 3, signal: 'SIGKILL' },
 ] as const)(
-  'an expiring lease deletes the keys attached to it at that time, after $signal to $size',
+  'a lease that ends deletes the keys attached to it at that time, after $signal to a cluster of $size',
   async ({ size, signal }) => {
     using folder = temporaryFolder()
     const port = await freePorts(2 * size)

@@ -35,6 +35,7 @@ async function grant(cluster: SimulatedCluster, member: number, { name, firstId,
 }
 
 async function keysLeft(cluster: SimulatedCluster, member: number, { name }: Leases): Promise<number> {
+  // "0" is the character after "/", so this range is the prefix.
   const range = { key: btoa(`${name}/`), rangeEnd: btoa(`${name}0`), countOnly: true }
   const response = await cluster.ask(member, 'KV/Range', range)
   expect(response).toHaveProperty('header')

@@ -6,7 +6,10 @@ import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 // Goal: a member that has just started, and does not know yet that authentication is enabled, still requires a token.
 // Method: simulated members that restart, the first of them without a quorum.
 
-/** The election must end within the two seconds after which a restarted member serves its own data. */
+/**
+ * A restarted member waits two seconds for a leader, and then serves its own data. The short election timeout lets it
+ * find a leader before that. The low bcrypt cost only saves time.
+ */
 const flags = { bcryptCost: 4, electionTimeout: 500 }
 const stopGraceMs = 5000
 
@@ -16,7 +19,7 @@ test.each([
   { first: 3, history: 'was down when authentication was enabled' },
 ])('a member that $history refuses the calls without a token that waited for a leader', ({ first }) =>
   simulateMembers(3, flags, async (cluster) => {
-    const { id } = cluster.member(3)
+    const { id: idOfThird } = cluster.member(3)
     // Two puts reach revision 3, so that the compaction below would be valid.
     await cluster.ask(1, 'KV/Put', { key: 'aw==', value: 'dg==' })
     await cluster.ask(1, 'KV/Put', { key: 'aw==', value: 'dg==' })
@@ -31,7 +34,7 @@ test.each([
     await cluster.member(first).start()
     const calls = [
       cluster.ask(first, 'Cluster/MemberAdd', { peerURLs: ['http://127.0.0.1:1'], isLearner: true }),
-      cluster.ask(first, 'Cluster/MemberUpdate', { ID: String(id), peerURLs: ['http://127.0.0.1:2'] }),
+      cluster.ask(first, 'Cluster/MemberUpdate', { ID: String(idOfThird), peerURLs: ['http://127.0.0.1:2'] }),
       cluster.ask(first, 'KV/Compact', { revision: '3' }),
       cluster.ask(first, 'Maintenance/Alarm', { action: 'ACTIVATE', alarm: 'NOSPACE' }),
       cluster.ask(first, 'Maintenance/HashKV'),

@@ -41,6 +41,7 @@ test("a campaign's pods together run every seed exactly once", async () => {
     { run: 3, first: 1, last: 3 },
     { run: 3, first: 4, last: 6 },
   ])
+  // The pods have found no violation, and so have saved no file.
   expect(readdirSync(volume.path)).toEqual(['short.json'])
 })
 

@@ -28,7 +28,8 @@ test('a download passes the blocks that the node already has', () => {
   network.node('a').holds([...common, ...branch('a', 70, 'common200')])
   network.node('b').holds([...common, ...branch('b', 80, 'common200')])
 
-  // The locator names heights 207 and 143, so the first five responses have only common blocks.
+  // a's request lists some of its own blocks, at distances from its head that double. The two nearest to the fork are
+  // at heights 207 and 143. b has only the latter and starts there, so its first five responses bring nothing new.
   network.announce('b', 'a')
   network.deliver()
 
@@ -60,6 +61,7 @@ test('announcements during a download do not start parallel downloads', () => {
   while (network.node('a').chain.head !== 'b1000' && announcements < 1000) {
     for (const id of peers) network.announce(id, 'a')
     announcements += peers.length
+    // Let the download advance by a part of its length before the next announcements.
     network.deliver(60)
   }
 

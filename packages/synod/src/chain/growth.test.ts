@@ -80,7 +80,7 @@ test('blocks that were decided before a restart do not stay open', () => {
   expect(readsDuring(node, () => finalize(node, `${length - 1}`))).toBeLessThan(20)
 })
 
-test('a block without their payers does not cause pending payments to be checked again', () => {
+test('pending payments are not checked again after a block that has no payment by their payer', () => {
   const node = nodeWithLongChain()
   const { pool, ledger } = node.chain
   const order = { chain: '0', from: 'p', to: 'shop', amount: 1, expiry: 2 * length, signature: new Uint8Array() }

@@ -3,7 +3,8 @@ import { initialLedger, Ledger, moneyIn, type LedgerBlock, type LedgerState } fr
 import type { PaymentOrder } from './payment.ts'
 
 // Goal: the ledger rejects invalid payments, and undoes blocks exactly. Method: two accounts and a few blocks, on a
-// chain named x. `apply` returns the reason if it rejects a block, and otherwise an object with the data to undo it.
+// chain named x. `apply` returns a string with the reason if it rejects a block. Otherwise it returns the data to undo
+// the block: an object with fields such as `accounts` and `matured`.
 
 /** A ledger in which each block earns its producer 5, which can be spent `maturity` blocks later. */
 function ledgerOf(state: LedgerState, maturity = 2): Ledger {

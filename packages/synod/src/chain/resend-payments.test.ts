@@ -47,6 +47,7 @@ test('nothing is sent while blocks take payments from the pool', () => {
   for (const payment of payments(2)) node.chain.pool.take(payment)
 
   resendPayments(node)
+  // A block takes the first payment. So the one that is now the oldest was not the oldest at the previous call.
   node.holds([{ id: 'paid', parent: 'genesis', producer: undefined, payments: payments(1) }])
   resendPayments(node)
 

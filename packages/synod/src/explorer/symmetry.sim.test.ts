@@ -11,7 +11,7 @@ import { permutations } from './symmetry.ts'
 // an _orbit_. Method: compare the orbit counts of breadth-first search, depth-first search and an independent
 // enumeration. Also reproduce a published checker's order-dependent count, which comes from sorting by only one field.
 
-/** A state of two-phase commit: the resource managers' states, the transaction manager's state, and the messages. */
+/** One state of the whole model: the resource managers' states, the transaction manager's state, and the messages. */
 type World = ModelState<Manager, Transaction, Message>
 type Manager = 'working' | 'prepared' | 'committed' | 'aborted'
 interface Transaction {
@@ -33,8 +33,9 @@ describe('two-phase commit', () => {
     [4, 166],
     [5, 314],
   ])('with %i managers has %i orbits, breadth first and depth first', (managers, orbits) => {
+    const isSymmetric = true
     for (const order of ['breadth', 'depth'] as const) {
-      const report = search(new ModelSpace(twoPhaseCommit(managers, true)), { order, stop: 'never' })
+      const report = search(new ModelSpace(twoPhaseCommit(managers, isSymmetric)), { order, stop: 'never' })
       expect(report.states, order).toBe(orbits)
     }
   })
@@ -42,6 +43,7 @@ describe('two-phase commit', () => {
   test('has the same number of orbits when they are counted in the full graph', () => {
     const orbits = new Set<string>()
 
+    // With `encode` as the key, the walk merges no states.
     const managers = 4
     walk(managers, 'breadth', (world) => void orbits.add(canonicalText(world)), encode)
 
@@ -102,20 +104,21 @@ function applyChange(world: World, { process, shared, sends = [] }: Change<Manag
   return { processes, shared: shared ?? world.shared, messages: sorted.map(([, message]) => message) }
 }
 
-/** `order` maps each manager to its new index. */
-function renamed(world: World, order: readonly number[]): World {
-  const to = (manager: number): number => order[manager] ?? manager
-  const processes = world.processes.map((_, i) => world.processes[order.indexOf(i)] ?? 'working')
+/** Renumbers the managers: manager `i` becomes `newIndexes[i]`. */
+function renamed(world: World, newIndexes: readonly number[]): World {
+  const to = (manager: number): number => newIndexes[manager] ?? manager
+  const processes = world.processes.map((_, i) => world.processes[newIndexes.indexOf(i)] ?? 'working')
   const prepared = world.shared.prepared.map(to).toSorted((a, b) => a - b)
   const messages = world.messages.map((message) =>
     message.manager === undefined ? message : { ...message, manager: to(message.manager) },
   )
+  // The empty change only sorts the messages again.
   return applyChange({ processes, shared: { ...world.shared, prepared }, messages }, {})
 }
 
 /** Returns a text that is the same for all states of an orbit: the smallest encoding under any renaming. */
 function canonicalText(world: World): string {
-  const all = permutations(world.processes.length).map((order) => encode(renamed(world, order)))
+  const all = permutations(world.processes.length).map((newIndexes) => encode(renamed(world, newIndexes)))
   return all.toSorted()[0] ?? ''
 }
 
@@ -126,6 +129,6 @@ function sortedByState(world: World): World {
   const ids = [...world.processes.keys()]
   const rank = (i: number): number => ranks.indexOf(world.processes[i] ?? 'working')
   const sorted = ids.toSorted((a, b) => rank(a) - rank(b))
-  const order = ids.map((i) => sorted.indexOf(i))
-  return renamed(world, order)
+  const newIndexes = ids.map((i) => sorted.indexOf(i))
+  return renamed(world, newIndexes)
 }

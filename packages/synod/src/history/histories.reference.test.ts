@@ -1,12 +1,19 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, inject, test } from 'vitest'
+import { present } from '../core/index.ts'
 import { check, IncrementalChecker, modelOf, parseHistories, parseHistory } from './index.ts'
 import type { History } from './index.ts'
 
-// Goal: both checkers reproduce published verdicts, and the search stays within its step budget. Method: 102 logs of a
-// compare-and-set register (Jepsen against etcd 2.0), 6 histories of keys with append (1, 10 and 50 clients) and 9
-// small cases, all from Porcupine's tests; steps are counted, not seconds.
+// There are two checkers of linearizability. `check` searches a complete history, and `IncrementalChecker` is fed one
+// event at a time.
+//
+// Goal: both reproduce published verdicts, and the search stays within a budget of steps. Method: three sets of
+// histories from the tests of Porcupine, another checker:
+//
+// - 102 logs of a compare-and-set register, from Jepsen's tests of etcd 2.0.
+// - 6 histories of a key-value store with append, with 1, 10 and 50 clients.
+// - 9 small cases.
 
 declare module 'vitest' {
   export interface ProvidedContext {
@@ -43,17 +50,19 @@ const keyValues: Expected[] = readdirSync(join(folder, 'linearizability'))
     return { name, history: parseHistory(read('linearizability', name)), verdict }
   })
 
-const answers = JSON.parse(read('porcupine-cases', 'cases.json')) as { name: string; linearizable: boolean }[]
-const cases: Expected[] = parseHistories(read('porcupine-cases', 'cases.json')).map((history, i) => ({
+// One file holds all small cases. `parseHistories` does not return their verdicts, so the file is also read as JSON.
+const smallCasesText = read('porcupine-cases', 'cases.json')
+const smallVerdicts = JSON.parse(smallCasesText) as { name: string; linearizable: boolean }[]
+const smallCases: Expected[] = parseHistories(smallCasesText).map((history, i) => ({
   name: history.name ?? '',
   history,
-  verdict: answers[i]?.linearizable === true ? 'linearizable' : 'not-linearizable',
+  verdict: smallVerdicts[i]?.linearizable === true ? 'linearizable' : 'not-linearizable',
 }))
 
-const all = [...jepsen, ...keyValues, ...cases]
+const all = [...jepsen, ...keyValues, ...smallCases]
 
 test('all 102 + 6 + 9 histories are there', () => {
-  expect([jepsen.length, keyValues.length, cases.length]).toEqual([102, 6, 9])
+  expect([jepsen.length, keyValues.length, smallCases.length]).toEqual([102, 6, 9])
   expect(jepsen.filter(({ verdict }) => verdict === 'linearizable')).toHaveLength(23)
 })
 
@@ -72,17 +81,18 @@ describe('the search checks', () => {
 })
 
 describe('the incremental checker agrees', () => {
-  // With fifty clients appending to the same keys, the number of configurations exceeds the limit.
-  const bounded = new Set(['c50-ok.txt', 'c50-bad.txt'])
+  // The checker keeps every _configuration_, which is one way in which the events so far may have taken effect. With
+  // fifty clients that append to the same keys there are too many, and the verdict may be "unknown".
+  const tooLarge = new Set(['c50-ok.txt', 'c50-bad.txt'])
 
-  test.each(all.filter(({ name }) => !bounded.has(name)))('on $name: $verdict', ({ history, verdict }) => {
+  test.each(all.filter(({ name }) => !tooLarge.has(name)))('on $name: $verdict', ({ history, verdict }) => {
     const checker = new IncrementalChecker(modelOf(history))
     for (const event of history.events) checker.feed(event)
 
     expect(checker.verdict).toBe(verdict)
   })
 
-  test.each(all.filter(({ name }) => bounded.has(name)))(
+  test.each(all.filter(({ name }) => tooLarge.has(name)))(
     'on $name, unless it reaches its limit',
     ({ history, verdict }) => {
       const configurationsMax = 1000
@@ -94,7 +104,7 @@ describe('the incremental checker agrees', () => {
   )
 
   test('after each event of the small cases', () => {
-    for (const { history } of cases) {
+    for (const { history } of smallCases) {
       const checker = new IncrementalChecker(modelOf(history))
       for (const [i, event] of history.events.entries()) {
         const prefix = { ...history, events: history.events.slice(0, i + 1) }
@@ -106,7 +116,8 @@ describe('the incremental checker agrees', () => {
   })
 
   test('after each event of a non-linearizable history', () => {
-    const { history } = jepsen.find(({ name }) => name === 'etcd_000.log') ?? { history: cases[0]?.history as History }
+    const log = jepsen.find(({ name }) => name === 'etcd_000.log')
+    const { history } = present(log, 'the first Jepsen log exists')
     const checker = new IncrementalChecker(modelOf(history))
     for (const [i, event] of history.events.entries()) {
       const prefix = { ...history, events: history.events.slice(0, i + 1) }

@@ -8,6 +8,7 @@ import { checkValue, decodeValue, encodeValue, isShortValue } from './values.ts'
 const nested = (depth: number, inner: unknown): unknown => (depth === 0 ? inner : [nested(depth - 1, inner)])
 
 test('a plain value is written as JSON', () => {
+  // A user's value may be nested 1,000 deep. Encoding allows a few more levels, for the snapshot around the value.
   for (const value of [null, '~', ['d', 0], { b: [1.5, true], a: undefined }, nested(1005, 1)])
     expect(encodeValue(value, 'value')).toBe(JSON.stringify(value))
 })
@@ -54,6 +55,8 @@ test('a value that passes the check can be encoded inside the head of a snapshot
   expect(() => decodeValue(encodeValue(nested(8, value), 'head'))).not.toThrow()
 })
 
+// A rich text begins with `~`, and each of its arrays with a letter for the type: a for an array, b for bytes, d for a
+// Date, m for a Map, and n for a BigInt.
 test.each(['', '~', '~[]', '~["m",1]', '~["d",1e20]', '~["n",""]', '~["n","0x1"]', '~["b","A"]', '~["a",1e999]'])(
   'decoding rejects %j',
   (text) => expect(() => decodeValue(text)).toThrow(Malformed),

@@ -12,7 +12,10 @@ import { drawPlan } from './swarm.ts'
 /** Returns the value to decide for the latest of these inputs, null for a no-op, or undefined to decide nothing. */
 type Rule = (inputs: readonly number[]) => number | null | undefined
 
-/** Runs a log that gets `earlierInputs` inputs before the liveness check begins. Returns the violation, if any. */
+/**
+ * Runs a log that gets `earlierInputs` inputs before the liveness check begins. Returns the violation, if any. By
+ * default, a protocol counts as a log once it has decided twice. `decidesOnce: false` declares it to be one.
+ */
 function violationOf(rule: Rule, earlierInputs: number, options: { decidesOnce?: boolean } = {}): string | undefined {
   const subject = describeProtocol({
     name: 'log',
@@ -44,6 +47,7 @@ function violationOf(rule: Rule, earlierInputs: number, options: { decidesOnce?:
   return violation && `${violation.invariant}: ${violation.message}`
 }
 
+// Each log decides several times during its five earlier inputs, but never decides a later one.
 test.each<[string, Rule]>([
   ['stops', (inputs) => (inputs.length <= 3 ? inputs.at(-1) : undefined)],
   ['decides only no-ops', (inputs) => (inputs.length <= 3 ? inputs.at(-1) : null)],

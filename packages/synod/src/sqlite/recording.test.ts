@@ -10,14 +10,20 @@ import type { Database, SqlValue, Statement } from './database.ts'
 import { drizzle } from './orm/drizzle.ts'
 import { execute, kysely } from './orm/kysely.ts'
 
-// Goal: with `execution: 'leader'`, every member ends up with the rows that a command saw on the leader, and the
-// leader's tentative run leaves nothing behind. Method: `speculate` records a command and undoes it, and `replay`
-// repeats it. Both helpers assert that all rows and checksums are as they should be.
-// `speculate(store, inFlight, stamp, commands)` first repeats the recordings in `inFlight`, of which these tests have
-// none. It numbers the new recordings from `stamp` on.
+// With `execution: 'leader'`, only the leader runs a command. It records the command's writes and undoes them, which is
+// called a _speculation_. Then every member, including the leader, replays the recording.
+//
+// Goal: every member ends up with the rows that the command saw, and the speculation leaves nothing behind. Method: the
+// fixtures `speculate` and `replay` do these two steps, and assert that all rows and checksums are as they should be.
 
 const keyedTable = 'CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE)'
 const keylessTable = 'CREATE TABLE t (v)'
+
+/** Records the commands in one speculation, which has no earlier recordings to repeat. */
+function record(leader: ReturnType<typeof openWith>, ...commands: Work[]): Recorded[] {
+  const firstStamp = 1 // A command's stamp determines its time and its random numbers.
+  return speculate(leader, [], firstStamp, commands)
+}
 
 /**
  * Records a command, and replays it on the leader and on a follower. In the result, `outcome` is what the command has
@@ -27,7 +33,7 @@ function replicate(schema: string, work: Work): Recorded & { readonly values: ()
   const leader = openWith(schema)
   const follower = openWith(schema)
 
-  const recorded = present(speculate(leader, [], 1, [work])[0], 'the command has run')
+  const recorded = present(record(leader, work)[0], 'the command has run')
   replay(leader, recorded)
   replay(follower, recorded)
 
@@ -45,6 +51,7 @@ function caught(work: () => unknown): string {
   throw new Error('it has not failed')
 }
 
+// Each row has a description, a schema, and the statements of one command.
 test.each([
   ['an integer key', keyedTable, 'INSERT INTO t (v) VALUES (1), (2); UPDATE t SET v = v + 10'],
   ['no rowid', 'CREATE TABLE t (k TEXT PRIMARY KEY, v) WITHOUT ROWID', `INSERT INTO t VALUES ('y', 1), ('x', 2)`],
@@ -173,6 +180,7 @@ test.each<[string, unknown[]]>([
 test('a failed statement keeps the rows that it kept on the leader', () => {
   const { values } = replicate(keyedTable, (db) => {
     db.prepare('INSERT INTO t (v) VALUES (1)').run()
+    // A conflict normally undoes its whole statement, but `OR FAIL` keeps the rows before the conflict.
     caught(() => db.prepare('INSERT INTO t (v) VALUES (2), (1)').run())
     caught(() => db.prepare('INSERT OR FAIL INTO t (v) VALUES (3), (1), (4)').run())
   })
@@ -195,7 +203,7 @@ test('nested transactions are kept or undone as on the leader', () => {
     db.prepare('INSERT INTO t VALUES (last_insert_rowid())').run()
   })
 
-  // The undone insert had rowid 2, and `last_insert_rowid()` still tells.
+  // The undone insert had rowid 2, and `last_insert_rowid()` still returns that.
   expect(values()).toEqual(['kept', 2])
 })
 
@@ -210,6 +218,7 @@ test('RETURNING writes all rows, whichever of them the command reads', () => {
 })
 
 test('an integer that RETURNING cannot give as a number fails the same calls in a replay', () => {
+  // The first row returns 0, and the second 2⁶⁰, which only a bigint can hold. `get` reads only the first.
   const sql = 'INSERT INTO t VALUES (1), (2) RETURNING (v - 1) << 60 AS large'
 
   const { outcome } = replicate(keylessTable, (db) => [
@@ -252,7 +261,7 @@ test('a statement that is kept from an earlier command is recorded with each com
   let kept: Statement<unknown> | undefined
   const insert = (db: Database): unknown => (kept ??= db.prepare('INSERT INTO t VALUES (random())')).run()
 
-  for (const recorded of speculate(leader, [], 1, [insert, insert])) replay(follower, recorded)
+  for (const recorded of record(leader, insert, insert)) replay(follower, recorded)
 
   expect(run(follower, 'SELECT count(DISTINCT v) AS n FROM t')).toEqual([{ n: 2 }])
 })
@@ -291,9 +300,13 @@ test('a speculation does not change the time that a simulated read sees', () => 
 
 test('a replay throws if a statement has another outcome than on the leader', () => {
   const insert = (db: Database): unknown => db.prepare('INSERT INTO t (v) VALUES (1)').run()
-  const [succeeded, failed] = speculate(openWith(keyedTable), [], 1, [insert, (db) => caught(() => insert(db))])
-  const withRow = openWith(`${keyedTable}; INSERT INTO t (v) VALUES (1)`)
+  // On the leader, the first insert succeeds, and the second fails because the row then exists.
+  const [succeeded, failed] = record(openWith(keyedTable), insert, (db) => caught(() => insert(db)))
 
+  // Replay each of them on a database in which it has the opposite outcome.
+  const withRow = openWith(`${keyedTable}; INSERT INTO t (v) VALUES (1)`)
   expect(() => recorderIn(withRow).replay(succeeded?.writes ?? '', context)).toThrow('UNIQUE')
-  expect(() => recorderIn(openWith(keyedTable)).replay(failed?.writes ?? '', context)).toThrow('failed on the leader')
+
+  const withoutRow = openWith(keyedTable)
+  expect(() => recorderIn(withoutRow).replay(failed?.writes ?? '', context)).toThrow('failed on the leader')
 })

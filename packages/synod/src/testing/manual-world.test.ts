@@ -3,7 +3,10 @@ import { encodeUtf8, overlay, type NodeId, type Protocol, type TimerName } from 
 import type { ManualEnvironment } from './manual-environment.ts'
 import { ManualWorld, type ManualWorldOptions } from './manual-world.ts'
 
-/** Records each event with its time. It answers the message `echo`, and repeats the timers `beat` and `spin`. */
+/**
+ * Records each event with its time. It answers the message `echo` with another, repeats the timers `beat` and `spin`,
+ * and sends "hello" to b at the timer `greet`.
+ */
 class Recorder implements Protocol<string[], string, never> {
   state: string[] = []
   readonly env: ManualEnvironment<string, never>
@@ -100,6 +103,7 @@ describe('the clock', () => {
   })
 
   test('manual control neither moves the clock nor tosses the coin', () => {
+    // The coin answers a node's random choices. Neither a timer's range nor the time to mine may use it.
     const tosses: NodeId[] = []
     const world = recorders({ coin: (id) => tosses.push(id) })
     setTimer(world, 'once', 100, 200)

@@ -107,6 +107,7 @@ test('a plan produces the same events in Chromium and Node.js', async () => {
 
 test('the model checker finds the same states in a web worker', async () => {
   const models = ['paxos-register', 'raft']
+  // The worker learns from its name which models to explore.
   const runInWorker = `new Promise((resolve, reject) => {
     const worker = new Worker('/worker.js', { type: 'module', name: '${models.join()}' })
     worker.onmessage = ({ data }) => resolve(data)

@@ -1,4 +1,6 @@
-/** Tests of clients that send requests and do not read the responses. */
+// Tests of clients that send requests and do not read the responses. `dial` opens a raw socket, and `hello` is an
+// HTTP/2 client's first bytes. The server from `start` has three methods: Echo, Megabyte, which responds with 1 MiB,
+// and Keep, which only adds its call to `calls`, for the test to respond to.
 import net from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { FrameType, Setting } from '../../src/grpc/http2/frames.ts'
@@ -9,12 +11,19 @@ import { eventually } from '../fixtures/grpc/stream-samples.ts'
 
 afterEach(closeAll)
 
+/** Gives the server no flow-control window, so that it cannot send the body of any response. */
+const noWindow = frame(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 0))
+
+/** The bytes of `count` calls, by default to Echo. A client's streams have the odd IDs 1, 3, 5 and so on. */
+function requests(count: number, path?: string): Buffer[] {
+  return Array.from({ length: count }, (_, i) => request(2 * i + 1, path))
+}
+
 test('requests are deferred while 4 MiB of responses wait for a window, and all run when it opens', async () => {
   const { port, server } = await start()
   const wire = dial(port)
-  // The client gives the server no flow-control window. The PING's acknowledgement shows that all calls were read.
-  const noWindow = frame(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 0))
-  const calls = Array.from({ length: 50 }, (_, i) => request(2 * i + 1, '/t.T/Megabyte'))
+  const calls = requests(50, '/t.T/Megabyte')
+  // The PING's acknowledgement shows that the server has read all calls.
   const ping = frame(FrameType.ping, 0, 0, Buffer.alloc(8))
 
   wire.socket.write(Buffer.concat([hello, noWindow, ...calls, ping]))
@@ -42,19 +51,17 @@ test('deferred requests run even if the socket never fills and the client sends 
   const { port, server } = await start({ unsentBytesMax: 200 })
   const wire = dial(port)
 
-  wire.socket.write(Buffer.concat([hello, ...Array.from({ length: 50 }, (_, i) => request(2 * i + 1))]))
+  wire.socket.write(Buffer.concat([hello, ...requests(50)]))
 
-  await expect.poll(() => isAnswer(99)(split(wire.bytes))).toBe(true)
+  const lastStream = 99
+  await expect.poll(() => isAnswer(lastStream)(split(wire.bytes))).toBe(true)
   expect(server.counters.limitHits.unsent_answers).toBe(1)
 })
 
 test('a connection is closed if too many responses are never read', async () => {
   const { port, server, calls } = await start({ unreadBytesMax: 8 * 1024 * 1024 })
   const wire = dial(port)
-  const noWindow = frame(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 0))
-  wire.socket.write(
-    Buffer.concat([hello, noWindow, ...Array.from({ length: 20 }, (_, i) => request(2 * i + 1, '/t.T/Keep'))]),
-  )
+  wire.socket.write(Buffer.concat([hello, noWindow, ...requests(20, '/t.T/Keep')]))
   await expect.poll(() => calls.length).toBeGreaterThanOrEqual(20)
 
   for (const call of calls) call.respond(new Uint8Array(1024 * 1024))
@@ -68,11 +75,9 @@ test('a connection is closed if too many responses are never read', async () => 
 
 test('at the total limit, the client with the most unread responses is disconnected and the others are not', async () => {
   const { port, server, calls } = await start({ unreadBytesInAllMax: 8 * 1024 * 1024 })
-  const noWindow = frame(FrameType.settings, 0, 0, setting(Setting.initialWindowSize, 0))
   const clients = [6, 3, 3].map((count) => {
     const wire = dial(port)
-    const requests = Array.from({ length: count }, (_, i) => request(2 * i + 1, '/t.T/Keep'))
-    wire.socket.write(Buffer.concat([hello, noWindow, ...requests]))
+    wire.socket.write(Buffer.concat([hello, noWindow, ...requests(count, '/t.T/Keep')]))
     return wire
   })
   await expect.poll(() => calls.length).toBeGreaterThanOrEqual(12)
@@ -88,9 +93,11 @@ test('at the total limit, the client with the most unread responses is disconnec
 test('the server stops reading from a client until that client reads', async () => {
   const handled: string[] = []
   const long = 'x'.repeat(1000)
+  // Each call fails with a long message, which is sent in headers and so needs no flow-control window.
+  const failedPrecondition = 9
   const unary = (call: Unary): void => {
     handled.push(call.path)
-    call.fail(9, long)
+    call.fail(failedPrecondition, long)
   }
   const routes = new Map([['/t.T/Fail', { unary }]])
   const { port } = await start({ backlogBytesMax: 64 * 1024 }, { routes })
@@ -99,12 +106,14 @@ test('the server stops reading from a client until that client reads', async () 
   socket.pause()
 
   const total = 30_000
-  socket.write(Buffer.concat([hello, ...Array.from({ length: total }, (_, i) => request(2 * i + 1, '/t.T/Fail'))]))
+  socket.write(Buffer.concat([hello, ...requests(total, '/t.T/Fail')]))
+
   // Wait until the server has begun, and then makes no more progress.
-  for (let before = -1; before < handled.length || before === 0;) {
-    before = handled.length
+  let handledBefore: number
+  do {
+    handledBefore = handled.length
     await pause(100)
-  }
+  } while (handledBefore === 0 || handled.length > handledBefore)
 
   expect(handled.length).toBeLessThan(total)
 

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// Goal: with `acknowledgesFirst`, applying does not delay a follower's acknowledgement, and the wait for its disk is
-// bounded. Method: one follower has a slow disk, and receives an entry that carries the previous one's commit index.
+// With the option `acknowledgesFirst`, a follower syncs and acknowledges a new entry before it applies earlier ones.
+//
+// Goal: applying does not delay the acknowledgement, and a disk that hangs does not stop the applying. Method: one
+// follower has a slow disk, and receives an entry that carries the previous one's commit index.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
 // its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
@@ -34,6 +36,7 @@ test('a follower applies an entry once it has synced the next one', () => {
   expect(applied()).toEqual([])
   expect(cluster.present(id).disk.isSyncing).toBe(true)
 
+  // Run until just after the end of the sync.
   cluster.run(1000, () => !cluster.present(id).disk.isSyncing)
   cluster.run(1)
 

@@ -13,6 +13,8 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 const timing = { electionTimeoutMin: 300, heartbeatInterval: 50, maxMessageBytes: 2048 }
 
 function started(engine: EngineName, names: string): TallyCluster {
+  // With `watermarks`, a member notices that it runs on an older copy. `fastFailover` starts an election as soon as the
+  // leader's connections close.
   const options = { watermarks: true, fastFailover: true, electionTimeout: timing.electionTimeoutMin }
   const cluster = new TallyCluster({ engine, nodes: names.split(''), options, raft: timing, multiPaxos: timing })
   cluster.startAll()
@@ -29,7 +31,10 @@ function follower(cluster: TallyCluster, position: number): NodeId {
   return present(cluster.followers()[position], 'there is such a follower')
 }
 
-/** Makes these members forget the write of 4. Each has noticed that, and begins its repair at its next start. */
+/**
+ * Reverts these members to copies from before the write of 4. Each is started once, notices the loss and halts. It is
+ * left stopped, and begins its repair at its next start.
+ */
 function revert(cluster: TallyCluster, ...ids: NodeId[]): void {
   const copies = new Map(ids.map((id) => [id, cluster.node(id).disk.copy()]))
   cluster.puts(4, 4)
@@ -83,7 +88,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(cluster.read(damaged)).toEqual([1, 2, 3, 4])
   })
 
-  test('acknowledges every write while it repairs a voter without a dead one', () => {
+  test('acknowledges every write while it repairs a voter, although another one is dead', () => {
     const cluster = started(engine, 'abcde')
     const damaged = follower(cluster, 0)
     const writer = follower(cluster, 2)
@@ -92,6 +97,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
 
     cluster.start(damaged)
     const outcomes = []
+    // Each write must succeed in less time than an election timeout.
     for (let value = 5; value < 2000 && !isRepaired(cluster, damaged); value++)
       outcomes.push(cluster.put(writer, value, timing.electionTimeoutMin / 2))
 
@@ -139,6 +145,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   test('finishes a repair in an idle cluster although a former leader reports entries that were never committed', () => {
     const cluster = started(engine, 'abcde')
     const former = leaderOf(cluster)
+    // The isolated leader appends 20 entries, while the others elect a new leader.
     cluster.isolate(former)
     for (let sequence = 1; sequence <= 20; sequence++) {
       const command = { origin: 'x', sequence, checksum: 0, bytes: new Uint8Array() }
@@ -151,6 +158,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     )
     revert(cluster, damaged)
 
+    // Reconnect the former leader with the damaged member alone. `cut` has the broken links, as `from>to`.
     cluster.cut.delete(`${former}>${damaged}`)
     cluster.cut.delete(`${damaged}>${former}`)
     cluster.start(damaged)
@@ -186,6 +194,7 @@ test('a response that waits for the disk does not reach the next process of the 
   // The response to this question waits behind the stalled sync.
   cluster.act(stalled, () => cluster.present(stalled).engine.receive({ type: 'askTerm' }, asking))
 
+  // Restart the member that asked, and record what its new process receives.
   cluster.kill(asking)
   cluster.start(asking)
   const received: unknown[] = []

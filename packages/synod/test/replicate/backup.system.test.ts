@@ -10,8 +10,10 @@ import { sqlite } from '../../src/sqlite/index.ts'
 import { crash } from '../fixtures/replicate/crash.ts'
 import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
-// Goal: every kind of state comes back from a backup and from one directory, and a failure damages nothing. Method:
-// members in this process, on real files.
+// Goal: every kind of state comes back from a backup and from one directory, and a failure damages nothing. A running
+// member writes a backup with `backup`. A _recovery_, `backupFromDirectory`, makes the same file from the directory of
+// a stopped member. A _restore_ creates a new member's directory from either. Method: members in this process, on real
+// files.
 //
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`. Its default machine, `counter`, adds each command to a total, and rejects negative ones.
@@ -51,7 +53,8 @@ test.each(kinds)('%s can be restored from a backup, and recovered from a directo
   const optionsIn = (folder: string) => ({ ...cluster.options('a', 'a', folder), machine, snapshotEntries: 8 })
   const start = async (folder: string) => cluster.start<unknown, number, unknown, unknown>(optionsIn(folder))
 
-  // Start twice, so that the backup's session has a higher number of starts than the restored member's will.
+  // A member's session counts its starts. Start twice, so that the old member's count is higher than that of a restored
+  // member with the same name, whose commands must be accepted nevertheless.
   await (await start('old')).close()
   const old = await start('old')
 
@@ -99,6 +102,7 @@ test('a recovery keeps a rejected command rejected, and pending effects are perf
   await expect(old.propose(-1)).rejects.toThrow('only grows')
   await crash(old, cluster.options('a', 'a', 'old').data)
 
+  // This code would accept the -1, and make the total 4.
   const lenient = machineWith((total, add) => total + add)
   await backupFromDirectory({ data: cluster.options('a', 'a', 'old').data, machine: lenient }, file)
 
@@ -114,6 +118,8 @@ test('each restore of a backup from a lower level gives new effects unused IDs',
   const cluster = await LocalCluster.create()
   const file = join(cluster.root, 'backup')
   const machine = { ...counter, apply: (total: number, add: number) => reply(total + add, null, [add]) }
+  // `holdUpgrade` keeps the cluster at a lower _level_, at which Synod's newer features are off. The member has no
+  // `perform`, so its effect stays pending.
   const old = await cluster.start({ ...cluster.options('a', 'a', 'old'), machine, holdUpgrade: true })
   await old.propose(5)
   await old.backup(file)
@@ -154,6 +160,7 @@ test('a recovery ends if `apply` throws at a command whose outcome the member ha
   // Put back the record of outcomes that knows only command 1, as after a power loss.
   writeFileSync(outcomes, earlier)
 
+  // This code rejects the second command, which the member had applied.
   const stricter = { ...counter, apply: (total: number, add: number) => counter.apply(total, add > 1 ? -1 : add) }
   await expect(backupFromDirectory({ ...options, machine: stricter }, file)).rejects.toThrow(
     '`apply` has changed, and throws at command 2',
@@ -281,6 +288,7 @@ test('a cluster is recovered from one PBFT member, and restored with the same en
 test('a sync of the machine’s files that ends after `close` is ignored', async () => {
   const cluster = await LocalCluster.create()
   const pending: ((error: undefined) => void)[] = []
+  // A database whose syncs do not end by themselves. `pending` collects their callbacks.
   const open: typeof inDatabase.open = (options) => {
     const storage = inDatabase.open(options)
     vi.spyOn(present(storage.files, 'a database has files'), 'sync').mockImplementation((done) => pending.push(done))

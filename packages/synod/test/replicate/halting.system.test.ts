@@ -4,8 +4,9 @@ import { expect, test } from 'vitest'
 import { sqlite } from '../../src/sqlite/index.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
-// Goal: a member that halts because `apply` has changed leaves its database as the right code needs it. Method: one
-// member on real files, which rebuilds its database from the log.
+// A member halts if its code rejects a command that it has applied before. Goal: the database that it leaves behind is
+// still correct once the original code is back. Method: one member on real files, which rebuilds its database from the
+// log.
 //
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`.
@@ -19,6 +20,7 @@ function machineWithLimit(limit: number, { delay = 0 } = {}) {
   return sqlite({
     migrations: ['CREATE TABLE t (n INTEGER)'],
     apply(db, number: number) {
+      // A synchronous sleep.
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delay)
       if (number > limit) throw new RangeError('over the limit')
       db.prepare('INSERT INTO t VALUES (?)').run(number)
@@ -39,6 +41,7 @@ test('a member that halts in the middle of an entry does not save the commands t
   // Without its database, the member must replay them, and the stricter code throws at the eighth.
   rmSync(join(options.data, 'state.sqlite'))
 
+  // Rejects with the reason for the halt, whether that comes during the start or after it.
   const runStricter = async (): Promise<never> => {
     const stricter = await cluster.start({ ...options, machine: machineWithLimit(7, { delay: 20 }) })
     throw new Error((await stricter.closed)?.message)

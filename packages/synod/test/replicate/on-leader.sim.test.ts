@@ -30,8 +30,8 @@ function machineWith(hooks: Hooks = { running: () => undefined }) {
       plan(_, timers: [name: string, delay: number][], { now, schedule }) {
         for (const [name, delay] of timers) schedule(name, now + delay, ['add', name])
       },
-      // `planChain` lets this fire just before the timer `later`. Its follow-up is overdue, so it comes between the
-      // two.
+      // `planChain` makes this command fire just before the timer `later`. The follow-up that it schedules is already
+      // overdue, and so must fire before `later` too.
       chain({ notes }, _: undefined, { now, schedule }) {
         notes.set(notes.size, 'chain')
         schedule('follow-up', now - 60_000, ['add', 'follow-up'])
@@ -83,7 +83,7 @@ test('a command sees the real clock and real random values, and all members stor
       },
     },
   })
-  const notes = new Set<unknown>()
+  const uuids = new Set<unknown>()
 
   // Both runs have the same seed, so a command that ran on every member would draw the same UUID in each.
   for (let attempt = 0; attempt < 2; attempt++)
@@ -94,11 +94,10 @@ test('a command sees the real clock and real random values, and all members stor
       expect(time).not.toBe(now)
       for (const member of replicas.members)
         expect(await replicas.replica(member).read((state) => state.notes.get(0))).toBe(note)
-      const uuid = note?.split(' ')[0]
-      notes.add(uuid)
+      uuids.add(note?.split(' ')[0])
     })
 
-  expect(notes.size).toBe(2)
+  expect(uuids.size).toBe(2)
 })
 
 test('the simulation reports a TypeError in a command, because it is usually a bug', async () => {
@@ -191,23 +190,25 @@ test.each(['raft', 'multi-paxos'] as const)('a call is abandoned after two lost 
   const members = ['a', 'b', 'c', 'd', 'e']
 
   await simulateReplicas({ ...calm, engine, members, machine: machineWith(hooks) }, async (replicas) => {
-    let killed = ['e']
-    let error: unknown
-
-    // If the caller's own member is elected, the call ends with that member.
-    while (killed.includes('e')) {
+    /** Makes the poisoned call at e, and returns its error and the leaders that it has killed. */
+    const callAtE = async (): Promise<{ error: unknown; killed: string[] }> => {
       await elect(replicas, 'a')
       // The poison would kill a third leader, if the call reached one.
-      killed = poison(replicas, hooks, 'poison', 3)
-      error = await replicas
+      const killed = poison(replicas, hooks, 'poison', 3)
+      const error = await replicas
         .replica('e')
         .commands.add('poison')
         .catch((thrown: unknown) => thrown)
       await replicas.sleep(2000)
+      return { error, killed }
     }
 
-    expect(error).toMatchObject({ name: 'Unknown', detail: { code: 'abandoned' } })
-    expect(killed).toHaveLength(2)
+    // If e itself is elected and killed, the call ends with it and proves nothing, so try again.
+    let attempt = await callAtE()
+    while (attempt.killed.includes('e')) attempt = await callAtE()
+
+    expect(attempt.error).toMatchObject({ name: 'Unknown', detail: { code: 'abandoned' } })
+    expect(attempt.killed).toHaveLength(2)
     expect(await replicas.replica('e').commands.add('next')).toBe(1)
   })
 })

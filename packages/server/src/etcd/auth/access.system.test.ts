@@ -12,8 +12,9 @@ import { noLeader, OneNode } from '../../../test/fixtures/one-node.ts'
 import { Access } from './access.ts'
 import { etcdRoutes } from '../routes.ts'
 
-// Goal: no method bypasses authentication, and revoking a permission ends whatever relied on it. Method: the API over a
-// store that applies at once, and the access rules alone with a fake clock.
+// Goal: no method bypasses authentication, and revoking a permission ends whatever relied on it. Method: most tests
+// call the API of one node, whose store applies each operation at once. A successful response has a `header`, and a
+// failed one has an `error`. Some tests at the end use the access rules alone, with a fake clock.
 
 let node: OneNode
 let client: EtcdClient
@@ -27,7 +28,7 @@ afterEach(async () => {
 })
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
-const perm = { permType: 'READ', key: base64('a'), rangeEnd: base64('c') }
+const readFromAToC = { permType: 'READ', key: base64('a'), rangeEnd: base64('c') }
 
 /** Turns authentication on, with `root`, and with `alice`, who may read from a to c. Returns their tokens. */
 async function enableAuth(): Promise<{ root: string; alice: string }> {
@@ -36,7 +37,7 @@ async function enableAuth(): Promise<{ root: string; alice: string }> {
     await client.call('Auth/RoleAdd', { name })
     await client.call('Auth/UserGrantRole', { user: name, role: name })
   }
-  await client.call('Auth/RoleGrantPermission', { name: 'alice', perm })
+  await client.call('Auth/RoleGrantPermission', { name: 'alice', perm: readFromAToC })
   expect(await client.call('Auth/AuthEnable', {})).toHaveProperty('header')
 
   const logIn = async (name: string): Promise<string> =>
@@ -60,13 +61,19 @@ test('roles, session names and alarms cannot fill the heap', async () => {
   })
 
   // The 257th alarm is refused.
+  const noSpace = 1
   for (let member = 1n; member <= 256n; member++)
-    node.etcd.member.store.apply({ type: 'alarm', on: true, alarm: 1, member, quotaBytes: 0 })
+    node.etcd.member.store.apply({ type: 'alarm', on: true, alarm: noSpace, member, quotaBytes: 0 })
   const alarm = { action: 'ACTIVATE', alarm: 'NOSPACE', memberID: '999' }
   expect(await client.call('Maintenance/Alarm', alarm, { token: root })).toMatchObject({
     error: { code: grpcCodes.resourceExhausted },
   })
 })
+
+/** The gRPC status of a unary call's response, which is 0 for a success. */
+function statusOfUnary(answer: Awaited<ReturnType<EtcdClient['raw']>>): number {
+  return answer instanceof Uint8Array ? 0 : answer.error.code
+}
 
 test('every method requires a user, except for logins and liveness checks', async () => {
   await enableAuth()
@@ -77,7 +84,7 @@ test('every method requires a user, except for logins and liveness checks', asyn
     if (path.endsWith('/Watch')) continue
     const code =
       route.stream === undefined
-        ? codeOf(await client.raw(path, Buffer.alloc(0)))
+        ? statusOfUnary(await client.raw(path, Buffer.alloc(0)))
         : await client.codeOf(path, Buffer.alloc(0))
     if (code !== grpcCodes.invalidArgument) open.push(path)
   }
@@ -114,13 +121,11 @@ test('an empty password works only for a user that was added with it', async () 
     expect(await client.call('Auth/Authenticate', { name })).toHaveProperty('error')
 })
 
-function codeOf(answer: Awaited<ReturnType<EtcdClient['raw']>>): number {
-  return answer instanceof Uint8Array ? 0 : answer.error.code
-}
-
 test('revoking a permission cancels its watch before any later event, and other watches continue', async () => {
   const { root, alice: token } = await enableAuth()
   const stream = client.stream('Watch/Watch', { token })
+
+  // Alice gets a second, narrower permission, from a to b. Watch 0 stays within it, and watch 1 is on the key b.
   const keys = { key: base64('a'), rangeEnd: base64('b') }
   await client.call('Auth/RoleGrantPermission', { name: 'alice', perm: { ...keys, permType: 'READ' } }, { token: root })
   stream.send({ createRequest: keys })
@@ -150,6 +155,7 @@ test('an open-ended watch is cancelled when its user may read only its first key
   const stream = client.stream('Watch/Watch', { token })
   const openEnded = { key: base64('x'), rangeEnd: base64('\0') }
 
+  // Alice may read all keys from x on, and also x alone. She watches both, as watches 0 and 1.
   for (const keys of [openEnded, { key: base64('x') }])
     await client.call(
       'Auth/RoleGrantPermission',
@@ -164,6 +170,7 @@ test('an open-ended watch is cancelled when its user may read only its first key
 
   await client.call('Auth/RoleRevokePermission', { role: 'alice', ...openEnded }, { token: root })
   const ended = Object(await stream.next())
+  // A response omits an ID of 0.
   expect([ended.watchId ?? '0', ended.canceled]).toEqual(['0', true])
 
   await client.call('KV/Put', { key: base64('x'), value: base64('v') }, { token: root })
@@ -180,6 +187,7 @@ test('npm’s etcd3 logs in, works within its user’s permissions, and logs in 
   expect(await user.get('b')).toBe('v')
   await expect(user.put('b').value('w')).rejects.toThrow('permission denied')
 
+  // Setting a password invalidates the user's tokens, even if it is the same password.
   await client.call('Auth/UserChangePassword', { name: 'alice', password: 'alice' }, { token })
   await expect(user.get('b')).resolves.toBe('v')
 })
@@ -190,6 +198,7 @@ test('an unauthorized put that exceeds the quota raises no alarm', async () => {
   const put = { key: base64('a'), value: base64('v'.repeat(60_000)) }
   await client.call('KV/Put', put, { token: root })
 
+  /** Makes a request that exceeds the quota, and returns the alarms. The read waits for any alarm to be applied. */
   const alarmsAfter = async (method: string, request: object, token: string): Promise<readonly string[]> => {
     expect(await client.call(method, { ...request }, { token })).toMatchObject({
       error: { code: grpcCodes.resourceExhausted },
@@ -235,6 +244,7 @@ test.each([
   'a member that has not published support for users blocks the first user, except under PBFT: %s',
   async (engine, answer) => {
     Object.assign(node.etcd.member, { faultModel: faultModels[engine] })
+    // 77 is the ID of a member that has never started, and so has published nothing.
     node.replica.membership = simpleMembership([node.replica.self, '77'])
 
     expect(await client.call('Auth/RoleAdd', { name: 'first' })).toMatchObject(answer)
@@ -262,6 +272,7 @@ test('a user renews only leases whose keys it may write, and gets the earlier re
   await leaseWith('1', 'w', root)
   await leaseWith('2', 'a', root)
 
+  // The lessor times the leases. It takes them over at its first tick.
   node.lessor.tick()
   await expect.poll(() => node.lessor.remaining(1n)).toBeDefined()
   const renewed = vi.spyOn(node.lessor, 'renewHere')
@@ -293,6 +304,7 @@ test('a user lists the leases only if it may read the keys of all', async () => 
 })
 
 test('a password that is too long for bcrypt is refused, and a hash is accepted instead of a password', async () => {
+  // bcrypt takes at most 72 bytes, and these characters have two each.
   expect(await client.call('Auth/UserAdd', { name: 'u', password: 'é'.repeat(37) })).toMatchObject({
     error: { code: grpcCodes.invalidArgument },
   })
@@ -342,11 +354,14 @@ test('neither the log nor the state contains a password or a token', async () =>
 
 const settings: AuthSettings = { jwt: undefined, tokenTtlMs: 1000, bcryptCost: 4, usersByCertificate: true }
 
-/** An `Access` over a store that has only root, with a clock and a quorum that the test controls. */
+/**
+ * An `Access` over a store that has only root. Through `controls`, the test sets the time and can make proposals fail.
+ * `proposed` lists the operations that were applied.
+ */
 function accessAlone(jwt?: AuthSettings['jwt']): {
   store: Store
   access: Access
-  clock: { now: number; hasQuorum: boolean }
+  controls: { now: number; hasQuorum: boolean }
   proposed: Operation[]
 } {
   const store = new Store()
@@ -357,7 +372,7 @@ function accessAlone(jwt?: AuthSettings['jwt']): {
   ]
   for (const change of changes) expect(store.apply({ type: 'users', change })).toMatchObject({ type: 'users' })
 
-  const clock = { now: 10_000, hasQuorum: true }
+  const controls = { now: 10_000, hasQuorum: true }
   const proposed: Operation[] = []
 
   const member = {
@@ -366,13 +381,13 @@ function accessAlone(jwt?: AuthSettings['jwt']): {
     read: (readable: () => void) => readable(),
     replica: node.replica,
     submit: (operation: Operation, context: StoreContext) => {
-      if (!clock.hasQuorum) return context.failed(noLeader)
+      if (!controls.hasQuorum) return context.failed(noLeader)
       proposed.push(operation)
       context.applied(store.apply(operation))
     },
   }
 
-  return { store, access: new Access(member, { ...settings, jwt }, () => clock.now), clock, proposed }
+  return { store, access: new Access(member, { ...settings, jwt }, () => controls.now), controls, proposed }
 }
 
 /** The credentials of a call. */
@@ -382,24 +397,26 @@ const callWith = (token?: string, certificateName?: string) => ({
 })
 
 test('a simple token stays valid while it is used, and otherwise expires after its TTL', () => {
-  const { store, access, clock, proposed } = accessAlone()
+  const { store, access, controls, proposed } = accessAlone()
   const user = present(store.users.users.get('root'), 'root exists')
-  const tokens: string[] = []
-  const call = { fail: (_: number, message: string) => tokens.push(message) }
-  access.logIn(call as never, user, (token) => tokens.push(token))
-  const [token = ''] = tokens
+  // `logIn` responds with a token, or fails the call with a message.
+  const answers: string[] = []
+  const call = { fail: (_: number, message: string) => answers.push(message) }
+  access.logIn(call as never, user, (token) => answers.push(token))
+  const [token = ''] = answers
 
   expect(access.callerOf(callWith(token))).toMatchObject({ user: 'root' })
   expect(proposed).toHaveLength(1)
 
   // Each use is within the TTL of one second after the last, and proposes a renewal.
   for (const now of [10_400, 11_399, 12_398]) {
-    clock.now = now
+    controls.now = now
     expect(access.callerOf(callWith(token))).toMatchObject({ user: 'root' })
   }
   expect(proposed).toHaveLength(4)
 
-  clock.now += 1100
+  // A renewal grants the TTL and a tenth more.
+  controls.now += 1100
   expect(access.callerOf(callWith(token))).toBe(errors.invalidToken)
   expect(access.callerOf(callWith('another'))).toBe(errors.invalidToken)
 })
@@ -416,7 +433,7 @@ function loggedIn(): ReturnType<typeof accessAlone> & { token: string; advance: 
 
   const advance = (ms: number): void => {
     for (let passed = 0; passed < ms; passed += 100) {
-      world.clock.now += 100
+      world.controls.now += 100
       vi.advanceTimersByTime(100)
     }
   }
@@ -431,27 +448,28 @@ test('a simple token does not expire while a stream has it open', () => {
   advance(5000)
   expect(access.callerOf(stream)).toMatchObject({ user: 'root' })
 
+  // The stream's end is noticed within 100 ms, and the last renewal lasts for the TTL and a tenth more.
   stream.isOver = true
   advance(1300)
   expect(access.callerOf(stream)).toBe(errors.invalidToken)
 })
 
 test('a simple token in use outlasts a loss of quorum, and the other members then learn of its use', () => {
-  const { store, access, clock, token, advance } = loggedIn()
+  const { store, access, controls, token, advance } = loggedIn()
 
-  clock.hasQuorum = false
+  controls.hasQuorum = false
   for (let i = 0; i < 5; i++) {
     advance(900)
     expect(access.callerOf(callWith(token))).toMatchObject({ user: 'root' })
   }
 
-  clock.hasQuorum = true
+  controls.hasQuorum = true
   advance(100)
 
   const other = new Access(
     { store, replica: node.replica, knowsPermissions: true, read: () => {}, submit: () => {} },
     settings,
-    () => clock.now,
+    () => controls.now,
   )
   expect(other.callerOf(callWith(token))).toMatchObject({ user: 'root' })
 })

@@ -10,6 +10,7 @@ import { withMonitors } from './monitors.ts'
 // Method: `calls` calls the routes of one node directly. Its users are root and app, and `logIn` makes later calls as
 // one of them.
 
+/** The address that `DirectCalls` gives as the origin of every call. */
 const client = '192.0.2.1:5000'
 
 // Values for --slow-request-threshold, in milliseconds.
@@ -98,6 +99,7 @@ test('a deletion of many keys is logged with its client, user, range, count and 
   vi.advanceTimersByTime(1000)
   await calls.call('/etcdserverpb.KV/DeleteRange', { ...rangeOf('c'), prevKv: true })
 
+  // The four transactions that stored the keys have revisions 2 to 5, so the deletions have 6 to 9.
   const common = { message: 'deleted many keys', client, user: 'root', method: 'KV/DeleteRange' }
   expect(lines).toEqual([
     { ...common, key: 'a/', rangeEnd: 'a0', deleted: 100, revision: 7 },

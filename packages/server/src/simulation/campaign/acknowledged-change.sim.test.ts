@@ -8,9 +8,10 @@ import { enableAuthentication } from './permissions.ts'
 import { Trial } from './trial.ts'
 
 // Goal: a crash never takes back a change to the permissions at the member that acknowledged it.
-// Method: run `checkAcknowledgedChange`, a check of `synod simulate server`, in a simulated cluster of three. It makes
-// a change, crashes all members, restarts that one alone, and throws if it serves a call that the change forbids. With
-// users, the change withdraws a permission. Without them, it enables authentication.
+// Method: run `checkAcknowledgedChange`, a check of `synod simulate server`, in a simulated cluster of three. The check
+// makes a change through one member, crashes all members, and restarts only that member. It throws if the member then
+// serves a call that the change forbids. With users, the change withdraws a permission. Without them, it enables
+// authentication.
 
 test.each([
   { engine: 'raft', hasUsers: false },
@@ -27,6 +28,7 @@ test.each([
     const setup = { configs: memberConfigs(3, engine), faults: [], timeLimit: 100_000, scenario }
 
     const seed = 1
+    // Until `restoreNode` is called, the APIs of Node.js follow the simulation.
     const restoreNode = intercept()
     const { failure } = await runSeed(setup, seed).finally(restoreNode)
 

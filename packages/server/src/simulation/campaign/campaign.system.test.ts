@@ -17,6 +17,7 @@ import { campaignSetup } from './scenario.ts'
 /** Runs the clients through one lasting fault at the leader or at a follower, without random faults. */
 async function expectNoViolation(type: Outage['type'], at: Outage['at'], { hasUsers = false } = {}): Promise<void> {
   const counts = new Map<string, number>()
+  // With `sparesClients`, a network fault affects only the links between members, and clients still reach the member.
   const outage = { type, at, sparesClients: true }
   const setup = campaignSetup(
     { members: 3, engine: 'raft', hasUsers, randomFaultsMs: 0, outage, bottlenecks: [] },
@@ -79,14 +80,14 @@ test('a value may cross a link twice if a member with a higher priority takes ov
 
 test('every guarantee is in force in some run', { timeout: 300_000 }, async () => {
   // A guarantee is in force if its precondition holds, so that a bug would break it.
+  // The two known seeds are enough as long as the members behave as they do: one has an overload and a restore of the
+  // volumes, and the other a rejected write. Otherwise the test goes on to seeds with users and large values.
+  const knownSeeds = [23, 45]
   const seeds = Array.from({ length: 200 }, (_, seed) => seed)
-  const promising = seeds.filter((seed) => planOf(seed).hasUsers && planOf(seed).largeValueBytes !== undefined)
-  // These two are enough as long as the members behave as they do: one has an overload and a restore of the volumes,
-  // and the other a rejected write. The promising seeds are the fallback.
-  const known = [23, 45]
+  const fallbackSeeds = seeds.filter((seed) => planOf(seed).hasUsers && planOf(seed).largeValueBytes !== undefined)
   const inForce = new Set<Guarantee>()
 
-  for (const seed of [...known, ...promising.slice(0, 8)]) {
+  for (const seed of [...knownSeeds, ...fallbackSeeds.slice(0, 8)]) {
     const restore = intercept()
     await runSeed(campaignSetup(planOf(seed), new Map(), inForce), seed).finally(restore)
     if (inForce.size === guarantees.length) break

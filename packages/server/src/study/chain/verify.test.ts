@@ -27,7 +27,8 @@ const payment = Buffer.from(
 )
 const { id } = parseTransaction(payment)
 
-// Mine four headers. The second has the payment's ID as its Merkle root, as in a block with one transaction.
+// Mine four headers. The second has the payment's ID as its Merkle root, as in a block with one transaction. `now` is
+// a Unix time in 2033, so that no header is in the future.
 const tree = new HeaderTree({ network: networks.find(({ name }) => name === 'regtest') ?? mainnet, now: 2e9 })
 const [first, second, third, fourth] = [{}, { merkleRoot: id }, {}, {}].map((changes) => {
   const header = Buffer.from(mineAfter(tree, tree.best, changes))
@@ -89,6 +90,7 @@ describe('a payment', () => {
     // XOR is its own inverse, so this obfuscates the bytes.
     const key = Buffer.from('0102030405060708', 'hex')
     deobfuscate(stored, key)
+    // Like a real block file, this one ends with unused space.
     const path = file('blk00000.dat', Buffer.concat([stored, Buffer.alloc(100)]))
 
     const withoutKey = await verify(path, '--transaction', id)
@@ -191,9 +193,11 @@ describe('reports invalid input:', () => {
     { args: [file('odd', '0100000')], code: 2, message: /odd has 7 hexadecimal digits, which is an odd number/ },
     {
       args: [file('log', `${'00'.repeat(160)}\nerror code: -5`)],
+      // The "e" of "error" is a hexadecimal digit.
       code: 2,
       message: /log: line 2: expected hexadecimal digits, found "r"/,
     },
+    // Without its ancestors, nothing shows that this header belongs to regtest.
     { args: [file('later', third)], code: 1, message: /add --network if it is not mainnet/ },
     { args: [file('empty', '')], code: 2, message: /empty is empty/ },
     {

@@ -99,7 +99,7 @@ describe('a damaged node', () => {
       state.read.includes('?') ? state.heard.join() : '',
     )
 
-    // After the damage, a hears from b, but never from itself.
+    // After the damage, a hears from b, but never from itself. A bare name stands for the states with nothing to show.
     expect(heard).toEqual(['a ', 'a from b', 'b '])
   })
 

@@ -6,6 +6,10 @@ import { spendAsProducer, spendAsValidator } from './two-blocks.ts'
 
 // Goal: a producer that signs two blocks for one slot is detected, and punished once. Method: complete nodes in
 // lockstep.
+//
+// In each of its slots, an attacker signs one block that pays a merchant, and one that does not. `spendAsValidator`
+// runs this attack on proof of stake, and `spendAsProducer` on delegated proof of stake. `paid` counts the payments
+// that the merchant has seen, and `takenBack` those of them that the final chain lacks.
 
 test('pitfall N18: a validator can double-spend by equivocating until it is slashed', () => {
   const unpunished = spendAsValidator({ slots: 60, punishment: false })
@@ -24,7 +28,7 @@ test('pitfall N18: a producer that equivocated is not elected again', () => {
   expect(punished.paid).toBe(2)
 })
 
-/** Signs a different block for the same slot. */
+/** Signs a different block for the same slot, by leaving out the block's last vote. */
 function rivalOf(world: StakeWorld, { payments, ...block }: Block): Block {
   const signer = world.signatures.port(block.producer)
   const votes = block.votes.slice(0, -1)
@@ -38,12 +42,14 @@ function stakes(world: StakeWorld): Readonly<Record<string, number>> {
 
 test('a second block for a finalized slot is evidence too, and survives a restart', () => {
   const world = new StakeWorld(['a', 'b', 'c', 'd'])
+  // After 30 slots, the blocks below height 10 are long final.
   world.pass(30)
   const { state } = world.node('a')
   const old = Object.values(state.tree.entries).find(({ block, height }) => height < 10 && block.votes.length > 0)
   const block = present(old, 'an old block contains votes').block
   const rival = rivalOf(world, block)
 
+  // Some peer sends the rival block to a.
   world.ask('a', (node) => node.receive({ type: 'blocks', blocks: [rival], wanted: rival.id }, 'x'))
   world.crash('a')
   world.start('a')

@@ -5,6 +5,10 @@ import { explorableDolevStrong } from './dolev-strong-model.ts'
 // Goal: pitfall J3: f + 1 rounds are enough against everything that f traitors can send, and f rounds are not. Method:
 // model-check the production class with every traitor behavior, for n = 3 to 5 and each f that leaves two honest nodes.
 
+/**
+ * `faults` is f, the number of traitors that the protocol is set up to tolerate, and `liars` is how many there really
+ * are. `rounds` is f + 1 by default. `late` is the number of honest messages that may miss their round.
+ */
 function explore(bounds: Readonly<Record<string, number>>): SearchReport {
   return search(explorableDolevStrong.space(bounds), { stop: 'violation' })
 }
@@ -41,6 +45,7 @@ test('trying every signature subset finds the same violations', () => {
 
   for (const { participants, faults, rounds } of smallCases) {
     const bounds = { participants, faults, liars: faults, rounds }
+    // By default, traitors try only the sets of signatures that make a difference. `subsets: 1` lets them try all.
     expect(violations(explore({ ...bounds, subsets: 1 }))).toEqual(violations(explore(bounds)))
   }
 })

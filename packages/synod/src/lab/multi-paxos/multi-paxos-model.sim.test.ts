@@ -21,7 +21,10 @@ import {
 
 type Model = System<MultiPaxos, MultiPaxosEnvironment, EnginePast>
 
-/** The bounds from which each test starts. `MultiPaxosBounds` explains them. */
+/**
+ * The bounds from which each test starts. Most numbers limit how often something happens in one run. `alpha` is the
+ * number of slots that may be open at once, and with `lateDisk` a sync completes in a step of its own.
+ */
 const small: MultiPaxosBounds = {
   servers: 3,
   ballots: 1,

@@ -26,6 +26,7 @@ test('with seven voters of which two are faulty, a faulty one may be removed, bu
     return toleratesFaulty(staying, voters, faulty)
   }
 
+  // The six voters that stay tolerate only one faulty voter.
   expect(mayRemove('b')).toBe(true)
   expect(mayRemove('d')).toBe(false)
 })

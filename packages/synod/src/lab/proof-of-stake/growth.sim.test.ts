@@ -10,7 +10,7 @@ import { StakeWorld } from './stake-world.ts'
 const shortRunSlots = 120
 const growthMax = 12
 
-/** Two validators run. With four in all, they lack two thirds of the stake. */
+/** Only a and b run. If c and d are validators too, half of the stake is absent, and no block becomes final. */
 const chains = [
   { name: 'with finality', validators: ['a', 'b'] },
   { name: 'without finality', validators: ['a', 'b', 'c', 'd'] },
@@ -74,7 +74,7 @@ function costsOf(validators: readonly NodeId[], slots: number): Record<string, n
   restarted.start()
   expect(restarted.chain.head).toBe(a.chain.head)
 
-  // A new node that receives a's chain.
+  // A new node that receives a's chain. It abstains, which means that it signs no blocks or votes of its own.
   const catchUp = new Meter()
   const empty = new SimulatedValidator(a.env, [], world.rules)
   empty.abstain()

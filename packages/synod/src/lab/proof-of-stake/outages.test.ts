@@ -4,7 +4,8 @@ import type { NodeId } from '../../core/index.ts'
 import { StakeWorld } from './stake-world.ts'
 
 // Goal: a chain resumes after a long outage, a mistyped checkpoint or a wrong clock. Method: validators in lockstep,
-// with two slots per epoch.
+// mostly with two slots per epoch. `pass(n)` lets n slots go by. A checkpoint names an epoch and the ID, or `root`, of
+// the block at which that epoch begins.
 
 const four = ['a', 'b', 'c', 'd']
 /** A node that was away for more than `absenceMax` epochs waits until it is given a checkpoint to trust. */
@@ -29,6 +30,10 @@ function stopFor(world: StakeWorld, ids: readonly NodeId[], slots: number): void
   for (const id of ids) world.start(id)
 }
 
+function restart(world: StakeWorld, ids: readonly NodeId[]): void {
+  stopFor(world, ids, 0)
+}
+
 describe('a trusted checkpoint', () => {
   test('may be old if all validators were stopped', () => {
     const world = new StakeWorld(four, { rules })
@@ -44,17 +49,20 @@ describe('a trusted checkpoint', () => {
   })
 
   test('can be corrected after a restart, and may be many responses ahead', () => {
+    // With two blocks per response, d needs many responses to reach the checkpoint.
     const world = new StakeWorld(four, { rules: { ...rules, responseBlocksMax: 2 } })
     world.pass(8)
     stopFor(world, ['d'], 30)
     const { finalized } = world.node('a').state
-    expect(trust(world, 'd', { ...finalized, root: 'f'.repeat(64) })).toBe(true)
-    stopFor(world, ['d'], 0)
+    const mistyped = { ...finalized, root: 'f'.repeat(64) }
+    expect(trust(world, 'd', mistyped)).toBe(true)
+    restart(world, ['d'])
 
     expect(trust(world, 'd', finalized)).toBe(true)
     world.pass(2)
 
     expect(world.node('d').state.decided).toEqual(world.node('a').state.decided)
+    // Now that d has caught up, it needs no checkpoint.
     expect(trust(world, 'd', finalized)).toBe(false)
   })
 
@@ -64,6 +72,7 @@ describe('a trusted checkpoint', () => {
     stopFor(world, ['a'], 20)
     const root = 'f'.repeat(64)
 
+    // After 32 slots, the current epoch is 16. The block of epoch 1 is decided, and has another ID.
     expect(trust(world, 'a', { epoch: 10, root: 'abc' })).toBe(false)
     expect(trust(world, 'a', { epoch: 17, root })).toBe(false)
     expect(trust(world, 'a', { epoch: 1, root })).toBe(false)
@@ -72,7 +81,7 @@ describe('a trusted checkpoint', () => {
 })
 
 describe('a clock that is far ahead', () => {
-  /** Sets the clocks of a and b ahead for a few slots, and corrects them. */
+  /** Sets the clocks of a and b 1,000 slots ahead, calls `during`, and corrects the clocks 8 slots later. */
   function misleadTwo(world: StakeWorld, during: () => void = () => undefined): void {
     for (const id of ['a', 'b']) world.clockErrors.set(id, 1000 * world.rules.blockInterval)
     during()
@@ -93,13 +102,14 @@ describe('a clock that is far ahead', () => {
     world.pass(12)
 
     expect(state.decided.length).toBeGreaterThan(height)
+    // `produced` is the slot of a's latest block, so a has produced one since the correction.
     expect(state.produced).toBeLessThan(1000)
   })
 
   test('at startup does not leave the node waiting for a checkpoint', () => {
     const world = new StakeWorld(four, { rules: { ...rules, absenceMax: 16 } })
     world.pass(8)
-    misleadTwo(world, () => stopFor(world, ['a', 'b'], 0))
+    misleadTwo(world, () => restart(world, ['a', 'b']))
     expect(world.node('a').state.awaitsCheckpoint).toBe(true)
 
     world.pass(1)
@@ -108,6 +118,8 @@ describe('a clock that is far ahead', () => {
   })
 
   test('is believed once it has kept its time for as long as the jump', () => {
+    // a starts alone at slot 40, and nothing confirms that time. It may not vote until its timers have counted nearly
+    // that many slots. `signed` lists its votes.
     const world = new StakeWorld(four, { nodes: ['a'], rules: { slotsPerEpoch: 2 }, slot: 40 })
     const { signed } = world.node('a').state
 

@@ -5,7 +5,11 @@ import { VirtualSignatures } from '../../simulator/index.ts'
 import { StakeWorld } from './stake-world.ts'
 
 // Goal: complete proof-of-stake nodes meet the protocol's guarantees. Method: validators in lockstep, with only the
-// faults that each test injects.
+// faults that each test injects. `pass(n)` lets n slots go by, and an epoch has four slots. The option `nodes` runs
+// only some of the validators, and `slot` is the slot in which they start.
+//
+// In a node's state, `applied` is its current chain, and `open` lists its blocks that are not final yet. `signed` has
+// its own votes, and `proofs` its evidence against validators that have cast conflicting votes.
 
 const four = ['a', 'b', 'c', 'd']
 
@@ -17,6 +21,8 @@ test('all agree, and a block is final after two epochs of votes', () => {
   const states = world.nodes.map(({ state }) => state)
   expect(new Set(states.map(({ applied }) => applied.at(-1)?.id)).size).toBe(1)
   expect(states.map(({ applied }) => applied.length)).toEqual([24, 24, 24, 24])
+
+  // Epoch 6 has just begun, so epoch 4 is final, with the 16 blocks up to its start.
   expect(states.map(({ finalized }) => finalized.epoch)).toEqual([4, 4, 4, 4])
   const decided = world.decided.filter(({ id }) => id === 'a').map(({ index }) => index)
   expect(decided).toEqual(Array.from({ length: 16 }, (_, i) => i + 1))
@@ -49,11 +55,12 @@ test('a validator restarts after it has signed an invalid block, and restores ea
   const { state, chain } = world.node('a')
   const head = present(chain.tree.get(chain.head), 'the head is in the tree').block
   const { producer } = head
-  // A block needs a later slot than its parent.
+  // This block has the same slot as its parent, which makes it invalid.
   const content = { ...head, parent: head.id }
   const invalid = proofOfStakeBlocks.sign(state.ledger.chain, content, world.signatures.port(producer))
   world.ask(producer, (node) => {
     expect(node.take(invalid)).toBe(false)
+    // The journal also gets a second copy of a valid block.
     node.env.persist({ type: 'block', block: head })
   })
 
@@ -64,10 +71,12 @@ test('a validator restarts after it has signed an invalid block, and restores ea
 
 describe('pitfall N3: the signing guard', () => {
   test('a vote is not sent or resent before it is durable', () => {
+    // With disks "by hand", nothing is durable until `sync`.
     const world = new StakeWorld(['a', 'b'], { slot: 9, disks: 'by hand' })
     const votesInFlight = (): number =>
       world.underWay.filter(({ from, message }) => from === 'a' && message.type === 'vote').length
 
+    // Two slots of one epoch pass, in which a signs one vote.
     for (let slot = 0; slot < 2; slot++) {
       world.now += world.rules.blockInterval
       world.fire('a', 'slot')
@@ -147,6 +156,7 @@ test('pitfall N13: a vote for a distant epoch is dropped without verifying its s
     return true
   }
 
+  // The current epoch is 3, and votes are accepted up to the next one.
   for (const epoch of [5, 1000]) {
     const far = { ...vote, target: { epoch, root: vote.head } }
     node.receive({ type: 'vote', vote: far }, 'b')
@@ -162,6 +172,7 @@ test('pitfall N14: branches that conflict with a finalized block are pruned', ()
   world.pass(8)
   world.heal()
   const { state } = world.node('a')
+  // The tree also holds the genesis block, which `applied` does not.
   const blocksOffChain = (): number => Object.keys(state.tree.entries).length - 1 - state.applied.length
 
   // a receives the branch that d has built alone.
@@ -170,6 +181,7 @@ test('pitfall N14: branches that conflict with a finalized block are pruned', ()
   expect(blocksOffChain()).toBeGreaterThan(0)
 
   world.pass(20)
+  // Fewer than three epochs of blocks are left open.
   expect(state.open.length).toBeLessThan(12)
   expect(blocksOffChain()).toBe(0)
 })
@@ -179,6 +191,7 @@ test('a validator that was offline neither votes nor proposes until it has the t
   const others = new StakeWorld(four, { nodes: ['b', 'c', 'd'], signatures })
   others.pass(40)
   const truth = others.node('b').state
+  // a starts after 10 epochs. It has been away for more than `absenceMax`, so it needs a checkpoint to trust.
   const late = new StakeWorld(four, { nodes: ['a'], signatures, rules: { absenceMax: 6 }, slot: others.slot })
   const a = late.node('a')
 

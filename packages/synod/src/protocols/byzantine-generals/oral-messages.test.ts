@@ -7,9 +7,12 @@ import { orders } from './options.ts'
 import { OralMessages } from './oral-messages.ts'
 import { SignedMessages } from './signed-messages.ts'
 
-// Goal: OM(2) is correct with two traitors among seven generals, which is too large for the model checker. Pitfalls J8
-// and J11: each recursive call counts the right messages, and their total matches the formula. Method: traitors send a
-// fixed or random order, and messages are counted.
+// OM(m) is the algorithm with oral messages that tolerates m traitors, and SM(m) the one with signed messages.
+//
+// Goal: OM(2) is correct with two traitors among seven generals, which is too large for the model checker. Also, each
+// recursive call counts the right messages, and their total matches the formula (pitfalls J8 and J11). Method: traitors
+// send a fixed or random order, and messages are counted. In a `LockStepRun`, `send` returns the messages of the loyal
+// generals for one round, and `deliver` ends that round.
 
 const generals = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
 
@@ -20,11 +23,12 @@ function decisions(
 ): Set<string | undefined> {
   const options = { commander: 'a', traitors: 2, orders }
   const run = new LockStepRun(generals, 'attack', (env) => new OralMessages(env, generals, options), traitors)
-  // Traitors send an order on each path, as loyal generals do, but not the one that they have received.
-  const loyal = new LockStepRun(generals, 'attack', (env) => new OralMessages(env, generals, options))
+  // `run` sends nothing for the traitors. A second run, without traitors, shows which messages they would send if they
+  // were loyal. They send those, with false orders.
+  const withoutTraitors = new LockStepRun(generals, 'attack', (env) => new OralMessages(env, generals, options))
 
   while (!run.isOver) {
-    const forged = loyal
+    const forged = withoutTraitors
       .send()
       .filter(({ from }) => traitors.includes(from))
       .map((envelope): Envelope<OralMessage> => {
@@ -34,7 +38,7 @@ function decisions(
 
     const sent = run.send()
     run.deliver([...sent, ...forged])
-    loyal.deliver(sent)
+    withoutTraitors.deliver(sent)
   }
   return new Set(run.decisions().values())
 }
@@ -85,6 +89,7 @@ test('mostMessages equals the number of messages that a loyal general sends', ()
 
   for (let round = 1; !run.isOver; round++) {
     const envelopes = run.send()
+    // `mostMessages` is for one sender and one receiver. The commander sends in round 1, and the others afterwards.
     const from = round === 1 ? 'a' : 'b'
     const toC = envelopes.filter((envelope) => envelope.from === from && envelope.to === 'c')
     expect(toC).toHaveLength(general.mostMessages(round))

@@ -7,13 +7,14 @@ import { RecordingEnvironment, heartbeat } from '../../../test/fixtures/failure-
 
 // φ measures how unlikely a process's silence is: if it is alive, a silence this long has probability 10^−φ.
 //
-// Goal: pitfalls L3, L4 and L5: φ matches its closed form however late a heartbeat is, and is defined before the first
-// heartbeat. Method: reference values, and one detector with a manual clock.
+// Goal: φ matches its closed form however late a heartbeat is, and is defined before the first heartbeat. Method:
+// reference values, and one detector with a manual clock. Codes such as L3 name entries of verify/pitfalls.md.
 
 const { phiNormal: published } = JSON.parse(
   readFileSync(join(import.meta.dirname, '../../../testdata/closed-forms/values.json'), 'utf8'),
 ) as { readonly phiNormal: readonly { readonly z: number; readonly phi: number }[] }
 
+/** Times are in milliseconds. A process is suspected once φ reaches `threshold`, which is checked every 20 ms. */
 const options: AccrualOptions = {
   intervalMin: 90,
   intervalMax: 110,
@@ -25,10 +26,16 @@ const options: AccrualOptions = {
   threshold: 8,
 }
 
+/** Records a heartbeat at this time, from a process that has not restarted since its last one. */
+function withHeartbeat(arrivals: Arrivals, at: number): Arrivals {
+  const hasRestarted = false
+  return arrived(arrivals, at, hasRestarted, options)
+}
+
 /** The statistics after `times` heartbeats that are `every` milliseconds apart. */
 function regularArrivals(times: number, every: number): Arrivals {
   let arrivals = noArrivals(0, options)
-  for (let i = 1; i <= times; i++) arrivals = arrived(arrivals, i * every, false, options)
+  for (let i = 1; i <= times; i++) arrivals = withHeartbeat(arrivals, i * every)
   return arrivals
 }
 
@@ -50,6 +57,8 @@ describe('φ', () => {
       [12, 7.03448],
     ] as const)
       expect(phiNormal(z)).toBeCloseTo(threshold, 4)
+
+    // With an exponential distribution, the argument is the silence as a multiple of the mean.
     expect(phiExponential(18.42068)).toBeCloseTo(8, 5)
   })
 
@@ -65,19 +74,21 @@ describe('φ', () => {
     const arrivals = regularArrivals(30, 100)
 
     expect(arrivals).toMatchObject({ mean: 100, deviation: options.deviationMin })
+    // A silence of 105 ms is one such deviation above the mean.
     expect(phi(arrivals, arrivals.last + 105, 'normal')).toBeCloseTo(phiNormal(1), 12)
   })
 
   test('has no negative variance with large timestamps (L3)', () => {
     let arrivals = noArrivals(1e15, options)
 
-    for (const at of [1e15 + 1e8, 1e15 + 2e8, 1e15 + 3e8]) arrivals = arrived(arrivals, at, false, options)
+    for (const at of [1e15 + 1e8, 1e15 + 2e8, 1e15 + 3e8]) arrivals = withHeartbeat(arrivals, at)
 
     expect(arrivals.deviation).toBeGreaterThan(0)
   })
 
   test('is defined before the first heartbeat, and after only one (L4)', () => {
     for (const arrivals of [noArrivals(0, options), regularArrivals(1, 100)]) {
+      // The detector begins with two assumed intervals, 75 and 125 ms, so the deviation is well above its minimum.
       expect(arrivals.deviation).toBeGreaterThan(10)
       expect(phi(arrivals, arrivals.last + 1000, 'normal')).toBeGreaterThan(8)
     }
@@ -86,7 +97,7 @@ describe('φ', () => {
   test('records an outage as ten usual intervals', () => {
     const before = regularArrivals(30, 100)
 
-    const after = arrived(before, before.last + 600_000, false, options)
+    const after = withHeartbeat(before, before.last + 600_000)
 
     expect(after.intervals.at(-1)).toBe(1000)
     expect(phi(after, after.last + 2000, 'normal')).toBeGreaterThan(options.threshold)
@@ -95,7 +106,7 @@ describe('φ', () => {
   test('does not let one outage raise the limit for the next', () => {
     let arrivals = regularArrivals(30, 100)
 
-    for (let i = 0; i < 4; i++) arrivals = arrived(arrivals, arrivals.last + 600_000, false, options)
+    for (let i = 0; i < 4; i++) arrivals = withHeartbeat(arrivals, arrivals.last + 600_000)
 
     expect(Math.max(...arrivals.intervals)).toBe(1000)
   })
@@ -107,19 +118,22 @@ describe('φ', () => {
   test('ignores intervals outside the sample window', () => {
     let arrivals = regularArrivals(5, 1000)
 
-    for (let i = 1; i <= options.samples; i++) arrivals = arrived(arrivals, 5000 + i * 100, false, options)
+    for (let i = 1; i <= options.samples; i++) arrivals = withHeartbeat(arrivals, 5000 + i * 100)
 
     expect(arrivals.intervals).toHaveLength(options.samples)
     expect(arrivals.mean).toBe(100)
   })
 })
 
+// `heartbeat(number, incarnation = 1)` is a message from a peer. The incarnation counts the peer's starts.
 describe('the accrual detector', () => {
+  /** The detector of process a, at time 0. Before any heartbeat, φ reaches the threshold after about 240 ms. */
   function started(): { env: RecordingEnvironment; detector: AccrualDetector } {
     const env = new RecordingEnvironment('a')
     const state = { ...initialAccrualState }
     const detector = new AccrualDetector(env, ['a', 'b', 'c'], options, () => state)
-    detector.start(1)
+    const incarnation = 1
+    detector.start(incarnation)
     return { env, detector }
   }
 
@@ -168,6 +182,7 @@ describe('the accrual detector', () => {
     pollUntil(a, 400)
     expect(a.detector.suspected).toEqual(['b', 'c'])
 
+    // The next 400 ms of silence are no longer enough to suspect b.
     a.detector.receive(heartbeat(1), 'b')
     pollUntil(a, 800)
     expect(a.detector.suspected).toEqual(['c'])

@@ -61,6 +61,7 @@ test.each<Joined>([
 test.each(['[', '{}', '["x"]', '["x", 1]'])('a decision that is stored as %s is rejected', (json) => {
   const out = new Writer()
 
+  // A decision is stored in place of the instance's name, as this prefix and `[instance, decision]` in JSON.
   dolevStrongCodec.record({ type: 'joined', instance: `\0decided ${json}` }, out)
 
   expect(() => dolevStrongCodec.readRecord(new Reader(out.control.slice(0, out.length)))).toThrow(Malformed)

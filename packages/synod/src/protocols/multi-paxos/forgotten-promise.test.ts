@@ -4,12 +4,16 @@ import { simpleMembership, type NodeId } from '../../core/index.ts'
 import { skippedRounds } from './ballot.ts'
 import type { Ballot, Value } from './messages.ts'
 
-// Goal: a promise that a member has forgotten can neither choose a second value nor elect a second leader. Method: the
-// test plays the peers of one member, a. `prepare(from, round)` and `accept(from, round, valuesBySlot)` deliver their
-// requests, and `take(type)` removes and returns the messages that a has sent.
+// Goal: a promise that a member has forgotten can neither choose a second value nor elect a second leader.
 //
-// A member that has lost records is under _repair_, and asks its peers to report their promises. If one stays silent,
-// it sends `refused` to the others, to demand an election `skippedRounds` later than any promise that it knows of.
+// A member that has lost records is under _repair_. It asks its peers to report their promises, and adopts the highest
+// one. If a peer stays silent, the forgotten promise may have gone to that peer, in an unknown round. The member then
+// skips `skippedRounds` rounds, which is sure to be enough: it sends `refused` to the others, to demand an election in
+// a round beyond those.
+//
+// Method: the test plays the peers of one member, a. `prepare(from, round)` and `accept(from, round, valuesBySlot)`
+// deliver their requests, and `take(type)` removes and returns the messages that a has sent. `commandOf(name, round)`
+// is a value that was first proposed in that round.
 
 const three = ['a', 'b', 'c']
 const five = ['a', 'b', 'c', 'd', 'e']
@@ -45,6 +49,7 @@ test('a ballot that the repair has adopted gets no promise, because another one 
   report(member, 'b', three, ballotOf(1, 'b'))
   report(member, 'c', three, ballotOf(1, 'c'))
 
+  // The repair has adopted (1, c), but the forgotten promise went to (1, b). A member promises only once per round.
   member.prepare('c', 1)
 
   expect(member.paxos.status.repairing).toBe(false)
@@ -55,6 +60,7 @@ describe('with a silent peer', () => {
   // The peers report promises in round 1.
   const demanded = 1 + skippedRounds
 
+  /** A member to which b, c and d have reported, and which has given up on e. */
   function afterQuorum(): OneMember {
     const member = forgetful(five)
     for (const peer of ['b', 'c', 'd']) report(member, peer, five)
@@ -107,7 +113,11 @@ describe('with a silent peer', () => {
   })
 })
 
+// Skipping is safe only because no candidate can be far ahead of what a quorum has on disk. So before a candidate makes
+// a large step, such as the one past the skipped rounds, it must _canvass_ for that round: it asks a quorum for their
+// support, and each supporter first stores the round before it.
 describe('a step beyond skipped rounds', () => {
+  /** What a peer under repair sends to demand an election beyond the skipped rounds. */
   const demand = { type: 'refused', promised: ballotOf(skippedRounds, '') } as const
 
   test('is on the disk of a member before it supports the candidate', () => {
@@ -124,6 +134,7 @@ describe('a step beyond skipped rounds', () => {
     const member = new OneMember(three)
     member.timeout('election')
 
+    // a has canvassed for round 1. c's response tells it of the skipped rounds, so b's support no longer suffices.
     member.receive('c', { type: 'support', round: 1, granted: false, promised: demand.promised, decided: 0 })
     member.receive('b', { type: 'support', round: 1, granted: true, promised: ballotOf(0, ''), decided: 0 })
 
@@ -132,6 +143,7 @@ describe('a step beyond skipped rounds', () => {
 
   test('is not taken in a leadership transfer, which has no canvass', () => {
     const member = new OneMember(three)
+    // b leads in round 1, and hands over after a has heard the demand.
     member.accept('b', 1, {})
     member.receive('c', demand)
 
@@ -142,11 +154,15 @@ describe('a step beyond skipped rounds', () => {
 })
 
 describe('a removed member', () => {
-  /** A member that has decided this many slots. d's removal is in slot 2 and α is 8, so d votes up to slot 9. */
+  /**
+   * A member that has decided this many slots. d's removal is in slot 2. In this fixture a new membership takes effect
+   * 8 slots later, so d still votes up to slot 9.
+   */
   function afterRemovalOfD(decided: number): OneMember {
     const member = new OneMember(['a', 'b', 'c', 'd'])
-    for (let slot = 1; slot <= decided; slot++)
-      learn(member, ballotOf(1, 'b'), slot === 2 ? { term: 1, membership: simpleMembership(three) } : { term: 0 })
+    const removal = { term: 1, membership: simpleMembership(three) }
+    const noOp = { term: 0 }
+    for (let slot = 1; slot <= decided; slot++) learn(member, ballotOf(1, 'b'), slot === 2 ? removal : noOp)
     return member
   }
 
@@ -166,6 +182,7 @@ describe('a removed member', () => {
     namedBy(member) // The report omits d.
     member.restart()
 
+    // The asker will not ask d about its forgotten promise, so d must never win an election with that promise.
     member.receive('d', { type: 'prepare', ballot: ballotOf(2, 'd'), from: 2, transfer: false })
 
     expect(member.take('promise')).toEqual([])

@@ -1,9 +1,15 @@
 import { expect, test } from 'vitest'
 import { OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 
-// Goal: a leader confirms no read too early. It has two shortcuts: a follower's request counts as a confirmation if the
-// two are a quorum (`isConfirmedBy`), and with distant followers several rounds of heartbeats may be in flight. Method:
-// the test plays the peers of a, one of three members. `accepted(from, slots, ballot, round)` delivers a response.
+// Before a read is served, a quorum must confirm that the leader still leads. That normally takes a round of
+// heartbeats, but the leader has two shortcuts:
+//
+// - If the leader and one follower are a quorum, that follower's read request is itself the confirmation.
+//   `isConfirmedBy(follower)` tells whether this shortcut applies.
+// - If the followers are distant, the leader starts a new round while an earlier one is still in flight.
+//
+// Goal: neither shortcut confirms a read too early. Method: the test plays the peers of a, one of three members.
+// `accepted(from, slots, ballot, round)` delivers a peer's response, and `readable` has the confirmed reads.
 
 /** A leader whose first slot is not decided yet. b has supported it and promised. */
 function newLeader(): OneMember {

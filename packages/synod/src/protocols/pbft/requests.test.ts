@@ -12,14 +12,21 @@ import {
 } from '../../../test/fixtures/pbft/pbft-world.ts'
 import { decidedOf } from './state.ts'
 
-// §4.1: the guarantees that members get as clients. a is the primary. No time passes: the tests deliver messages and
-// fire timers by hand.
+// In Synod's PBFT, each member is both a replica and a client: it signs requests for its own commands, and numbers
+// them. These tests check the guarantees for clients, from §4.1 of the PBFT paper. No time passes: the tests deliver
+// messages and fire timers by hand.
 //
-// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
-// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
-// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
-// `prePrepareOf(world, signer, view, sequence, request)` signs a pre-prepare in the name of a faulty replica.
-// The last argument of `propose` and `requestOf`, if it is a number, numbers the request among those of its member.
+// - `pbftWorld('abcd')` creates four members. a is the primary, and the others are backups.
+// - Messages stay in flight until `deliverAll` delivers those that match its filter, or `loseAll` drops them.
+// - `tell(world, from, to, ...messages)` hands messages straight to a member.
+// - `world.fire(id, 'status')` fires the periodic timer at which a member resends what is outstanding.
+// - `propose(world, id, text, number?)` proposes a command, and returns whether the member has taken it.
+// - `requestOf(world, id, text, number?)` only signs such a request.
+// - `prePrepareOf(world, signer, view, sequence, request)` signs a pre-prepare, which gives the request its place in
+//   the order.
+
+/** A backup sends its prepare to all four members, including itself. */
+const preparesOfOneBackup = 4
 
 /** The text of each command that this replica has decided. Undefined stands for a request that had no effect. */
 function executed(world: PbftWorld, id: string): (string | undefined)[] {
@@ -37,6 +44,8 @@ test('pitfall I19: a request is executed once if ordered twice, and not at all i
   // The faulty primary orders them as 2, 2, 1, 3.
   for (const [i, request] of [two, two, one, three].entries())
     for (const id of ['b', 'c', 'd']) tell(world, 'a', id, prePrepareOf(world, 'a', 0, i + 1, request), request)
+
+  // Let the backups exchange and resend their messages until they have executed all four.
   for (let i = 0; i < 3; i++) {
     world.deliverAll()
     for (const id of ['b', 'c', 'd']) world.fire(id, 'status')
@@ -94,11 +103,12 @@ test('a replica fetches a missing request instead of preparing it', () => {
   expect(inFlight(world, 'prepare')).toEqual([])
   expect(inFlight(world, 'fetchRequest')).toHaveLength(1)
 
+  // b asks again at its next status interval.
   world.fire('b', 'status')
   expect(inFlight(world, 'fetchRequest')).toHaveLength(2)
 
   tell(world, 'c', 'b', x)
-  expect(inFlight(world, 'prepare')).toHaveLength(4)
+  expect(inFlight(world, 'prepare')).toHaveLength(preparesOfOneBackup)
 })
 
 test('a command that is much smaller than the last one waits for more operations, as long as it grows', () => {
@@ -107,7 +117,7 @@ test('a command that is much smaller than the last one waits for more operations
   expect(proposeBytes(100)).toBe(true)
   world.deliverAll()
 
-  // A growing command is accepted at three quarters of the previous size.
+  // While the command grows, it is refused until it has three quarters of the previous one's size.
   expect([proposeBytes(10), proposeBytes(40), proposeBytes(75)]).toEqual([false, false, true])
   world.deliverAll()
 
@@ -115,7 +125,7 @@ test('a command that is much smaller than the last one waits for more operations
   expect([proposeBytes(10), proposeBytes(10)]).toEqual([false, true])
   world.deliverAll()
 
-  // A single client never waits.
+  // A command of the same size as the last one does not wait, so a lone client is not delayed.
   expect(proposeBytes(10)).toBe(true)
 })
 
@@ -140,19 +150,21 @@ test('a faulty member that sends its requests only to the primary does not delay
     world.deliverAll(({ from, to }) => from !== 'd' && to !== 'd')
   }
 
+  // d's three requests and b's three are all decided.
   expect(['a', 'b', 'c'].map((id) => decidedOf(world.node(id).state))).toEqual([6, 6, 6])
 })
 
 test.each([
-  { origin: 'x', is: 'was removed', prepares: 4 },
+  { origin: 'x', is: 'was removed', prepares: preparesOfOneBackup },
   // Every JavaScript object has a property of this name, which must not be mistaken for a former member's entry.
   { origin: 'constructor', is: 'was never a member', prepares: 0 },
 ])(
   'a request from a node that $is gets $prepares prepares from a backup that has to fetch it',
   ({ origin, prepares }) => {
     const world = pbftWorld('abcd')
-    // Only a former member has a command number without being in the membership.
+    // Make x a former member: it has a last executed request, but is not in the membership.
     world.node('c').state.lastExecuted['x'] = 0
+    // The signature is invalid. A former member's is not checked, because its key may be gone.
     const request = { ...requestOf(world, origin, 'late'), signature: new Uint8Array(4) }
 
     // The request is ignored until a pre-prepare refers to it.
@@ -172,6 +184,7 @@ test('a backup stops waiting for the request of a learner that was removed', () 
   tell(world, 'x', 'c', requestOf(world, 'x', 'late'))
   expect(Object.keys(state.waiting)).toEqual(['x'])
 
+  // Remove the learner. c notices that at its next execution.
   state.membership = membership
   propose(world, 'a', 'y')
   world.deliverAll()

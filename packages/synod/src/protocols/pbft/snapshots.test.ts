@@ -5,8 +5,15 @@ import type { Offer } from './messages.ts'
 import { decidedOf, executedOf } from './state.ts'
 import { digestOfSnapshot } from './vouchers.ts'
 
-// Snapshots replace requests, which replicas must not discard too early. `compacted` is the last discarded sequence
-// number. A snapshot is due at every second one, and a "voucher" is a replica's signed attestation of its snapshot.
+// A replica may discard requests once a snapshot replaces them, but not too early. Two things must come first:
+//
+// - The _checkpoint_ at the snapshot's sequence number is _stable_, which means that a quorum has voted for it.
+// - f + 1 replicas, here two, have attested to the same snapshot. In the code, a signed attestation is a `voucher`, and
+//   is sent in a `vouch` message.
+//
+// `compacted` is the last sequence number that a replica has discarded. A replica that is behind gets an `offer`, which
+// describes a snapshot and carries its attestations. In these tests, a checkpoint and a snapshot are due at every
+// second sequence number.
 //
 // `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
@@ -31,7 +38,8 @@ function withoutCheckpoint(): PbftWorld {
  */
 function writeSnapshot(world: PbftWorld, id: string, index: number, digest = '1'.repeat(64)): void {
   const { membership } = world.node(id).state
-  world.ask(id, (pbft) => pbft.compact({ index, term: 0, membership, digest }, index))
+  const discardThrough = index
+  world.ask(id, (pbft) => pbft.compact({ index, term: 0, membership, digest }, discardThrough))
   world.deliverAll(({ to, message }) => to !== 'd' && message.type === 'vouch')
 }
 
@@ -65,6 +73,7 @@ test('a replica does not install a snapshot beyond its stable checkpoint, which 
   for (const from of ['a', 'b', 'c']) tell(world, from, 'd', offer)
   expect(decidedOf(world.node('d').state)).toBe(0)
 
+  // `stabilized` proves to d that the checkpoint is stable.
   tell(world, 'a', 'd', { type: 'stabilized', stable }, offer)
   expect(decidedOf(world.node('d').state)).toBe(2)
 })
@@ -76,13 +85,16 @@ test('a view change continues after a snapshot is installed during it', () => {
   const { snapshot, stable } = world.node('b').state
   if (snapshot === undefined) throw new Error('b must have a snapshot')
 
+  // The primary crashes, and d begins a view change with `resign`.
   world.crash('a')
   world.ask('d', (pbft) => pbft.resign())
+
   // b's first offer confirms the snapshot, through its attestations, and the second installs it.
   const offer: Offer = { type: 'offer', snapshot }
   tell(world, 'b', 'd', { type: 'stabilized', stable }, offer, offer)
   expect(world.node('d').status).toMatchObject({ decided: 2, leader: undefined, term: 1 })
 
+  // With c's request, the view change can complete.
   world.ask('c', (pbft) => pbft.resign())
   propose(world, 'd', 'z')
   world.deliverAll()
@@ -123,7 +135,8 @@ test('an offer from a voter that has since been removed does not count toward a 
   const id = { index: 1000, term: 0, membership: state.membership, digest: '1'.repeat(64) }
   const offer: Offer = { type: 'offer', snapshot: { id, executed: executedOf(state), vouchers: [] } }
 
-  // e makes its offer, and is then removed.
+  // These offers carry no attestations, so it takes offers from two current voters before a expects the snapshot. e
+  // makes its offer, and is then removed.
   tell(world, 'e', 'a', offer)
   state.replicas = ['a', 'b', 'c', 'd']
   tell(world, 'd', 'a', offer)
@@ -141,6 +154,7 @@ test('requests are kept until f + 1 replicas attest to the same snapshot', () =>
   repeatCheckpointVotes(world)
 
   writeSnapshot(world, 'a', 2)
+  // b's file has another digest.
   writeSnapshot(world, 'b', 2, '2'.repeat(64))
   expect(world.node('a').status).toMatchObject({ snapshot: undefined, compacted: 0 })
 
@@ -185,6 +199,7 @@ test('no attestation is sent before its checkpoint is stable', () => {
 
   writeSnapshot(world, 'a', 2)
 
+  // `taking` lists the snapshots that b has begun, each with the attestations that it has received.
   expect(world.node('b').state.taking[0]?.vouchers).toEqual({})
 })
 

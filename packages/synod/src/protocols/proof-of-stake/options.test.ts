@@ -10,6 +10,7 @@ test('a chain runs with the largest total stake, and draws each validator', () =
 
   world.pass(16)
 
+  // Each slot's producer is drawn by stake. `produced` is the last slot in which a node has produced a block.
   expect(world.nodes.map(({ state }) => state.produced > 0)).toEqual([true, true])
   expect(world.node('a').state.decided).not.toEqual([])
 })

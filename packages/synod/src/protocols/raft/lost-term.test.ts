@@ -7,14 +7,16 @@ test('a member that has lost its latest term does not follow a leader', () => {
   const world = new World({ members: ['a', 'b', 'c'] })
   world.elect('a')
 
-  // b restarts without its last record. `partition` without groups cuts all links, so no peer can respond to it.
+  // b's last record, which has the leader's first entry, becomes unreadable.
   world.crash('b')
   const { journal, unreadable } = world.member('b')
   unreadable.add(journal.length - 1)
+
+  // Cut all links before b restarts, so that no peer can tell it the latest term.
   world.partition()
   world.start('b')
 
-  // The heartbeat round is arbitrary.
+  // The leader sends that entry again. `round` numbers its heartbeats, and does not matter here.
   const append = { term: 1, prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 9 }
   world.raft('b').receive({ type: 'appendEntries', ...append, entries: [{ term: 1 }] }, 'a')
 

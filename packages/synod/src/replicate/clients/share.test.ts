@@ -10,7 +10,10 @@ const mebibyte = 2 ** 20
 /** It allows 32 MiB of decoded input, so one input of 40 MiB makes the others wait. */
 const newBudget = (): Budget => new Budget(limitsFor(256 * mebibyte))
 
-/** Returns what a call with an input of this size takes from the budget. */
+/**
+ * Returns what a call takes from the budget. `inputSize` is the size of its input once that is decoded, and `length`
+ * that of its message. `Share` updates `isDecoded` and `reserved`.
+ */
 function claimOf(inputSize: number, { isCommand = true } = {}) {
   return { length: 1, inputSize, isCommand, cancelled: false, isDecoded: false, reserved: 0 }
 }
@@ -56,9 +59,11 @@ test("a connection's queries pause until the next tick once they have run for lo
 test('a closed connection returns all that it has taken', async () => {
   const budget = newBudget()
   const share = new Share(budget)
+  // The connection also has some bytes in its buffers.
+  share.updateBuffers({ unsent: 5, partialInput: 5 })
+
   // The first call gets all it needs. The second waits for space for its result, and the third to decode its input.
   const claims = [claimOf(1), claimOf(40 * mebibyte), claimOf(1)]
-  share.updateBuffers({ unsent: 5, partialInput: 5 })
   const calls = claims.map(async (claim) => {
     await share.begin(claim)
     await share.reserveResult(claim, 10 * mebibyte)

@@ -4,7 +4,11 @@ import { VirtualDisk } from './virtual-disk.ts'
 
 // Goal: a disk keeps synced data, and may lose the rest. Method: one disk without a world, whose pending operations the
 // test completes by hand: `pending.shift()?.()` completes the oldest. `write` takes a file's name, an offset and bytes,
-// and returns an error or undefined. A misdirected write reports success, but lands on another sector of 512 bytes.
+// and returns an error or undefined. `loseData` is a power failure.
+//
+// A _misdirected_ write reports success, but lands on another sector of 512 bytes. The fault
+// `misdirects = [{ writes, of }]` misdirects that many writes to the files that `of` selects, and counts `writes` down.
+// Such a write never lands on one of its file's last four writes, because a member could not detect that damage.
 
 /**
  * A disk with one byte in `file`, which is not synced. `pending` holds its unfinished operations, each of which completes
@@ -60,6 +64,7 @@ test('a failed sync marks its pages clean, so no later sync writes them, as on L
   sync({ fails: true })
   sync({ fails: false })
 
+  // Reads see both bytes, but the failed sync has given up on both writes, so neither is durable.
   expect(disk.files.get('file')?.bytes).toEqual(Uint8Array.of(1, 2))
   expect(synced(disk)).toEqual(new Uint8Array(0))
 
@@ -83,6 +88,7 @@ describe('an unreadable block', () => {
     disk.sync('journal-1', () => undefined)
     disk.syncDirectory(() => undefined)
     for (const step of pending.splice(0)) step()
+    // `spoil` makes the block around any one byte unreadable.
     expect(disk.spoil('journal-1', block + 7)).toBe(true)
 
     const read = (offset: number, length: number): unknown => {
@@ -93,6 +99,14 @@ describe('an unreadable block', () => {
     }
     if (wasRead) read(block, 1)
     return { ...made, read }
+  }
+
+  /**
+   * The write that filled the file is one of its last four, so a misdirected write would have nowhere to land. This
+   * makes newer writes, all to the first sector.
+   */
+  function displaceRecentWrites(disk: VirtualDisk): void {
+    for (let i = 0; i < 5; i++) disk.write('journal-1', 0, Uint8Array.of(1))
   }
 
   test('fails every read that touches it, counts as one fault, and does not affect other blocks', () => {
@@ -130,8 +144,7 @@ describe('an unreadable block', () => {
 
   test('is unchanged by a misdirected partial write, which does not fail', () => {
     const { read, disk } = withBadBlock({ wasRead: true })
-    // Keep the recent writes in the first sector, so that a misdirected write can land in any other.
-    for (let i = 0; i < 5; i++) disk.write('journal-1', 0, Uint8Array.of(1))
+    displaceRecentWrites(disk)
 
     disk.faults.misdirects = [{ writes: 50, of: () => true }]
     for (let i = 0; i < 50; i++) expect(disk.write('journal-1', 0, Uint8Array.of(2))).toBeUndefined()
@@ -144,11 +157,12 @@ describe('an unreadable block', () => {
     const { read, disk } = withBadBlock({ wasRead: true })
     const writePart = (): unknown => disk.write('journal-1', block + 1, Uint8Array.of(1))
     expect(writePart()).toMatchObject({ code: 'io' })
-    // `hasRefusedMissed` excuses a failed write, but only after the process has tried a full overwrite.
+    // `hasRefusedMissed` tells the simulator that a write has failed although the process had tried to repair the
+    // block. So far the process has not tried.
     expect(disk.hasRefusedMissed).toBe(false)
 
-    // A misdirected write spares the recent ones, so those are moved to the first sector.
-    for (let i = 0; i < 5; i++) disk.write('journal-1', 0, Uint8Array.of(1))
+    // The repair, a full overwrite, is misdirected.
+    displaceRecentWrites(disk)
     disk.faults.misdirects = [{ writes: 1, of: () => true }]
     expect(disk.write('journal-1', block, new Uint8Array(block))).toBeUndefined()
 
@@ -231,11 +245,13 @@ describe('a misdirected write', () => {
     disk.allocate('journal-1', 1024, () => undefined)
     pending.shift()?.()
 
-    // `unwitnessed` is set for as long as the write is undetectable, and `saved` tells whether it has been synced.
+    // `unwitnessed` is set for as long as the write is undetectable, and `saved` tells whether it has been synced. A
+    // later write does not help before that sync.
     write('journal-1', { isMisdirected: true })
     write('journal-1')
     expect(disk.unwitnessed).toEqual({ name: 'journal-1', saved: false })
 
+    // A file's kind is the part of its name before the dash, so a snapshot does not help either.
     syncJournal()
     write('snapshot-1')
     expect(disk.unwitnessed).toEqual({ name: 'journal-1', saved: true })

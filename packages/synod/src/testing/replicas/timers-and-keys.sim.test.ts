@@ -5,8 +5,11 @@ import { collections, table, type CommandContext, type ReadonlyTables, type Tabl
 import { versioned } from '../../machine/versioned.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 
-// Goal: keys, timers and subscriptions keep their promises through crashes, partitions and snapshots. Method: callers
-// repeat each command on random members, while a subscriber moves between members and checks the events.
+// Goal: keys, timers and subscriptions keep their promises through crashes, partitions and snapshots. A _key_ is an
+// option of a command: a command that is repeated with the same key takes effect only once.
+//
+// Method: simulated clusters, with random faults unless `disturbances` is false. `replicas.replica()` is a random
+// member, `heal()` ends the faults, and `deploy(member, machine)` restarts a member with other code.
 
 interface Job {
   readonly id: number
@@ -19,7 +22,8 @@ type Context = CommandContext<never, string>
 
 /**
  * `add` emits an event, and with a `delay` schedules `count` timers that call `run`. It is rejected if the ID ends in 7,
- * and `run` is rejected if the ID is negative.
+ * and `run` is rejected if the ID is negative. The result and the error of `add` contain the time, so a second
+ * execution would have a different outcome.
  */
 const machine = collections(schema, {
   commands: {
@@ -38,6 +42,7 @@ const machine = collections(schema, {
     },
   },
 })
+/** One run without faults. */
 const calm = { machine, seeds: 1, disturbances: false }
 
 interface Pacing {
@@ -75,6 +80,7 @@ const settings = [
   { engine: 'multi-paxos', seeds: 2 },
   { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 1 },
 ] as const
+const settingsWithTimers = settings.filter(({ engine }) => engine !== 'pbft')
 
 test.each(settings)('each command, timer and event happens once despite faults: $engine', async (setting) => {
   await simulateReplicas({ machine, ...setting }, async (replicas) => {
@@ -111,6 +117,7 @@ test.each(settings)('each command, timer and event happens once despite faults: 
     const addTwice = async (id: number): Promise<void> => {
       await replicas.sleep(100 * id)
       const job = { id, ...(hasTimers && { delay: replicas.choose(1500) }) }
+      // With `lowest` and `since` at 0, the client still waits for all its calls, and began with the cluster.
       const options = id % 3 === 1 ? { client: { id: 'c', sequence: id, lowest: 0, since: 0 } } : { key: `key ${id}` }
       const propose = async () => replicas.replica().propose(['add', job], options).catch(tolerateUnverified)
       const add = async () => retried(propose).catch(String)
@@ -138,7 +145,7 @@ function write({ entries }: Diary, name: string): void {
   entries.set(name, (entries.get(name) ?? 0) + 1)
 }
 
-const lasting = {
+const commonCommands = {
   write,
   plan(_: Diary, { name, command, delay }: { name: string; command: string; delay: number }, context: Context) {
     context.schedule(name, context.now + delay, [command, name])
@@ -148,12 +155,12 @@ const lasting = {
     write(state, name)
   },
 }
-const withOld = collections(diary, { version: 1, commands: { ...lasting, old: write } })
-const withoutOld = collections(diary, { version: 2, previous: withOld, commands: lasting })
-const withOldAgain = collections(diary, { version: 2, previous: withOld, commands: { ...lasting, old: write } })
+const withOld = collections(diary, { version: 1, commands: { ...commonCommands, old: write } })
+const withoutOld = collections(diary, { version: 2, previous: withOld, commands: commonCommands })
+const withOldAgain = collections(diary, { version: 2, previous: withOld, commands: { ...commonCommands, old: write } })
 const entriesOf = ({ entries }: ReadonlyTables<typeof diary>): object => Object.fromEntries(entries)
 
-test.each(settings.slice(0, 2))(
+test.each(settingsWithTimers)(
   'failed timers are kept, and run once when retried despite faults: $engine',
   async ({ engine }) => {
     await simulateReplicas({ machine: withOld, engine, seeds: 2 }, async (replicas) => {
@@ -167,6 +174,8 @@ test.each(settings.slice(0, 2))(
       // This retry fails again.
       await untilOutcome(replicas, async () => replicas.replica().retryTimers(['p']))
       await eventually(replicas, failures, ['p', 'q', 'r', 's'])
+
+      // Drop q, remove the cause of the failures, and retry all but s, twice at once.
       await untilOutcome(replicas, async () => replicas.replica().dropTimers(['q']))
       await untilOutcome(replicas, async () => replicas.replica().commands.write('fixed', { key: 'fix' }))
       const retry = async () => untilOutcome(replicas, async () => replicas.replica().retryTimers(['p', 'q', 'r']))
@@ -192,15 +201,20 @@ test.each([false, true])(
         untilOutcome(replicas, async () =>
           replicas.replica().propose(['plan', { name, command, delay }], { key: name }),
         )
+
+      // Two timers are due in an hour. The upgrade removes the first one's command.
       await plan('first', 'old', 3_600_000)
       await plan('later', 'write', 3_600_001)
 
       await replicas.upgrade()
       await eventually(replicas, states, ['first waiting'])
+
+      // When the hour has passed, the waiting timer does not hold up the later one.
       for (const member of replicas.members) replicas.skewClock(member, 4_000_000)
       await eventually(replicas, entries, { later: 1 })
 
-      // The leader is the first to have the command again.
+      // Only the leader gets the command back, which must not be enough. Its restart costs it the leadership, so a run
+      // without faults hands that back.
       const leader = replicas.members.find((member) => replicas.replica(member).leads) ?? 'a'
       const others = replicas.members.filter((member) => member !== leader)
       replicas.deploy(leader, withOldAgain)
@@ -227,7 +241,8 @@ test.each(settings)('the longest retention among the members applies to stored k
     }
     await untilOutcome(replicas, writeAndRead)
 
-    // A member gets the setting at its next start. Random restarts must not give it to the last one yet.
+    // Ten minutes pass, and the retention is cut from an hour to five minutes. A member gets the new setting at its
+    // next start, so end the random restarts first. The key holds for as long as one member has the old setting.
     await replicas.heal()
     for (const member of replicas.members) replicas.skewClock(member, 600_000)
     options.keyRetention = 300_000
@@ -238,12 +253,13 @@ test.each(settings)('the longest retention among the members applies to stored k
       await replicas.sleep(1500)
     }
 
+    // Now the key has expired, so the command is applied again, and its key is stored anew.
     await eventually(replicas, writeAndRead, { k: 2 })
     expect(await untilOutcome(replicas, writeAndRead)).toEqual({ k: 2 })
   })
 })
 
-test.each(settings.slice(0, 2))(
+test.each(settingsWithTimers)(
   'a key is applied once while random restarts change the retention: $engine',
   async ({ engine }) => {
     const options = { machine: withOld, engine, seeds: 1, keyRetention: 3_600_000 }
@@ -275,10 +291,12 @@ test('a pending timer causes no writes, and fires on time although the leader’
       await replicas.sleep(1500)
     }
 
+    // From 3 to 5 seconds, nothing is written.
     const { decidedIndex } = member.metrics()
     await replicas.sleep(2000)
     expect(member.metrics()).toMatchObject({ decidedIndex, commands: 1 })
 
+    // The timer is due at 6 seconds, and counts as the second command.
     await replicas.sleep(1700)
     expect(member.metrics().commands).toBe(2)
   })
@@ -287,6 +305,7 @@ test('a pending timer causes no writes, and fires on time although the leader’
 test('a backlog of timers lets callers through, and a rejected timer is reported', async () => {
   await simulateReplicas(calm, async (replicas) => {
     const member = replicas.replica('a')
+    // All 200 timers are due at once. The first has a negative ID, and is rejected.
     await member.commands.add({ id: -1, delay: 500, count: 200 })
     for await (const event of member.events({ all: true })) {
       if (event.type !== 'timer-rejected') continue
@@ -295,6 +314,7 @@ test('a backlog of timers lets callers through, and a rejected timer is reported
       break
     }
 
+    // This command is applied long before the backlog is through.
     await member.commands.add({ id: 1000 })
     expect(member.metrics().commands).toBeLessThan(150)
   })
@@ -307,6 +327,7 @@ test('a restarted member waits for a position that it has not reached, and does 
     await replicas.replica('a').commands.add({ id: 2 })
     const after = await replicas.replica('a').read((_, { position }) => position)
 
+    // c has not seen job 2 yet. One subscription resumes after that job, and the other has no position.
     replicas.start('c')
     const member = replicas.replica('c')
     const abort = new AbortController()
@@ -316,6 +337,7 @@ test('a restarted member waits for a position that it has not reached, and does 
     await Promise.all([member.commands.add({ id: 3 }), resumed])
     expect([(await resumed).value.event, (await fresh.next()).value.event]).toEqual(['added 3', 'added 3'])
 
+    // The signal ends a subscription that is waiting.
     const waiting = fresh.next()
     await replicas.sleep(1)
     abort.abort()
@@ -346,6 +368,7 @@ test('keys and timers outlast a switch of the version', async () => {
     await replicas.upgrade()
     await replicas.sleep(6000)
 
+    // The key still has the result of version 1. Version 2 has run the timer, and so has added a capital B.
     expect(await replicas.replica().propose('a', { key: 'k' })).toBe('a')
     expect(await replicas.replica().read()).toBe('aB')
   })
@@ -365,6 +388,7 @@ test('a machine without a version keeps a key for `keyRetention`', async () => {
 
 test('a repeated key ignores the order of fields, and values that the schema generates', async () => {
   let generated = 0
+  // A validator in the Standard Schema format, which replaces each input with a new number.
   const inputs = { set: { '~standard': { validate: () => ({ value: ++generated }) } } }
   const register = versioned({
     version: 1,
@@ -379,6 +403,7 @@ test('a repeated key ignores the order of fields, and values that the schema gen
   })
 })
 
+// Each row has the expected error, and a mistake: an event that differs between executions, or a misspelled command.
 let counted = 0
 test.each([
   ['is not deterministic', ({ emit }: CommandContext) => emit(counted++)],

@@ -15,6 +15,10 @@ const settings = [
   { preVote: false, checkQuorum: false },
 ]
 
+/**
+ * Three stopped members. a and b have two entries and are in term 2, while c has none and is in term 20. Each journal
+ * has two records, the initial one and the one that is added here, and `synced = 2` makes both durable.
+ */
 function withTermAhead(seed: number, common: Partial<RaftOptions>, ofC: Partial<RaftOptions>): World {
   const world = new World({ members: ['a', 'b', 'c'], seed, raft: common, delay: [1, 5], sync: [1, 5] })
   for (const id of ['a', 'b']) {
