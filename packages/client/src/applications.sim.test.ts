@@ -81,16 +81,17 @@ test('service discovery: an instance registers again if its lease is revoked or 
     const instance = await connect(world).register('api/1', '10.0.0.1', { ttl: 600 })
     const directory = await directoryOf(world)
 
-    const revoked = directory.leaseOf('api/1')
-    const body = JSON.stringify({ ID: String(revoked) })
+    // Each registration has a new lease.
+    const firstLease = directory.leaseOf('api/1')
+    const body = JSON.stringify({ ID: String(firstLease) })
     await fetch(`${world.endpoints[0]}/v3/lease/revoke`, { method: 'POST', body })
     await sleep(reactionMs)
-    const deleted = directory.leaseOf('api/1')
-    expect(deleted).not.toBe(revoked)
+    const secondLease = directory.leaseOf('api/1')
+    expect(secondLease).not.toBe(firstLease)
 
     await operator.delete('api/1')
     await sleep(reactionMs)
-    expect(directory.leaseOf('api/1')).not.toBe(deleted)
+    expect(directory.leaseOf('api/1')).not.toBe(secondLease)
 
     await instance.release()
     expect(await operator.count('api/1')).toBe(0)
@@ -113,6 +114,7 @@ test('cache: it serves during an outage and catches up, as do watches that were 
   simulate(async (world) => {
     const app = connect(world)
     const operator = connect(world)
+    // The watches begin after this put, so the first change that they see is the one after the outage.
     const from = (await operator.put('price/tea', '3')).revision + 1
     const cache = await app.mirror({ prefix: 'price/' }, { retry: true })
     const watch = async (retry: boolean): Promise<unknown> => app.watch('price/tea', { from, retry }).next()
@@ -213,6 +215,7 @@ test('cron leader: one worker at a time runs the job, before and after an outage
     cron.stop('dashboard')
     await cron.finished()
 
+    // Each leadership has a higher fencing token. There was one before the outage, and at least two after it.
     const tokens = cron.runs.map(({ token }) => token)
     expect(tokens).toEqual(tokens.toSorted((x, y) => x - y))
     expect(new Set(tokens).size).toBeGreaterThanOrEqual(3)

@@ -36,7 +36,7 @@ async function bundled(format: 'es' | 'cjs'): Promise<string> {
     configFile: false,
     logLevel: 'warn',
     root,
-    // esbuild leaves `import.meta` empty in CommonJS.
+    // Imitate esbuild, which leaves `import.meta` empty in a CommonJS bundle.
     define: format === 'cjs' ? { 'import.meta.filename': 'undefined' } : {},
     ssr: { noExternal: true, resolve },
     build: { ssr: 'main.js', minify: true, target: 'node20', rolldownOptions: { output: { format, entryFileNames } } },

@@ -23,6 +23,9 @@ import { ScheduledBackups } from './scheduled-backups.ts'
 // Goal: backups are saved on schedule, can be restored, and a failure never costs a good one. Method: one node, a real
 // directory, and a clock that the test sets.
 // `startedNode()` is a member's API and store without a disk or peers, and `runHere` runs a `synod` command.
+//
+// The backup directory has two subdirectories. `pending` holds a backup until it is verified and `--backup-command` has
+// succeeded. `earlier` holds the backups from before a loss of data.
 
 const minute = 60_000
 const hour = 60 * minute
@@ -106,6 +109,7 @@ test('backups follow the interval across restarts, and only the oldest own files
 
 test('a backup succeeds if its directory cannot be synced, and fails on an I/O error', async () => {
   const fixture = new BackupFixture(await startedNode())
+  // Node.js does not export the class `FileHandle`, so open any file to get at its prototype.
   await using handle = await open(import.meta.filename)
   using sync = vi.spyOn(Object.getPrototypeOf(handle) as FileHandle, 'sync')
   const failDirectorySyncs = (code: string): void => {
@@ -185,8 +189,9 @@ test('a backup from a clock that was behind outlasts those with older data', asy
 })
 
 /**
- * Saves three backups, and then simulates a disk that has space for `capacity.backups` of them, at first 3.5. With
- * `isShared`, the disk also holds the member's data, and the space that is reserved for that.
+ * Saves three backups, and then simulates a small disk. With `isShared`, the disk also has the member's data, and some
+ * space must stay free for the member. `capacity.backups` is how many backups fit besides that space, at first 3.5. A
+ * negative capacity means that the member would lack space even without any backups.
  */
 async function onSmallDisk({
   isShared,
@@ -199,6 +204,7 @@ async function onSmallDisk({
   for (const hours of [0, 1, 2]) await fixture.at(hours * hour)
 
   const { size } = statSync(join(fixture.directory, (await fixture.backups.files())[0]?.name ?? ''))
+  // A member reserves 512 MiB for its journal, and three times its store's size for snapshots.
   const journalReserve = 2 ** 29
   const reserved = isShared ? journalReserve + 3 * fixture.node.etcd.member.store.sizeBytes : 0
   const capacity = { backups: 3.5 }
@@ -231,7 +237,7 @@ test('backups give space back to the member, but never the newest one, and not i
   expect(await fixture.at(3 * hour)).toEqual(['0000', '0100', '0200'])
   expect(fixture.errors).toEqual([expect.stringContaining("must stay free for the member's data")])
 
-  // Now deleting the older ones frees enough.
+  // Now the member lacks only the space that the three backups take, so deleting the older two is worthwhile.
   capacity.backups = 0
   expect(await fixture.at(3 * hour)).toEqual(['0200'])
 })
@@ -262,11 +268,9 @@ test('without a quorum, or with corrupt data, a backup fails, deletes nothing an
     'the backup failed, and is retried in 60 s: this member cannot reach a quorum (no leader)',
     'the backup failed, and is retried in 120 s: the CORRUPT alarm is active',
   ])
-  expect([fixture.backups.failures, fixture.backups.lastSuccess, fixture.times('pending')]).toEqual([
-    2,
-    start + hour,
-    [],
-  ])
+  expect(fixture.backups.failures).toBe(2)
+  expect(fixture.backups.lastSuccess).toBe(start + hour)
+  expect(fixture.times('pending')).toEqual([])
 
   // The next retry is two minutes after that.
   fixture.node.etcd.member.store.alarms.clear(alarm)
@@ -290,6 +294,7 @@ test('the command receives each file, and while it fails only the newest file wa
   await fixture.at(2 * hour)
   expect(await fixture.at(3 * hour)).toEqual(['0000', '0100'])
   expect(fixture.times('pending')).toEqual(['0300'])
+  // `files` lists the pending backup too, newest first.
   expect((await fixture.backups.files()).map(({ time, isPending }) => [time - start, isPending])).toEqual([
     [3 * hour, true],
     [hour, undefined],
@@ -334,7 +339,9 @@ test('a large backup can be restored, and verification notices a changed byte', 
   await verifyBackup(path, saved, signal)
 
   const { machine } = await readSnapshot(path, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })
-  expect([machine.store.revision, machine.store.tree.count]).toEqual([4, 3])
+  // An empty store has revision 1, and each of the three keys has added one.
+  expect(machine.store.revision).toBe(4)
+  expect(machine.store.tree.count).toBe(3)
 
   const damaged = readFileSync(path)
   damaged.writeUInt8(damaged.readUInt8(300_000) ^ 1, 300_000)

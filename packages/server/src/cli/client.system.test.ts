@@ -67,7 +67,7 @@ test('an empty entry in --endpoints is reported', async () => {
 })
 
 /** Returns the URL of a server that accepts connections, and does nothing with them except call `onConnection`. */
-async function frozenServer(onConnection: (socket: Socket) => void = () => {}): Promise<string> {
+async function rawServer(onConnection: (socket: Socket) => void = () => {}): Promise<string> {
   const sockets: Socket[] = []
   const server = createServer((socket) => {
     sockets.push(socket.on('error', () => {}))
@@ -82,7 +82,8 @@ async function frozenServer(onConnection: (socket: Socket) => void = () => {}): 
 }
 
 test('a frozen member that accepts connections is skipped, and gives a definite failure', async () => {
-  const frozen = await frozenServer()
+  // A server that never responds looks like a member whose process is frozen.
+  const frozen = await rawServer()
   const node = await startNode()
   const both = ['--endpoints', `${frozen},${node.url}`]
 
@@ -107,11 +108,11 @@ test('a frozen member that accepts connections is skipped, and gives a definite 
 test('a slow member is still used if no other one is ready sooner', async () => {
   const node = await startNode()
   // This server forwards to the node, but only after 1.5 s.
-  const slow = await frozenServer((socket) => {
+  const slow = await rawServer((socket) => {
     setTimeout(() => socket.pipe(connect(node.port, '127.0.0.1')).pipe(socket), 1500)
   })
 
-  const endpoints = `${slow},${await frozenServer()}`
+  const endpoints = `${slow},${await rawServer()}`
 
   const put = await runHere(['put', 'a', '1', '--endpoints', endpoints])
 

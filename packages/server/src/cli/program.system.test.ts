@@ -248,6 +248,7 @@ describe('one member', () => {
     using folder = temporaryFolder()
     const { url } = await startOne(folder.path, '--advertise-client-urls', 'http://kv.example:2379')
 
+    // The member publishes its address shortly after its start. The listening address must never appear.
     let members = ''
     while (!members.includes('http://kv.example:2379')) {
       members = (await runHere(['member', 'list', '--endpoints', url])).stdout
@@ -407,6 +408,7 @@ describe('cluster dev', () => {
 
   test('a killed member is reported and the others keep serving; Ctrl-C stops all gracefully, a second one at once; the data stays', async () => {
     using folder = temporaryFolder()
+    // Each of the three members takes two consecutive ports, of which the first is for clients.
     const port = await freePorts(6)
     const endpoints = [0, 2, 4].map((i) => `127.0.0.1:${port + i}`).join(',')
     const cluster = await startCluster(folder.path, port)
@@ -435,6 +437,7 @@ describe('cluster dev', () => {
     // A later signal does count, and ends the supervisor at once.
     again.signal('SIGINT')
     expect((await again.ended()).code).toBe(1)
+    // The members outlive the supervisor briefly. Wait until the first one has released its port.
     while (!(await isFree(port))) await sleep(20)
   })
 

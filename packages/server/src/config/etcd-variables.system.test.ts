@@ -25,11 +25,14 @@ test('doctor reports the variables that a start would refuse', async () => {
 
 test('variables that are overridden, have no effect, or come from Kubernetes do not stop a start', async () => {
   const { stderr } = await runHere(['start', '--name=a', invalidHeartbeat], {
+    // The flag overrides this one.
     ETCD_NAME: 'b',
+    // These would change nothing.
     ETCD_MAX_WALS: '5',
     ETCD_CLIENT_CERT_AUTH: 'false',
     ETCD_INITIAL_CLUSTER_STATE: 'new',
     ETCD_DATA_DIR: '',
+    // Kubernetes sets these for a service that is named "etcd".
     ETCD_SERVICE_HOST: '10.0.0.7',
     ETCD_PORT: 'tcp://10.0.0.7:2379',
   })

@@ -48,9 +48,12 @@ test('a token cannot choose its algorithm or be modified', () => {
   const confused = new Jwt({ method: 'HS256', verifyKey: pem, signKey: pem, ttlMs: 5000 }).make('root', 7, 0) ?? ''
 
   const forged = [
+    // No algorithm, and no signature.
     `${part({ alg: 'none' })}.${root}.`,
+    // Another user under alice's signature.
     `${head}.${root}.${signature}`,
     confused,
+    // Malformed tokens.
     `${head}.${body}`,
     'a.b.c',
     '',

@@ -12,7 +12,11 @@ import { canUse } from '../../../../scripts/programs.ts'
 // Goal: a client cannot distinguish this server from etcd. Method: requests and responses recorded from a real etcd,
 // replayed over a real connection with third-party clients. `npm run conformance` runs all of them on real clusters.
 // This test runs those that need no waiting.
+//
+// A transcript file has several scenarios, and each _line_ of a scenario is one recorded step. A _deviation_ is a line
+// at which Synod differs from etcd on purpose.
 
+/** The transcripts to replay. With `names`, only those scenarios of the file are replayed. */
 const replayed: { file: string; names?: string[] }[] = [
   { file: 'kv' },
   { file: 'txn' },

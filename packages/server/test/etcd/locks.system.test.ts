@@ -13,6 +13,9 @@ import { lock as handleLock } from '../../src/etcd/locks/lock-service.ts'
 // Goal: clients get a lock or leadership one at a time and in order, and a client that gives up leaves no orphaned key.
 // Method: a third-party client over real connections, and calls that the test cancels. The `lock-election` transcripts
 // cover the responses to single calls.
+//
+// Each client that wants the lock adds a key with its lease to a queue, and the client with the oldest key holds the
+// lock. An election works the same way. The store starts at revision 1, and each put or deletion adds one.
 
 const base64 = (value: string): string => Buffer.from(value).toString('base64')
 
@@ -26,6 +29,7 @@ async function grantLease(client: EtcdClient, id: number, seconds = 100): Promis
   await client.call('Lease/LeaseGrant', { ID: String(id), TTL: String(seconds) })
 }
 
+/** The callbacks for an operation that the test submits straight to the member, and whose outcome it does not need. */
 const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
 /** Releases the lock of lease 1. */
 const deleteFirstKey = {
@@ -43,7 +47,7 @@ function queuedKeys({ etcd }: OneNode, prefix = 'L/'): string[] {
   return found.type === 'range' ? found.kvs.map(({ key }) => Buffer.from(key).toString()) : []
 }
 
-/** Waits until this many calls are waiting. */
+/** Waits until this many calls are waiting for a change in the queue. */
 async function untilWaiting(node: OneNode, count = 1): Promise<void> {
   await until(() => node.etcd.watches.waiting.size === count)
 }
@@ -141,7 +145,9 @@ describe('a client that gives up', () => {
     await Promise.all([grantLease(client, 1), grantLease(client, 2)])
     await client.call(call, { ...lock, lease: '1' })
 
-    expect(await client.call(call, { ...lock, lease: '2' }, {}, 50)).toMatchObject({
+    const noMetadata = {}
+    const timeoutMs = 50
+    expect(await client.call(call, { ...lock, lease: '2' }, noMetadata, timeoutMs)).toMatchObject({
       error: { code: grpcCodes.deadlineExceeded },
     })
 
@@ -169,7 +175,7 @@ describe('a client that gives up', () => {
 })
 
 /** A call that records its responses, and that the test can cancel. */
-class HeldCall implements Pick<Unary, 'respond' | 'fail' | 'onCancel' | 'metadata'> {
+class CancellableCall implements Pick<Unary, 'respond' | 'fail' | 'onCancel' | 'metadata'> {
   cancelled = false
   readonly token: string | undefined
   readonly answers: string[] = []
@@ -206,26 +212,33 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 5; i++) await new Promise(setImmediate)
 }
 
-/** Starts a member with leases 1 and 2. `ask` calls the Lock handler directly, with a call that the test can cancel. */
-async function startWithLeases(): Promise<{ node: OneNode; ask: (lease: number, token?: string) => HeldCall }> {
+/**
+ * Starts a member with leases 1 and 2. `requestLock` calls the Lock handler directly, and returns a call that the test
+ * can cancel.
+ */
+async function startWithLeases(): Promise<{
+  node: OneNode
+  requestLock: (lease: number, token?: string) => CancellableCall
+}> {
+  // The lowest cost makes the hashing of passwords quick.
   const node = await startedNode({ bcryptCost: 4 })
   const client = connected(node)
   await Promise.all([grantLease(client, 1), grantLease(client, 2)])
 
-  const ask = (id: number, token?: string): HeldCall => {
-    const call = new HeldCall(token)
+  const requestLock = (id: number, token?: string): CancellableCall => {
+    const call = new CancellableCall(token)
     handleLock(node.etcd, call as unknown as Unary, encode('v3lockpb.LockRequest', { ...lock, lease: id }))
     return call
   }
-  return { node, ask }
+  return { node, requestLock }
 }
 
 describe('the key of a cancelled call', () => {
   test('is deleted even if the call was cancelled before the key was created', async () => {
-    const { node, ask } = await startWithLeases()
-    ask(1)
+    const { node, requestLock } = await startWithLeases()
+    requestLock(1)
 
-    ask(2).cancel()
+    requestLock(2).cancel()
 
     // Two keys are created, and one is deleted.
     await until(() => node.etcd.member.store.revision === 4)
@@ -233,13 +246,14 @@ describe('the key of a cancelled call', () => {
   })
 
   test.each(['Lock/Lock', 'Election/Campaign'])('stays if another member has granted %s with it', async (call) => {
-    const { node, ask } = await startWithLeases()
+    const { node, requestLock } = await startWithLeases()
     const client = connected(node)
-    ask(1)
-    const older = ask(2)
+    requestLock(1)
+    const older = requestLock(2)
     await untilWaiting(node)
 
-    // The member of the older call is frozen: its withdrawal reaches the log after the grant.
+    // Hold back the operation that withdraws the cancelled call's key, as if its member were frozen. The client asks
+    // again with the same lease and gets the lock. Only then does the withdrawal reach the log.
     const submit = vi.spyOn(node.etcd.member, 'submit').mockImplementationOnce(() => {})
     older.cancel()
     const [late] = submit.mock.calls
@@ -255,31 +269,33 @@ describe('the key of a cancelled call', () => {
   })
 
   test('is deleted even if it is first, when the member created the lease', async () => {
-    const { node, ask } = await startWithLeases()
+    const { node, requestLock } = await startWithLeases()
 
-    ask(0).cancel()
+    // The lease 0 means none, so the member grants one.
+    requestLock(0).cancel()
 
+    // One key is created, and deleted.
     await until(() => node.etcd.member.store.revision === 3)
     expect(queuedKeys(node)).toEqual([])
   })
 
   test('stays with a lease that held it before', async () => {
-    const { node, ask } = await startWithLeases()
-    const first = ask(1)
+    const { node, requestLock } = await startWithLeases()
+    const first = requestLock(1)
     await until(() => first.answers.length === 1)
 
-    ask(1).cancel()
+    requestLock(1).cancel()
     await settle()
 
     expect(queuedKeys(node)).toEqual(['L/1'])
   })
 
   test('stays for a newer call with the same lease', async () => {
-    const { node, ask } = await startWithLeases()
-    const holder = ask(1)
+    const { node, requestLock } = await startWithLeases()
+    const holder = requestLock(1)
     await until(() => holder.answers.length === 1)
-    const older = ask(2)
-    const newer = ask(2)
+    const older = requestLock(2)
+    const newer = requestLock(2)
     await untilWaiting(node, 2)
 
     older.cancel()
@@ -291,10 +307,10 @@ describe('the key of a cancelled call', () => {
   })
 
   test('is deleted as soon as there is a leader again', async () => {
-    const { node, ask } = await startWithLeases()
-    const holder = ask(1)
+    const { node, requestLock } = await startWithLeases()
+    const holder = requestLock(1)
     await until(() => holder.answers.length === 1)
-    const second = ask(2)
+    const second = requestLock(2)
     await untilWaiting(node)
 
     vi.useFakeTimers({ toFake: ['setTimeout'] })
@@ -312,7 +328,7 @@ describe('the key of a cancelled call', () => {
   })
 
   test("is deleted even if its client's token has expired", async () => {
-    const { node, ask } = await startWithLeases()
+    const { node, requestLock } = await startWithLeases()
     const client = connected(node)
 
     await client.call('Auth/UserAdd', { name: 'root', password: 'root' })
@@ -321,11 +337,12 @@ describe('the key of a cancelled call', () => {
     const login = await client.call('Auth/Authenticate', { name: 'root', password: 'root' })
     const { token } = Object(login) as { token: string }
 
-    const holder = ask(1, token)
+    const holder = requestLock(1, token)
     await until(() => holder.answers.length === 1)
-    const second = ask(2, token)
+    const second = requestLock(2, token)
     await untilWaiting(node)
 
+    // Without its session, the token is no longer valid.
     node.etcd.member.store.users.sessions.clear()
     second.cancel()
 
@@ -334,10 +351,10 @@ describe('the key of a cancelled call', () => {
   })
 
   test('stays when the member stops, so the client keeps its position on another member', async () => {
-    const { node, ask } = await startWithLeases()
-    const holder = ask(1)
+    const { node, requestLock } = await startWithLeases()
+    const holder = requestLock(1)
     await until(() => holder.answers.length === 1)
-    const second = ask(2)
+    const second = requestLock(2)
     await untilWaiting(node)
 
     node.etcd.watches.stop()
@@ -426,6 +443,7 @@ test('an observer sees each leader and each value, including the first leader', 
     leader: object
   }
   const next = client.call('Election/Campaign', { ...lock, lease: '2', value: base64('c') })
+  // The observer and the second candidate are waiting.
   await untilWaiting(node, 2)
 
   const { leader } = elected

@@ -144,9 +144,12 @@ async function getsKey(url: string, tls: Partial<Pair> & { ca: string }): Promis
   return succeeds(client.get('key')).finally(() => client.close())
 }
 
-/** A server that counts its connections, and notes whether one of them trusted it enough to send something. */
-async function listen(pair: Pair): Promise<{ port: number; connections: number; isTrusted: boolean }> {
-  const state = { port: await freePorts(1), connections: 0, isTrusted: false }
+/**
+ * Starts a TLS server with this certificate. `isTrusted` becomes true when a client accepts the certificate, which it
+ * shows by sending data. `closedConnections` counts the attempts that have ended, with either verdict.
+ */
+async function listen(pair: Pair): Promise<{ port: number; closedConnections: number; isTrusted: boolean }> {
+  const state = { port: await freePorts(1), closedConnections: 0, isTrusted: false }
   const server = createServer(pair, (socket) => {
     socket.on('error', () => socket.destroy())
     socket.on('data', () => {
@@ -154,7 +157,7 @@ async function listen(pair: Pair): Promise<{ port: number; connections: number; 
       socket.destroy()
     })
   })
-  server.on('connection', (socket) => socket.on('close', () => state.connections++))
+  server.on('connection', (socket) => socket.on('close', () => state.closedConnections++))
   onTestFinished(() => void server.close())
   await once(server.listen(state.port, host), 'listening')
   return state
@@ -181,6 +184,7 @@ describe.for([
       for (const testCase of cases.filter(({ name }) => /revoked|complete/.test(name))) {
         const options: ConnectionOptions = { ...issued(testCase.hierarchy), maxVersion }
         const sessions: Buffer[] = []
+        // The first request collects a TLS session. Resuming that session must not bypass the check of the certificate.
         await getsPage(port, options, sessions)
         expect(await getsPage(port, { ...options, session: sessions[0] }), testCase.name).toBe(
           testCase[of] === 'accepted',
@@ -227,13 +231,15 @@ test.runIf(etcd !== '')('etcd judges the peers that it dials, without its revoca
     peers.map(({ port }) => urlOf(port)),
   )
   // By the third attempt at each peer, etcd has given its verdict.
-  await until(() => peers.every(({ connections }) => connections >= 3), timeoutMs)
+  await until(() => peers.every(({ closedConnections }) => closedConnections >= 3), timeoutMs)
 
+  // etcd ignores its revocation list here, so it trusts the revoked certificates too.
   const wrongVerdicts = cases.filter((testCase, i) => peers[i]?.isTrusted !== (testCase.etcd !== 'refused'))
   expect(wrongVerdicts.map(({ name }) => name)).toEqual([])
 })
 
 test('a member judges the peers that it dials', async () => {
+  // No member is started, so the port is unused. Only the loaded TLS settings are needed, and they outlast `close`.
   const credentials = openCredentials(configFor('a', settings(2379)), silent)
   credentials.close()
   const trusts = async (pair: Pair): Promise<boolean> => {
@@ -250,7 +256,7 @@ test('the client library judges the certificates of members', async () => {
     const member = await listen(pair)
     const client = connect(urlOf(member.port), { tls: { ca } })
     const call = succeeds(client.get('key'))
-    await until(() => member.connections > 0, timeoutMs)
+    await until(() => member.closedConnections > 0, timeoutMs)
     client.close()
     await call
     return member.isTrusted

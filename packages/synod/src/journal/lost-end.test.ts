@@ -5,17 +5,21 @@ import { segmentFileName } from './segments.ts'
 // Goal: a journal whose newest file is short or missing never looks like one that simply ends there. Method: write
 // numbered records, truncate a file, and scan again. The length `undefined` removes the file.
 //
-// A `Bench` is a virtual disk with segments of 16 KiB. `write(bench, journal, first, last, bytes)` appends the records
-// with those numbers. `values` lists the numbers that a scan has found, with 'hole' for each loss.
+// A `Bench` is a virtual disk for a journal whose files, the _segments_, have 16 KiB. `formatted()` creates an empty
+// journal, and `opened()` opens it for writing, as a member's start does. `scan()` reads it, and names the short or
+// missing file in `lostEnd`. `values` lists the numbers that a scan has found, with 'hole' for each loss.
+// `write(bench, journal, first, last, bytes)` appends the records with those numbers.
 
 const count = 20
+/** With this size, the records fill the first segment, and part of the second. */
+const recordBytes = 900
 
 /** A journal of `count` records, which fill more than one segment, and the name of its newest file. */
 function written(): { bench: Bench; newest: string } {
   const bench = new Bench()
   bench.formatted()
   const { journal } = bench.opened()
-  write(bench, journal, 1, count, 900)
+  write(bench, journal, 1, count, recordBytes)
   return { bench, newest: segmentFileName(journal.segments.lastId) }
 }
 
@@ -43,14 +47,16 @@ test.each([undefined, 0, 4096, 6000])(
       // Make the truncated state the one that survives a power failure.
       bench.disk.revert(bench.disk.copy())
 
+      // Go through a start by hand: create the journal, scan it, and then let it `begin` writing.
       const interrupted = bench.journal()
       expect(bench.scan(interrupted).lostEnd).toContain(newest)
 
-      // Cut the power after some of the disk operations of a startup.
+      // `bench.steps` holds the pending disk operations. Complete only some of them, and cut the power.
       interrupted.begin(interrupted.epoch)
       for (let step = 0; step < steps; step++) bench.steps.shift()?.()
       bench.powerCut()
 
+      // The next start completes. The hole is now part of the journal, so a further scan finds no short file.
       write(bench, bench.opened().journal, 21, 22)
       const { items, lostEnd } = bench.scan()
       expect(values(items).slice(-3)).toEqual(['hole', 21, 22])
@@ -65,7 +71,7 @@ test.each([undefined, 0, 9000])('a damaged spare segment is not a loss (length %
   const spare = [...bench.disk.files.keys()].toSorted().at(-1) ?? ''
   bench.disk.truncate(spare, length)
 
-  write(bench, bench.opened().journal, 21, 40, 900)
+  write(bench, bench.opened().journal, 21, 40, recordBytes)
 
   expect(values(bench.scan().items)).toEqual(Array.from({ length: 40 }, (_, i) => i + 1))
 })

@@ -10,6 +10,9 @@ import { eventually } from '../../test/fixtures/transport/eventually.ts'
 // Tests how `startMember` starts, halts and closes a member, with real directories and sockets. The members are
 // `Scribe`s in a chain: `start('a', 'b', port)` starts a, which sends to b at that port. The last member of a chain
 // sends to 'nobody' at `unusedPort`.
+//
+// `member.enter(call)` runs a call inside a member, as a client's request would. `ports.endOfTurn()` asks the runtime
+// to call the member's `flush`.
 
 const cluster = '0123456789abcdef'
 /** Nothing listens at this port. */
@@ -36,7 +39,7 @@ class Scribe implements Host {
   readonly ports: Ports
   readonly next: NodeId
   received = 0
-  /** Makes it fail an assertion when a message arrives, and halt after it has sent one in `flush`. */
+  /** Once this is set, `arrived` fails an assertion, and `flush` halts the member right after sending its message. */
   failing = false
 
   constructor(ports: Ports, next: NodeId, port: number) {
@@ -73,6 +76,7 @@ class Scribe implements Host {
   introduce(): undefined {}
 }
 
+/** The halts that members have reported. A test that checks this list empties it first. */
 const halts: Halt[] = []
 
 async function start(
@@ -144,10 +148,11 @@ test('a broken invariant halts the member, is reported once, and stops all sendi
   await eventually(() => expect(halts.length).toBe(1))
   expect(halts[0]).toMatchObject({ code: 'assertion', message: 'assertion failed: a scribe does not fail' })
 
+  // The halted member can no longer send, whether through `flush` or directly.
   a.member.enter(() => a.scribe.flush())
   expect(a.scribe.ports.links.send('b', 'urgent', [Uint8Array.of(1)])).toBe(false)
 
-  // The next message that b receives is from a new member, and not from a.
+  // Nor does a report another halt when c sends again. The new member d then sends b its third message.
   c.scribe.ports.links.send('a', 'urgent', [Uint8Array.of(2)])
   const d = await start('d', 'b', b.member.port)
   await eventually(() => expect(b.scribe.received).toBe(3))

@@ -35,8 +35,8 @@ test.each<[object, string]>([
 test('any other unknown option causes a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
 
-  // Unlike in the first test, `invariants` is set too, so `invariant` cannot be a misspelling that turns off the
-  // checks.
+  // The table above refuses `invariant`, because that misspelling would leave the protocol without any checks. Here
+  // `invariants` is set as well, so a warning is enough.
   described({ invariants: [], invariant: [], recover: false })
 
   expect(warn.mock.calls.map(([warning]) => warning)).toEqual([

@@ -35,11 +35,11 @@ function insert(store: Store, value: number): void {
   save(store, value)
 }
 
-/** Returns the directory of a closed database. */
-function createDatabase(blobBytes = 10_000): string {
+/** Returns the directory of a closed database. Its table `loose` has the row 'coins', and a row of `paddingBytes`. */
+function createDatabase(paddingBytes = 10_000): string {
   const directory = folder()
   const store = open(directory)
-  run(store, `INSERT INTO loose VALUES ('coins'), (printf('%.${blobBytes}c', 'x'))`)
+  run(store, `INSERT INTO loose VALUES ('coins'), (printf('%.${paddingBytes}c', 'x'))`)
   insert(store, 1)
   store.close()
   return directory
@@ -68,9 +68,19 @@ test('a changed byte in any part of the database fails every start', () => {
   store.close()
   const intact = readFileSync(fileIn(directory))
 
-  // The texts are in a row, an index, behind a NUL, in a full-text table and its index, the schema, and Synod's own
-  // tables.
-  for (const text of ['coins', 'COINS', 'hidden', 'Virtual', 'virtual', 'schema', 'migrations', '461960418', 'head']) {
+  // Each text marks a different part of the file.
+  const texts = [
+    'coins', // A row.
+    'COINS', // The index on `upper(v)`.
+    'hidden', // A value behind a NUL.
+    'Virtual', // The full-text table.
+    'virtual', // Its index, which has the words in lower case.
+    'schema', // The definition of table `u`.
+    'migrations', // The definition of Synod's own table `synod_state`.
+    '461960418', // The checksum of the first migration, which that table stores.
+    'head', // The record that `save` puts into Synod's table `synod_records`.
+  ]
+  for (const text of texts) {
     writeFileSync(fileIn(directory), flip(Buffer.from(intact), text))
     // The second start shows that the first has not accepted the damage as the new content.
     for (let start = 0; start < 2; start++) expect(() => open(directory, machine), text).toThrow(corrupt)
@@ -147,10 +157,13 @@ test('the pages of a rolled-back command that exceeded the cache are not taken f
   const file = new CheckedFile(fileIn(createDatabase(200_000)), 'PRAGMA cache_size = 20')
   onTestFinished(() => file.close())
 
+  // The inserted row exceeds the cache of 20 pages, so SQLite writes some of it to the WAL before the commit. The first
+  // transaction rolls that row back, and the second keeps it.
   const grow = 'INSERT INTO loose VALUES (randomblob(400000))'
   for (const sql of [`SAVEPOINT s; ${grow}; ROLLBACK TO s; UPDATE loose SET v = upper(v)`, grow]) {
     file.db.exec(`BEGIN; ${sql}`)
     file.commit()
+    // Without a limit on its work, `verify` scans the whole file, and returns true when it has finished.
     expect(file.verify(Infinity)).toBe(true)
   }
 })
@@ -160,6 +173,7 @@ test('a snapshot of a damaged database does not end', () => {
   const store = open(directory)
   damage(fileIn(directory))
 
+  // The source throws before its last chunk, so no receiver can take the snapshot for complete.
   expect(() => copy(store.snapshot(), open(folder()), 1)).toThrow(corrupt)
   expect(() => store.files?.verify?.()).toThrow(corrupt)
 })

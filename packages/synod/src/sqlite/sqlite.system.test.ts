@@ -15,6 +15,7 @@ import { sqlite, type Database, type ReadonlyDatabase } from './index.ts'
 type Member = Replicated<ReadonlyDatabase, number, unknown>
 type Options = ReplicateOptions<ReadonlyDatabase, number, unknown, unknown>
 
+/** `luck` shows whether `random()` gives the same values on all members, and in all runs of a seed. */
 const migrations = ['CREATE TABLE t (n INTEGER, luck DEFAULT (random() % 1000))']
 /** The commands that `apply` has run, on any member. */
 let applied: number[]
@@ -57,6 +58,7 @@ async function start(node: string, among: string, more: Partial<Options> = {}): 
   return member
 }
 
+/** The numbers from `from` up to but excluding `to`. */
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i)
 const rowsOf = async (member: Member): Promise<{ n: number }[]> =>
   member.read((db) => db.prepare<{ n: number }>('SELECT * FROM t ORDER BY rowid').all())
@@ -106,7 +108,8 @@ test('a restart skips the entries that are in both the log and the database', as
 
   const again = await start('a', 'a', { snapshotEntries: 1000 })
   expect(await numbersOf(again)).toEqual([1])
-  // The sessions alone would hide a repeated command, but not a session that is opened twice.
+  // A command that is applied twice would be dropped as a duplicate in its session, so the rows prove little. But an
+  // entry that opens a session would open a second one.
   expect(again.metrics()).toMatchObject({ commands: 1, sessions: 1 })
 })
 
@@ -130,6 +133,7 @@ test('a power loss that undoes every commit since the last sync loses and repeat
   applied = []
 
   expect(await numbersOf(await start('a', 'a'))).toEqual(range(0, 40))
+  // The restart has replayed only the commands after the last sync, and each of them once.
   expect(applied[0]).toBeGreaterThan(0)
   expect(applied).toEqual(range(applied[0] ?? 0, 40))
 })
@@ -190,6 +194,7 @@ test('a damaged member writes no backup, stops, and stays out', async () => {
 })
 
 test('a damaged member stops instead of giving a peer a copy', async () => {
+  // The background scan is turned off, so that the damage is first found when the copy is made.
   const member = await startDamaged({ machine: withFiles(() => ({ verify: () => undefined })) })
 
   await member.addMember('b', addressOf('b'), { votes: false })
@@ -200,8 +205,10 @@ test('a damaged member stops instead of giving a peer a copy', async () => {
 })
 
 test('while SQLite versions behave differently, dependent commands are rejected and migrations wait', async () => {
+  // This command turns a number into text, and the text of a float depends on the SQLite version.
   const apply = (db: Database, n: number): unknown => db.prepare(`INSERT INTO t (n) VALUES ('' || ?)`).run(n).changes
   const version1 = sqlite({ migrations, apply })
+  // An empty migration is enough to make a new version.
   const version2 = sqlite({ previous: version1, migrations: [...migrations, ''], apply })
   const library = 'SQLite 3.0.0 (other)'
 
@@ -232,8 +239,8 @@ test('an error at startup has a code', async () => {
   await first.close()
 
   const edited = sqlite({ migrations: ['CREATE TABLE u (n)'], apply: (_, n: number) => n })
-  const plain = { initial: () => 0, apply: () => 0 } as unknown as Options['machine']
-  for (const other of [edited, plain])
+  const withoutDatabase = { initial: () => 0, apply: () => 0 } as unknown as Options['machine']
+  for (const other of [edited, withoutDatabase])
     await expect(start('a', 'a', { machine: other })).rejects.toMatchObject({ code: 'incompatible' })
 })
 
@@ -244,6 +251,7 @@ test('a closed member migrates without `previous`, and after a failed migration 
   await insert(first, [1, 1])
   await first.close()
 
+  // This migration fails, because the number 1 is there twice.
   const failing = await startWith('CREATE UNIQUE INDEX once ON t (n)')
   for await (const event of failing.events({ all: true })) if (event.type === 'migration-failed') break
   await failing.close()
@@ -265,6 +273,7 @@ test('a member refuses fake timers that stand still, and works with a fake date'
 
   vi.useRealTimers()
   vi.useFakeTimers({ toFake: ['Date'] })
+  // The command -1 schedules the command 1 for 15 minutes later, and that command inserts the row.
   const delayed = sqlite({
     migrations,
     apply: (db, n: number, { now, schedule }) =>
@@ -360,6 +369,7 @@ test('a simulated cluster migrates under faults, and the same seed gives the sam
     })
   }
 
+  // The simulated clock starts in 2030.
   expect(results[0]).toContainEqual({
     n: expect.any(Number),
     luck: expect.any(Number),

@@ -5,6 +5,7 @@ import type { Store } from '../../test/fixtures/sqlite-store.ts'
 // Goal: no command leaves the largest rowid in a virtual table, after which SQLite would pick rowids at random.
 // Method: the storage is in memory, with the ordinary tables `t` and `loose`. `followedBy(sql)` adds a second migration,
 // which `reset(2)` or `migrate(2, …)` runs. `run` applies SQL as a command, and `perform` a function.
+// `tentatively` commits a change, or rolls it back if it throws.
 
 const largest = 2n ** 63n - 1n
 const refusal = 'the largest 64-bit integer is not allowed as a rowid'
@@ -42,13 +43,15 @@ test.each([
 test.each([
   `UPDATE f SET rowid = ${largest}`,
   `INSERT INTO f (rowid, v) VALUES (${largest}, 'b'), (NULL, 'c')`,
+  // The second row conflicts with the existing one. With OR FAIL, SQLite would keep the first row nevertheless.
   `INSERT OR FAIL INTO f (rowid, v) VALUES (${largest}, 'b'), (1, 'c')`,
 ])('a command is rejected even if it catches the error of %s', (sql) => {
   const store = storeWith(`${fullTextTable}; INSERT INTO f VALUES ('a')`)
 
-  const catching = (): unknown => perform(store, (db) => expect(() => db.prepare(sql).run()).toThrow(refusal))
+  // The inner `expect` catches the statement's error, so the command itself returns normally.
+  const commandThatCatches = (): unknown => perform(store, (db) => expect(() => db.prepare(sql).run()).toThrow(refusal))
 
-  expect(catching).toThrow(new Error(refusal))
+  expect(commandThatCatches).toThrow(new Error(refusal))
   expect(run(store, 'SELECT rowid, v FROM f')).toEqual([{ rowid: 1, v: 'a' }])
 })
 

@@ -13,17 +13,17 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 type Outcome = Parameters<ChangeAnswer>[0]
 
 /**
- * Requests the changes at each of `asked`. Cuts the power of `victims` as soon as the first of them responds. Returns
- * that response, which has an `index` if the change succeeded.
+ * Requests the changes at each of `askedMembers`. Cuts the power of `victims` as soon as the first asked member
+ * responds. Returns that response, which has an `index` if the change succeeded.
  */
 function changeAndSwitchOff(
   cluster: TallyCluster,
-  asked: readonly NodeId[],
+  askedMembers: readonly NodeId[],
   changes: readonly MembershipChange[],
   victims: readonly NodeId[],
 ): Outcome | undefined {
   const outcomes: Outcome[] = []
-  for (const id of asked)
+  for (const id of askedMembers)
     cluster.act(id, () => cluster.present(id).change(changes, (outcome) => outcomes.push(outcome)))
   cluster.run(20_000, () => outcomes.length > 0)
 
@@ -61,6 +61,7 @@ describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
       const cluster = startCluster(new TallyCluster({ engine, nodes: ['a', 'b', 'c', 'd'] }))
       const leader = cluster.leader() ?? ''
       const [first = '', second = '', learner = ''] = cluster.followers()
+      // Demote one of the four, which leaves three voters, and a learner that can replace two of them.
       cluster.change(leader, { type: 'demote', id: learner })
       cluster.run(1000)
       const victims = leaving === 'leader' ? [leader, first] : [first, second]

@@ -4,8 +4,12 @@ import { Unknown, type NodeId } from '../../src/core/index.ts'
 import { tallyOperation } from '../../src/testing/tally-machine.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// Goal: a member that restarts alone either has an operation for which it has recorded the commit index, or can tell
-// that the operation may be committed. Method: members of each engine that lose power at the instant of a response.
+// A member usually writes its commit index to disk some time after it has applied an operation. `recordCommitIndex`
+// writes the index now, and calls back when it is durable.
+//
+// Goal: a member that restarts without its peers replays the operations up to the commit index that it has recorded. It
+// reports any later command in its log as _undecided_, which means that the command may or may not be committed.
+// Method: with each engine, all members lose power at the instant of a response.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
 // its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
@@ -37,6 +41,7 @@ function restartAlone(cluster: TallyCluster, id: NodeId): void {
 }
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
+  /** Returns a cluster whose list is `[1]`, and a member with this role. */
   const started = (role: 'leader' | 'follower'): { cluster: TallyCluster; id: NodeId } => {
     const cluster = new TallyCluster({ engine })
     cluster.startAll()

@@ -11,6 +11,7 @@ import { raftParts } from '../../src/testing/raft-world.ts'
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const nodes = ['a', 'b', 'c']
+/** Counts all keys. In etcd's API, the range from "\0" to "\0" means the whole store. */
 const everything = rangeOf(bytes('\0'), { rangeEnd: bytes('\0'), countOnly: true })
 
 /** Three members with a store each. `answers` lists the responses as "name: result", where a read counts the keys. */
@@ -85,6 +86,7 @@ const deletion: Operation = { type: 'deleteRange', key: bytes('k'), rangeEnd: by
 test('reads and writes during a long deletion come after it, and the members agree', () => {
   const cluster = clusterWithFiftyKeys()
 
+  // Operations that are submitted together are batched into one command, which is one entry of the log.
   cluster.submit('delete', deletion)
   cluster.submit('same command', putOf(bytes('key1'), bytes('new')))
   cluster.run(() => cluster.isDeleting)
@@ -96,6 +98,7 @@ test('reads and writes during a long deletion come after it, and the members agr
   // The read may come before or after the second put, but finds none of the deleted keys.
   expect(cluster.answers.slice(2).toSorted()).toEqual(['next command: put', expect.stringMatching(/^read: [12]$/)])
 
+  // `hashKv(0)` starts to hash a store at its current revision, or returns an error.
   const hashes = (): unknown[] =>
     nodes.map((id) => {
       const hashing = cluster.machines.get(id)?.store.hashKv(0)

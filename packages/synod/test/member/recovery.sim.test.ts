@@ -22,6 +22,8 @@ import { LoneSnapshots } from '../fixtures/member/lone-snapshots.ts'
 // elections and snapshot transfers overlap. Method: simulated Raft members, whose disk operations are delayed or
 // damaged so that one particular race occurs in each test.
 //
+// A journal consists of files called _segments_, each of which begins with a _head_ that repeats the member's term.
+//
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
 // the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
 // whether `until` became true. `agree()` runs until all members have the same list.
@@ -105,8 +107,11 @@ class SnapshotBench {
 
   /** Takes a snapshot as soon as one is due, as log compaction does. */
   take(index: Index): void {
-    if (this.snapshots.taker.due(index, 0, 1))
-      this.snapshots.taker.take({ index, term: 1, membership: simpleMembership(['a']) })
+    const { taker } = this.snapshots
+    // The log has grown by `index` entries and no bytes, and the limits apply in full.
+    const grownBytes = 0
+    const shareOfLimits = 1
+    if (taker.due(index, grownBytes, shareOfLimits)) taker.take({ index, term: 1, membership: simpleMembership(['a']) })
     else this.schedule.after(1, () => this.take(index))
   }
 
@@ -214,6 +219,7 @@ describe('after a restart', () => {
     const old = cluster.leader() ?? 'a'
     cluster.puts(1, 5)
 
+    // The leader's syncs become slow, and its messages stop reaching the followers, which elect a new leader.
     slowDown(old, 1_500)
     for (const id of cluster.followers()) cluster.cut.add(`${old}>${id}`)
     // The first command's sync is in progress, so the second one waits behind it.
@@ -237,6 +243,7 @@ describe('after a restart', () => {
     restart(cluster, old)
 
     expect(errorsOf(cluster, old)).toEqual([])
+    // The two requeued values, and the six later ones.
     expect(client.answers.size).toBe(8)
     expect(cluster.agree()).toBe(true)
     expect(client.falselyAnswered(old)).toEqual([])
@@ -282,6 +289,7 @@ describe('after a restart', () => {
     cluster.run(9_000)
 
     expect([...client.answers.keys()]).toEqual([100, 101, 102, 200, 201, 202])
+    // The first three values have a number each, and the last three, which may share a command, at least one more.
     expect(checksumsBySequence.size).toBeGreaterThanOrEqual(4)
     expect([...checksumsBySequence].filter(([, commands]) => commands.size > 1)).toEqual([])
     expect(cluster.agree()).toBe(true)
@@ -344,6 +352,8 @@ describe('a snapshot', () => {
     cluster.startAll()
     const [slow = 'b'] = cluster.followers()
 
+    // The gates hold back three kinds of disk operations of the follower: the rename that completes its own snapshot,
+    // the syncs of its journal, and the reading of a complete snapshot.
     const ownSnapshot = new Gate()
     const journal = new Gate()
     const loading = new Gate()
@@ -355,7 +365,8 @@ describe('a snapshot', () => {
     disk.sync = (name, done) => journal.pass(name.startsWith('journal-'), () => sync(name, done))
     disk.read = (name, ...rest) => loading.pass(/^snapshot-\d/.test(name), () => read(name, ...rest))
 
-    // Delay the rename of its own snapshot until the leader's is in transit, and its record until both are on disk.
+    // The follower begins a snapshot of its own, which waits for its rename. It then falls so far behind that it starts
+    // to fetch the leader's snapshot.
     ownSnapshot.closed = true
     cluster.puts(1, 50)
     cluster.isolate(slow)
@@ -363,13 +374,15 @@ describe('a snapshot', () => {
     cluster.heal()
     expect(cluster.run(1_000, () => disk.files.has('snapshot-incoming'))).toBe(true)
 
+    // Both snapshots get their final names. The journal's record of the older one cannot become durable yet.
     journal.closed = true
     loading.closed = true
     ownSnapshot.open()
     expect(cluster.run(1_000, () => snapshotsOf(cluster, slow).length === 2)).toBe(true)
     const newest = Math.max(...snapshotsOf(cluster, slow))
 
-    // The names are synced, and the leader's snapshot is adopted but not read yet.
+    // The follower adopts the leader's snapshot, but cannot read it yet. Only now does the record of its own snapshot
+    // become durable. The cleanup that follows must keep the newer file.
     cluster.run(5)
     journal.open()
     cluster.run(100)

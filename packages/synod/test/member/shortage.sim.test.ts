@@ -17,10 +17,10 @@ test('a cluster without file descriptors rejects writes, still reads and votes, 
   // Write until the journal needs a new file, which it cannot open. A failed `put` returns an error object.
   for (const id of nodes) cluster.node(id).disk.faults.noDescriptors = true
   let value = 20
-  let refusal: number | Failure | undefined
-  for (let i = 0; i < 2_000 && typeof refusal !== 'object'; i++)
-    refusal = cluster.put(cluster.leader() ?? 'a', ++value, 3_000)
-  expect(refusal).toMatchObject({ name: 'Rejected', detail: { code: 'no-space' } })
+  let outcome: number | Failure | undefined
+  for (let i = 0; i < 2_000 && typeof outcome !== 'object'; i++)
+    outcome = cluster.put(cluster.leader() ?? 'a', ++value, 3_000)
+  expect(outcome).toMatchObject({ name: 'Rejected', detail: { code: 'no-space' } })
 
   // Reads and elections need no new file.
   const leader = cluster.leader() ?? 'a'
@@ -58,7 +58,8 @@ test.each([
   expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
 })
 
-// A first start writes the journal before the identity.
+// A first start writes the journal, and then the file with the member's identity. So depending on when it was
+// interrupted, the next start finds neither, only the journal, or both.
 test('a start that cannot open files reports that as the cause, wherever the first start was interrupted', () => {
   const codes = new Set<string | undefined>()
   // Kill the first start after 0 to 5.5 ms, and so at each of its steps.

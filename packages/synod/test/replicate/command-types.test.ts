@@ -49,6 +49,7 @@ test('sqlite infers the input and the result of each command and query', () => {
   })
 
   expectTypeOf<ClientApi<typeof machine>['event']>().toEqualTypeOf<'sent'>()
+  // Clients cannot call the internal command `purge`.
   expectTypeOf<keyof Commands<ClientApi<typeof machine>>>().toEqualTypeOf<'add' | 'mail'>()
 
   // `expectTypeOf` does not call this function. It only checks the type of what it returns.
@@ -164,6 +165,6 @@ test('a mistake in `execution` is a type error, and throws a TypeError that expl
   throws(() => collections(schema, apply, { execution: 'leader' }), '`execution` requires `commands`')
 
   const onLeader = collections(schema, { commands, execution: 'leader' })
-  const byzantine = { directory: undefined, isByzantine: true, checksum: apply }
+  const byzantine = { directory: undefined, isByzantine: true, checksum: () => 0 }
   throws(() => standaloneMachine(onLeader, { options: byzantine }), 'does not work with the pbft engine')
 })

@@ -5,12 +5,19 @@ import { sqlite, type ReadonlyDatabase } from '../../src/sqlite/index.ts'
 
 // Goal: states that change in place keep rejections, and survive migrations that throw, as an immutable state does.
 // Method: each kind stores the numbers that it is given, and throws only after it has changed its state.
+//
+// In `simulateReplicas`, the members start with the code `upgradeFrom`. `deploy(member)` kills one member, and restarts
+// it with the code `machine`, or with the code that is given. `upgrade()` deploys `machine` on all members. `heal()`
+// ends all faults, and waits until the members have the same state.
 
 interface Kind<State> {
   readonly name: string
   /** Version 1 of the machine. It rejects numbers above the limit. */
   first(limit: number): StorageMachine<State, number, unknown>
-  /** Version 2. Its migration adds 1,000 to each stored number, and then throws if it is broken. */
+  /**
+   * Version 2, which stores each number plus 1,000. Its migration adds 1,000 to the numbers of version 1, and then
+   * throws if `isBroken` is set.
+   */
   second(options: { readonly isBroken: boolean }): StorageMachine<State, number, unknown>
   /** Returns the stored numbers in order. */
   numbers(state: State): number[]
@@ -74,6 +81,7 @@ const database: Kind<ReadonlyDatabase> = {
 }
 
 const kinds: readonly Kind<unknown>[] = [tables, database]
+/** One seed, without random faults. */
 const calm = { seeds: 1, disturbances: false }
 
 async function expectNumbers(
@@ -110,6 +118,7 @@ for (const kind of kinds) {
       await expectNumbers(kind, replicas, [1, 2])
 
       for (const member of replicas.members) replicas.deploy(member, kind.second({ isBroken: false }))
+      // Give the cluster time to notice the new code, and to migrate.
       await replicas.sleep(4000)
       await expectNumbers(kind, replicas, [1001, 1002])
     })

@@ -180,9 +180,10 @@ test('certificates show prints subject and validity, and fails for an invalid ce
   const files = [`${path}/ca.crt`, `${path}/members/b/peer.crt`]
   const { code, stdout } = await runHere(['certificates', 'show', ...files])
   expect(code).toBe(0)
+  // The last column has the whole days that are left of a year.
   expect(stdout).toMatch(/members\/b\/peer.crt +peer +b +Synod authority .*member b, b.example, fd00::2 .* 364$/m)
 
-  // Valid from three days ago until yesterday.
+  // Valid from three days ago until one day ago. `daysLeft` is rounded down, so slightly less than -1 becomes -2.
   const expired = writePair(path, 'old', new TestAuthority().issue({ from: -3, to: -1 }))
   const json = await runHere(['certificates', 'show', '--json', expired.cert])
   expect(json.code).toBe(1)
@@ -217,7 +218,7 @@ test('any member name can be read back from its certificate, and a host name is 
   expect(memberUri("it's")).toBe('synod:member:it%27s')
 })
 
-test('the certificates pass a handshake for each kind of address', async () => {
+test('a certificate names each kind of address, and passes a handshake', async () => {
   const authority = new TestAuthority()
   const addresses = ['127.0.0.1', '::1', '::ffff:10.1.2.3', 'fd00::a:0:1', 'kv.example']
   const { certificate, key } = authority.issue({ hosts: addresses })

@@ -12,6 +12,7 @@ import { capacityText } from './capacity.ts'
 const gibibyte = 2 ** 30
 
 // Each row has the quota, the store's share of the heap and the machine's memory in GiB, and the expected text.
+// A "small key" has 128 bytes together with its value.
 test.each([
   [2, 2, 24, /^capacity for 2\.0 GiB .* 8,388,608 small keys .* the quota/],
   [

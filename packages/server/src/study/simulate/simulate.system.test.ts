@@ -21,6 +21,10 @@ import type { SimulateOptions } from './settings.ts'
 // Method: run the command on small scenarios, and on the deliberately broken protocols in
 // test/fixtures/faulty-protocols.ts. `starts-once` has an invariant that any restart violates, `varies` is not
 // deterministic, `dies` ends its thread in seed 2, and `hangs` never returns.
+//
+// `run` runs a `synod` command in a process of its own, and `runHere` in this process. `synod` only starts the process.
+// To _shrink_ a failing run is to remove events from its plan while it still fails. In a plan, `errands` are the admin
+// operations, and `deviations` are the messages that the network loses, duplicates or corrupts.
 
 /** A short scenario with one restart. */
 const small: Scenario = {
@@ -51,8 +55,8 @@ function scenario(content: unknown): string {
   return file('scenario.json', JSON.stringify(content))
 }
 
-/** Runs the command with a deliberately broken protocol. */
-function faulty(name: string, options: SimulateOptions, how?: RunOptions): Running {
+/** Starts the command with the deliberately broken protocol of this name. */
+function startFaulty(name: string, options: SimulateOptions, how?: RunOptions): Running {
   const args = [faultySimulate, name, JSON.stringify(options)]
   const running = new Running(process.execPath, args, how)
   onTestFinished(() => running.kill())
@@ -103,6 +107,7 @@ describe('a campaign', () => {
       seeds: { run: 3, first: 1, last: 3 },
       interrupted: false,
       violation: null,
+      // `silentRuns` counts the runs in which a planned fault had no effect.
       faults: { crash: { runs: 3, fired: 3, silentRuns: 0 }, jump: { runs: 3, fired: 3, silentRuns: 0 } },
       withoutEffect: [],
       situations: { 'a restart found a log': 3, 'a hole was found in a log': 0 },
@@ -202,12 +207,17 @@ describe('a campaign', () => {
 })
 
 describe('a violation', () => {
+  /** Options that run the command in an empty working directory, where it saves its replay file. */
   const inNewFolder = (): { readonly directory: string } => ({ directory: folder() })
 
   test('is reported, shrunk, saved, and replayed by the printed command', async () => {
-    const place = inNewFolder()
+    const inFolder = inNewFolder()
 
-    const { code, stdout, stderr } = await faulty('starts-once', { seeds: 3, scenario: scenario(small) }, place).ended()
+    const { code, stdout, stderr } = await startFaulty(
+      'starts-once',
+      { seeds: 3, scenario: scenario(small) },
+      inFolder,
+    ).ended()
 
     expect(code).toBe(1)
     expect(stderr).toContain('seed 1 fails: a node starts once')
@@ -220,8 +230,8 @@ describe('a violation', () => {
 
     const artefact = 'synod-starts-once-1.json'
     const [again, json] = await Promise.all([
-      faulty('starts-once', { artefact }, place).ended(),
-      faulty('starts-once', { artefact, json: true }, place).ended(),
+      startFaulty('starts-once', { artefact }, inFolder).ended(),
+      startFaulty('starts-once', { artefact, json: true }, inFolder).ended(),
     ])
 
     expect(again.stdout).toMatch(/^ {2}at [\d.,]+ ms {2}fault {2}crash of b/m)
@@ -231,13 +241,14 @@ describe('a violation', () => {
   })
 
   test('that no longer occurs is reported as not reproduced', async () => {
-    const place = inNewFolder()
-    const file = join(place.directory, 'kept.json')
-    await faulty('starts-once', { seed: 1, quiet: true, scenario: scenario(small), artefact: file }, place).ended()
+    const inFolder = inNewFolder()
+    const path = join(inFolder.directory, 'kept.json')
+    const options = { seed: 1, quiet: true, scenario: scenario(small), artefact: path }
+    await startFaulty('starts-once', options, inFolder).ended()
     // Real Raft stands in for the fixed protocol.
-    writeFileSync(file, readFileSync(file, 'utf8').replace('"protocol":"starts-once"', '"protocol":"raft"'))
+    writeFileSync(path, readFileSync(path, 'utf8').replace('"protocol":"starts-once"', '"protocol":"raft"'))
 
-    const { code, stdout } = await run(['simulate', '--artefact', file, '--quiet'])
+    const { code, stdout } = await run(['simulate', '--artefact', path, '--quiet'])
 
     expect(stdout).toMatch(
       /crash of b[\s\S]*No violation occurred\. The replay file recorded a violation of "a node starts once"/,
@@ -255,6 +266,7 @@ describe('a violation', () => {
     const [reproduced, different] = await Promise.all([replay(same), replay(other)])
 
     expect(reproduced.stdout).toMatch(/made no progress within 1 ms[\s\S]*The violation was reproduced: progress\.$/m)
+    // The file has a made-up hash of the run's events (`trace`), which no real run matches.
     expect(reproduced.stdout).toMatch(/The run differs from the recorded one.* hash is now [0-9a-f]{16}\./)
     expect(different.stdout).toContain(
       'A different violation occurred: progress. The replay file recorded a violation of "election safety"',
@@ -266,7 +278,7 @@ describe('a violation', () => {
     const recorded = timedOutRun()
     const artefact = file('a.json', writeArtefact({ ...recorded, plan: { ...recorded.plan, protocol: 'varies' } }))
 
-    const { stdout } = await faulty('varies', { artefact, quiet: true }).ended()
+    const { stdout } = await startFaulty('varies', { artefact, quiet: true }).ended()
 
     expect(stdout).toContain('and from a second replay, so the protocol is not deterministic')
   })
@@ -282,9 +294,9 @@ describe('a violation', () => {
     const crash = { type: 'crash', at: 900, for: 10, node: 'n1' } as const
     const artefact = timedOutRun()
     const plan = { ...artefact.plan, errands: [adminOperation], faults: [crash] }
-    const place = file('a.json', writeArtefact({ ...artefact, plan }))
+    const path = file('a.json', writeArtefact({ ...artefact, plan }))
 
-    const { stdout } = await run(['simulate', '--artefact', place])
+    const { stdout } = await run(['simulate', '--artefact', path])
 
     expect(stdout).toMatch(/administrator +asks a: add n1 as a voter; n1 is a new machine, started 10 ms later$/m)
     expect(stdout).toMatch(/administrator +response from a: (ok|rejected|unknown)$/m)
@@ -292,10 +304,10 @@ describe('a violation', () => {
   })
 
   test('is printed as one JSON object with the replay file and command', async () => {
-    const place = inNewFolder()
+    const inFolder = inNewFolder()
     const options = { seeds: 2, json: true, scenario: scenario(small), artefact: 'kept.json' }
 
-    const { code, stdout } = await faulty('starts-once', options, place).ended()
+    const { code, stdout } = await startFaulty('starts-once', options, inFolder).ended()
 
     expect(JSON.parse(stdout).violation).toMatchObject({
       seed: 1,
@@ -305,13 +317,13 @@ describe('a violation', () => {
       artefact: 'kept.json',
       replay: 'npx synod simulate --artefact kept.json',
     })
-    expect(readArtefact(readFileSync(join(place.directory, 'kept.json'), 'utf8')).plan.faults).toHaveLength(1)
+    expect(readArtefact(readFileSync(join(inFolder.directory, 'kept.json'), 'utf8')).plan.faults).toHaveLength(1)
     expect(code).toBe(1)
   })
 
   test('is saved as far as it was shrunk when Ctrl-C is pressed', async () => {
-    const place = inNewFolder()
-    const running = faulty('starts-once', { seeds: 1 }, place)
+    const inFolder = inNewFolder()
+    const running = startFaulty('starts-once', { seeds: 1 }, inFolder)
     await running.said(/seed 1 fails/)
 
     running.signal('SIGINT')
@@ -319,18 +331,18 @@ describe('a violation', () => {
 
     expect(stdout).toMatch(/^Shrunk from [\d,]+ events to [\d,]+, in /m)
     expect(stdout).toContain('Written to ./synod-starts-once-1.json')
-    const { violation } = readArtefact(readFileSync(join(place.directory, 'synod-starts-once-1.json'), 'utf8'))
+    const { violation } = readArtefact(readFileSync(join(inFolder.directory, 'synod-starts-once-1.json'), 'utf8'))
     expect(violation?.invariant).toBe('a node starts once')
     expect(code).toBe(1)
   })
 
   test('is replayed by its seed if the default file name is taken', async () => {
-    const place = inNewFolder()
-    const taken = join(place.directory, 'synod-starts-once-1.json')
+    const inFolder = inNewFolder()
+    const taken = join(inFolder.directory, 'synod-starts-once-1.json')
     writeFileSync(taken, 'mine')
     const options = { seeds: 1, scenario: scenario(small) }
 
-    const { code, stdout } = await faulty('starts-once', options, place).ended()
+    const { code, stdout } = await startFaulty('starts-once', options, inFolder).ended()
 
     expect(stdout).toContain(
       'Not written: ./synod-starts-once-1.json is not overwritten, because it is not a replay file',
@@ -341,21 +353,21 @@ describe('a violation', () => {
   })
 
   test('is reported if a thread dies', async () => {
-    const place = inNewFolder()
+    const inFolder = inNewFolder()
     const options = { seeds: 3, jobs: 1, verbose: true, scenario: scenario(small) }
 
-    const { code, stdout } = await faulty('dies', options, place).ended()
+    const { code, stdout } = await startFaulty('dies', options, inFolder).ended()
 
     expect(stdout).toMatch(/^seed 2: the worker thread died\n {2}it exited with code 7$/m)
     expect(stdout).toMatch(/^dies, seed 1: 1 run /m)
     expect(stdout).toMatch(/synod simulate dies --seed 2 --scenario \S+\n$/)
-    expect(existsSync(join(place.directory, 'synod-dies-2.json'))).toBe(false)
+    expect(existsSync(join(inFolder.directory, 'synod-dies-2.json'))).toBe(false)
     expect(code).toBe(1)
   })
 })
 
 test('a run that hangs is stopped and reported', async () => {
-  const { code, stdout } = await faulty('hangs', { seeds: 1, scenario: scenario(small) }).ended()
+  const { code, stdout } = await startFaulty('hangs', { seeds: 1, scenario: scenario(small) }).ended()
 
   expect(stdout).toMatch(/^seed 1: the worker thread died\n {2}it hung, with no event for 2 s$/m)
   expect(stdout).toMatch(/synod simulate hangs --seed 1 --scenario \S+\n$/)
@@ -384,10 +396,11 @@ test('a protocol that imports another copy of the library is run with a warning'
 describe('invalid input is reported before anything is simulated', () => {
   const raftArtefact = (): string => file('raft.json', writeArtefact(timedOutRun()))
   /** Writes a valid replay file after editing its text, and returns its path. */
-  const changed = (change: (text: string) => string): string => file('x.json', change(writeArtefact(timedOutRun())))
+  const editedArtefact = (change: (text: string) => string): string =>
+    file('x.json', change(writeArtefact(timedOutRun())))
 
   // The arguments are functions, because the files that they write belong to one test.
-  const wrong: { name: string; args: () => string[]; message: RegExp }[] = [
+  const invalidInputs: { name: string; args: () => string[]; message: RegExp }[] = [
     { name: 'an unknown protocol', args: () => ['rafft'], message: /unknown protocol "rafft": did you mean raft\?/ },
     {
       name: 'a missing module',
@@ -439,55 +452,58 @@ describe('invalid input is reported before anything is simulated', () => {
     },
     {
       name: 'a replay file for an unknown protocol',
-      args: () => ['--artefact', changed((text) => text.replace('"raft"', '"zab"'))],
+      args: () => ['--artefact', editedArtefact((text) => text.replace('"raft"', '"zab"'))],
       message: /is a run of "zab", which is not a built-in protocol\. Pass the protocol's file/,
     },
     {
       name: "a replay file for a user's protocol that has a built-in name",
-      args: () => ['--artefact', changed(withoutSettings)],
+      args: () => ['--artefact', editedArtefact(withoutSettings)],
       message:
         /plan\.settings: expected an object, not null\nIf it comes from your own protocol that is also called raft, pass/,
     },
     {
       name: 'a replay file with an unknown fault type',
-      args: () => ['--artefact', changed((text) => text.replace('"faults":[]', '"faults":[{"type":"quake"}]'))],
+      args: () => ['--artefact', editedArtefact((text) => text.replace('"faults":[]', '"faults":[{"type":"quake"}]'))],
       message: /plan\.faults\[0\]\.type: expected one of partition, .*not "quake"/,
     },
     {
       name: 'a replay file with an incomplete admin operation',
-      args: () => ['--artefact', changed((text) => text.replace('"errands":[]', '"errands":[{"at":1}]'))],
+      args: () => ['--artefact', editedArtefact((text) => text.replace('"errands":[]', '"errands":[{"at":1}]'))],
       message: /plan\.errands\[0\]\.nodes is missing/,
     },
     {
       name: 'a replay file with an excessive duration',
-      args: () => ['--artefact', changed((text) => text.replace('"duration":4000', '"duration":1e300'))],
+      args: () => ['--artefact', editedArtefact((text) => text.replace('"duration":4000', '"duration":1e300'))],
       message: /plan\.duration: expected a number from 1 to/,
     },
     {
       name: 'a replay file with a zero retry interval',
-      args: () => ['--artefact', changed((text) => text.replace('"retry":300', '"retry":0'))],
+      args: () => ['--artefact', editedArtefact((text) => text.replace('"retry":300', '"retry":0'))],
       message: /plan\.settings\.member\.retry: expected a number above 0/,
     },
     {
       name: 'a replay file with journal segments that would exhaust memory',
-      args: () => ['--artefact', changed((text) => text.replace(/"segmentBytes":\d+/, '"segmentBytes":4294967296'))],
+      args: () => [
+        '--artefact',
+        editedArtefact((text) => text.replace(/"segmentBytes":\d+/, '"segmentBytes":4294967296')),
+      ],
       message: /plan\.settings\.member\.segmentBytes: expected .* from 1 to 16777216/,
     },
     {
       name: 'a replay file with an unknown field',
-      args: () => ['--artefact', changed((text) => text.replace('"latency":{', '"latency":null,"x":{'))],
+      args: () => ['--artefact', editedArtefact((text) => text.replace('"latency":{', '"latency":null,"x":{'))],
       message: /plan\.x is unknown/,
     },
     {
       name: 'a replay file with no nodes',
-      args: () => ['--artefact', changed((text) => text.replace('"nodes":["a","b","c"]', '"nodes":[]'))],
+      args: () => ['--artefact', editedArtefact((text) => text.replace('"nodes":["a","b","c"]', '"nodes":[]'))],
       message: /plan\.nodes: expected a non-empty list of distinct nodes/,
     },
     {
       name: 'a replay file with a null operation',
       args: () => [
         '--artefact',
-        changed((text) =>
+        editedArtefact((text) =>
           text.replace('"operations":[]', '"operations":[{"at":1,"client":"c","node":"a","operation":null}]'),
         ),
       ],
@@ -497,7 +513,7 @@ describe('invalid input is reported before anything is simulated', () => {
       name: 'a replay file with an operation on an unknown node',
       args: () => [
         '--artefact',
-        changed((text) =>
+        editedArtefact((text) =>
           text.replace(
             '"operations":[]',
             '"operations":[{"at":1,"client":"c","node":"x","operation":{"type":"get","key":"a"}}]',
@@ -510,20 +526,22 @@ describe('invalid input is reported before anything is simulated', () => {
       name: 'a replay file with an unknown message fate',
       args: () => [
         '--artefact',
-        changed((text) => text.replace('"deviations":[]', '"deviations":[{"link":"a>b","frame":1,"fate":"late"}]')),
+        editedArtefact((text) =>
+          text.replace('"deviations":[]', '"deviations":[{"link":"a>b","frame":1,"fate":"late"}]'),
+        ),
       ],
       message: /deviations\[0\]\.fate: expected one of lost, doubled, damaged/,
     },
     {
       name: 'a replay file with a null violation',
-      args: () => ['--artefact', changed((text) => text.replace('"violation":{', '"violation":null,"x":{'))],
+      args: () => ['--artefact', editedArtefact((text) => text.replace('"violation":{', '"violation":null,"x":{'))],
       message: /violation should have an invariant and a message/,
     },
     {
       name: 'a replay file with a null admin operation',
       args: () => [
         '--artefact',
-        changed((text) =>
+        editedArtefact((text) =>
           text.replace(
             '"errands":[]',
             '"errands":[{"at":1,"nodes":["a"],"type":"add","newcomers":[],"operation":null}]',
@@ -536,7 +554,7 @@ describe('invalid input is reported before anything is simulated', () => {
       name: 'a replay file with an unknown type of admin operation',
       args: () => [
         '--artefact',
-        changed((text) =>
+        editedArtefact((text) =>
           text.replace(
             '"errands":[]',
             '"errands":[{"at":1,"nodes":["a"],"type":"add","newcomers":[],"operation":{"type":"frobnicate"}}]',
@@ -549,7 +567,7 @@ describe('invalid input is reported before anything is simulated', () => {
       name: 'a replay file with an invalid name for a joining member',
       args: () => [
         '--artefact',
-        changed((text) =>
+        editedArtefact((text) =>
           text.replace(
             '"errands":[]',
             '"errands":[{"at":1,"nodes":["a"],"type":"add","newcomers":[{"id":"constructor","after":1}],"operation":{"type":"addVoter","id":"constructor"}}]',
@@ -581,7 +599,7 @@ describe('invalid input is reported before anything is simulated', () => {
     { name: 'a scenario that is not JSON', args: () => ['--scenario', file('s', '{')], message: /is not JSON/ },
   ]
 
-  for (const { name, args, message } of wrong) {
+  for (const { name, args, message } of invalidInputs) {
     test(name, async () => expectUsage(await runHere(['simulate', ...args()]), message))
   }
 

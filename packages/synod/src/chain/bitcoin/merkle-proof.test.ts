@@ -32,7 +32,12 @@ const b = idOf('b')
 const c = idOf('c')
 const ids = [coinbase, a, b, c, idOf('d')]
 
-/** A proof begins with the block's header, its number of transactions, and the number of hashes that follow. */
+// A proof has these parts: the block's header (80 bytes), its number of transactions (4 bytes, little-endian), the
+// number of hashes (1 byte here), the hashes, the number of flag bytes (1 byte here), and the flag bytes. The flags
+// describe a depth-first walk from the root, with one bit per node: 1 if a proven transaction is at or below that node.
+//
+// `proofBytes(header, ids, indexes)` builds the proof for the transactions at those indexes. The coinbase is a block's
+// first transaction.
 const transactionCountOffset = 80
 const firstHashOffset = 85
 
@@ -56,9 +61,11 @@ test('a proof proves exactly the selected transactions, for any block and select
 
 describe('a proof is malformed', () => {
   const proof = proofBytes(headerOf(ids), ids, [0, 3])
+  const flagBytes = 2
 
   test('if a hash is modified or the proof is truncated', () => {
-    for (let at = firstHashOffset; at < proof.length - 2; at += 7) {
+    // Every seventh byte is enough to hit each hash several times.
+    for (let at = firstHashOffset; at < proof.length - flagBytes; at += 7) {
       const changed = proof.slice()
       changed[at] = (changed[at] ?? 0) ^ 1
       expect(() => readProof(changed), `byte ${at}`).toThrow(Malformed)
@@ -70,6 +77,7 @@ describe('a proof is malformed', () => {
     { what: 'no transactions', bytes: [0, 0, 0, 0], message: 'a block of 0 transactions' },
     {
       what: 'more transactions than fit in a block',
+      // 0x411b is 16,667, which is one more than fit.
       bytes: [0x1b, 0x41, 0, 0],
       message: 'a block of 16667 transactions',
     },
@@ -82,9 +90,10 @@ describe('a proof is malformed', () => {
   })
 
   test('with more flags than its tree has nodes', () => {
-    // Append a third byte of flags, and update their count.
+    // Append a byte of flags, and update the count that precedes the flags.
     const longer = Uint8Array.from([...proof, 0])
-    longer[longer.length - 4] = 3
+    const flagCountOffset = proof.length - flagBytes - 1
+    longer[flagCountOffset] = flagBytes + 1
 
     expect(() => readProof(longer)).toThrow('more hashes or flags')
   })
@@ -126,8 +135,13 @@ describe('pitfall M9: ambiguities in a proof', () => {
     const unmined = idOf('a payment that was never made')
     const carrier = Uint8Array.from([...hashBytes(idOf('anything')), ...hashBytes(unmined)])
     const mined = headerOf([coinbase, doubleHash(carrier)])
-    // The prover claims that there are four leaves, and does not reveal the first two.
-    const forged = Uint8Array.from([...mined, 4, 0, 0, 0, 3, ...hashBytes(coinbase), ...carrier, 1, 0b10101])
+    // The block has two leaves, but the prover claims four. It presents the coinbase's ID as the node above the first
+    // two, and the halves of `carrier` as the last two.
+    const transactionCount = [4, 0, 0, 0]
+    const hashes = [3, ...hashBytes(coinbase), ...carrier]
+    // From the lowest bit: the root (1), its left child (0), its right child (1), leaf 2 (0) and leaf 3 (1).
+    const flags = [1, 0b10101]
+    const forged = Uint8Array.from([...mined, ...transactionCount, ...hashes, ...flags])
 
     const proof = readProof(forged)
     expect(proof.proven).toEqual([{ id: unmined, index: 3 }])
@@ -135,10 +149,13 @@ describe('pitfall M9: ambiguities in a proof', () => {
   })
 
   test('the first half of a 64-byte coinbase may pose as the coinbase ID', () => {
-    const left = `${'0'.repeat(54)}0100000001`
-    const first = Uint8Array.from([...hashBytes(left), ...hashBytes(c)])
+    // A coinbase begins with its version, its number of inputs, and zeros. These are its first 32 bytes, written like
+    // an ID: in hexadecimal, with the last byte first.
+    const firstHalf = `${'0'.repeat(54)}0100000001`
+    const shortCoinbase = Uint8Array.from([...hashBytes(firstHalf), ...hashBytes(c)])
 
-    const proof = readProof(proofBytes(headerOf([doubleHash(first)]), [left, c], [0, 1]))
+    // The block has only that transaction, and the prover presents its halves as two.
+    const proof = readProof(proofBytes(headerOf([doubleHash(shortCoinbase)]), [firstHalf, c], [0, 1]))
     expect(openQuestions(proof, { id: c, size: 250 })).toEqual(['depth'])
   })
 })

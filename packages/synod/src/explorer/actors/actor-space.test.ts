@@ -4,9 +4,16 @@ import { search, type SearchReport } from '../search/search.ts'
 import { ActorSpace } from './actor-space.ts'
 import type { NetworkKind, System } from './system.ts'
 
-// Goal: every behavior of the network and of a power failure is either explored or reported as excluded. Method: nodes
-// that record the messages they receive. `space.leftOut()` lists what a search has excluded. The options `before` and
-// `excluded` select events by lists of words that their text must contain.
+// An `ActorSpace` is the set of states that the model checker can reach for some nodes and their network.
+//
+// Goal: every behavior of the network and of a power failure is either explored, or reported by `space.leftOut()`.
+// Method: nodes that record the messages they receive.
+//
+// There are three kinds of network here: `set` merges identical messages in flight, `multiset` counts them, and
+// `ordered` keeps a queue for each pair of nodes. With `sync: 'at once'`, records are durable without a separate event.
+//
+// Each event has a text, such as `b receives "hello" from a`. The options `before` and `excluded` select an event by a
+// list of words that its text must contain. `before` is the prefix: the events with which every run begins.
 
 type Env = Environment<string, number>
 interface State {
@@ -35,6 +42,7 @@ class Talker implements Protocol<State, string, number> {
 
   start(): void {
     if (this.env.self !== 'a' || this.state.kept > 0) return
+    // `sendAhead` sends at once, without waiting for records to become durable.
     for (const word of this.words) this.env.sendAhead(this.to, word)
     for (const [i] of this.words.entries()) this.env.persist(i + 1)
   }
@@ -63,6 +71,7 @@ function counterexample({ findings }: SearchReport): readonly string[] | undefin
 /** The events that are possible in the initial state. */
 function firstEvents(space: ActorSpace<Talker, Env, null>): string[] {
   const events: string[] = []
+  // `starts` calls back with each initial state, and `successors` with each next state and the event that leads to it.
   space.starts((state) => space.successors(state.slice(), (_, event) => events.push(space.eventText(event))))
   return events
 }
@@ -117,7 +126,7 @@ describe('a power failure', () => {
     ['multiset', ['hello', 'hello']],
     ['ordered', ['hello', 'again']],
   ])("loses a node's messages to itself, with the network kind %s", (network, words) => {
-    // After its first start, a node has `kept > 0` only if it has restarted.
+    // Only `restore` sets `kept`, so `kept > 0` shows that a has restarted. Such a node does not send its words again.
     const heardAfterwards: System<Talker, Env>['properties'] = [
       {
         kind: 'always',
@@ -168,6 +177,7 @@ describe('a search with a fixed prefix of events', () => {
   })
 
   test('repeats a step until no event matches, and may lose messages that the search could not', () => {
+    // The prefix loses every message except "again", although the bounds allow no losses.
     const before = [{ each: ['is lost'], except: [['again']] }]
     const space = createSpace('b', ['hello', 'there', 'again'], { sync: 'at once', before })
 

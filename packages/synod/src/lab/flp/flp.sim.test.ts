@@ -7,22 +7,32 @@ import { pictureOf } from './picture.ts'
 import { FlpScheduler, type SchedulerChoice } from './scheduler.ts'
 
 // Goal: the impossibility result of Fischer, Lynch and Paterson (FLP) can be demonstrated on this library's Paxos.
-// Method: search for a short run, and replay the results with the production class. A configuration is bivalent if both
-// 0 and 1 can still be decided, and 0-valent or 1-valent otherwise.
+// Method: search for a short run, and replay the results with the production class.
+//
+// Each process has 0 or 1 as its input. A configuration (a state of the whole system) is _bivalent_ if both values can
+// still be decided. Otherwise it is _univalent_: 0-valent or 1-valent. The proof builds an endless run in _stages_.
+// Each ends with the event that has waited longest. If that event would make the configuration univalent, the stage
+// makes a _detour_: other events come first.
 
+const participants = 3
 const steps = 120
-const found = exhibitFlp(3, steps)
+/**
+ * The evidence for the proof. `inputs` are those of a bivalent initial configuration, and the two `witnesses` lead from
+ * there to the decisions 0 and 1. `path` has the events of `run`, which never decides.
+ */
+const found = exhibitFlp(participants, steps)
 
 /** Replays a path, and returns the properties that its last state triggers: a decision, or the lack of one. */
 function propertiesAfter(path: readonly ToldStep[]): string[] {
   const space = flpSpace(found.inputs)
-  const { state, at } = replay(space, 0, path)
+  const { state, at: failedStep } = replay(space, 0, path)
   if (state === undefined) throw new Error('there is no initial state')
-  expect(at).toBe(undefined)
+  expect(failedStep).toBe(undefined)
 
-  // The result has one bit for each property, and −1 asks for all of them.
-  const decided = space.judge(state, -1)
-  return space.properties.filter((_, i) => (decided & (1 << i)) !== 0).map(({ name }) => name)
+  // `judge` takes and returns a mask with one bit for each property.
+  const allProperties = -1
+  const triggered = space.judge(state, allProperties)
+  return space.properties.filter((_, i) => (triggered & (1 << i)) !== 0).map(({ name }) => name)
 }
 
 test('Lemma 2: mixed inputs give a bivalent initial configuration, and equal inputs a univalent one', () => {
@@ -36,18 +46,19 @@ test('in both witness schedules, one process takes no steps and could have crash
   for (const schedule of Object.values(found.witnesses)) {
     // An event's text begins with the one-letter name of its process.
     const actors = new Set(schedule.map(({ event }) => event.slice(0, 1)))
-    expect(actors.size).toBeLessThan(3)
+    expect(actors.size).toBeLessThan(participants)
   }
 })
 
 test('Lemma 3: each of the nine pending messages and three timers can lead to a bivalent configuration', () => {
+  // `kept` lists the events of the initial configuration for which a schedule was found that keeps it bivalent.
   expect(found.kept).toHaveLength(12)
 })
 
 test('a replay file with a thousand steps fits into 64 kB', () => {
   // The messages repeat, with later rounds.
   const path = Array.from({ length: 1000 }, (_, i) => found.path[i % steps] ?? { event: '', alternative: 0 })
-  const bounds = { participants: 3, steps: 1000 }
+  const bounds = { participants, steps: 1000 }
 
   const text = writeExploration({ model: 'flp', bounds, property: termination, text: '', start: 0, path })
 
@@ -57,6 +68,7 @@ test('a replay file with a thousand steps fits into 64 kB', () => {
 test('a run in which each message is delivered soon, and no process decides', () => {
   expect(found.path.length).toBeGreaterThanOrEqual(steps)
   expect(found.run.detours).toBeGreaterThan(0)
+  // No message waits for 40 steps.
   expect(found.run.longestWait).toBeLessThan(40)
   expect(propertiesAfter(found.path)).toEqual([termination])
 })
@@ -64,6 +76,7 @@ test('a run in which each message is delivered soon, and no process decides', ()
 test('the scheduler delivers the oldest message, unless the result would be univalent', () => {
   const scheduler = new FlpScheduler(flpSpace(found.inputs), found.path.slice(0, 30))
 
+  // `consider` is a generator that searches in small steps, and returns its choice at the end.
   const choices = Array.from({ length: 30 }, (_, step) => {
     const search = scheduler.consider(step)
     for (;;) {
@@ -72,6 +85,7 @@ test('the scheduler delivers the oldest message, unless the result would be univ
     }
   })
 
+  // A choice has the `oldest` pending event, the `valence` that this event would lead to, and the `next` event taken.
   const isDelayed = (choice: SchedulerChoice | undefined): boolean => choice?.next !== choice?.oldest
   expect(choices.filter(isDelayed)).toHaveLength(3)
   for (const choice of choices) expect(choice?.valence).toMatch(isDelayed(choice) ? /^[01]-valent$/ : /^bivalent$/)
@@ -80,8 +94,9 @@ test('the scheduler delivers the oldest message, unless the result would be univ
 test('docs/images/flp.svg shows a stage whose oldest event must be delayed', () => {
   const tree = firstDetour(found.inputs)
 
-  const waiting = tree.steps[0]?.branches.find(({ event }) => event === tree.waiting)
-  expect(waiting?.valence).toMatch(/^[01]-valent$/)
+  // The tree has one step for each configuration of the stage, with a branch for each event that is possible there.
+  const oldestFirst = tree.steps[0]?.branches.find(({ event }) => event === tree.waiting)
+  expect(oldestFirst?.valence).toMatch(/^[01]-valent$/)
   for (const { branches } of tree.steps)
     expect(branches.find(({ isTaken }) => isTaken)).toMatchObject({ valence: 'bivalent' })
 

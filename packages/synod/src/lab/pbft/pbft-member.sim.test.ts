@@ -75,12 +75,12 @@ test('pitfall I29: a snapshot that only one peer offers is not fetched', () => {
   cluster.machines.get('b')?.operations.push(666)
   cluster.puts(6, 120, () => 'a')
 
-  // b adopts its corrupt snapshot, although no peer attests to it. `taken` are the snapshots that wait for
-  // attestations.
-  const lying = cluster.present('b').engine.state as PbftState
-  const { snapshot, through } = present(lying.taken.at(-1), 'b has written a snapshot')
-  lying.log.splice(0, through - lying.compacted)
-  Object.assign(lying, { snapshot, compacted: through, taken: [] })
+  // A snapshot waits in `taken` until peers attest to it, which none does for b's corrupt one. Make b adopt it anyway:
+  // b offers that snapshot from now on, and discards the log entries that it covers, up to the number `through`.
+  const stateOfB = cluster.present('b').engine.state as PbftState
+  const { snapshot, through } = present(stateOfB.taken.at(-1), 'b has written a snapshot')
+  stateOfB.log.splice(0, through - stateOfB.compacted)
+  Object.assign(stateOfB, { snapshot, compacted: through, taken: [] })
 
   // d can reach only b, and must stay where it is.
   cluster.partition(['d', 'b'], ['a', 'c'])
@@ -102,7 +102,8 @@ test('pitfall I29: a snapshot that does not match its digest is discarded', () =
   cluster.puts(6, 120, () => 'a')
   cluster.run(100)
 
-  // b's snapshot file is corrupt, but b offers it with the digest that the honest members attest to.
+  // b has written a corrupt snapshot file at the same index as the honest members. Give b the description of a's
+  // snapshot, so that it offers its own file under the digest that the honest members attest to.
   const honest = cluster.present('a').engine.state as PbftState
   const lying = cluster.present('b').engine.state as PbftState
   expect(lying.taken.at(-1)?.snapshot.id.index).toBe(honest.snapshot?.id.index)
@@ -127,6 +128,7 @@ test('it takes two of four peers to convince a member that it was removed or has
   cluster.startAll()
   expect(cluster.put('a', 1)).toBe(1)
   const refusal = { code: 'lost-disk', message: 'another disk' } as const
+  // Tells a that this peer has refused its connection, because the peer knows a with another disk.
   const refusedBy = (id: string): void => cluster.act('a', () => cluster.present('a').refused(id, refusal))
 
   // One peer is not believed, however often it repeats its claim.

@@ -55,10 +55,14 @@ function bytesOf(source: SnapshotSource): Uint8Array {
   return joinBytes(chunks)
 }
 
-/** Installs a snapshot of a version, in parts of `step` bytes. */
-function install(storage: Storage<unknown, never, unknown>, bytes: Uint8Array, step = 1000, version = 1): void {
+/** Installs a snapshot from a machine of this `version`. The storage receives it in parts of `partBytes`. */
+function install(
+  storage: Storage<unknown, never, unknown>,
+  bytes: Uint8Array,
+  { partBytes = 1000, version = 1 } = {},
+): void {
   const sink = storage.install(version, { index: 1, records: new Map() })
-  for (let at = 0; at < bytes.length; at += step) sink.write(bytes.subarray(at, at + step))
+  for (let at = 0; at < bytes.length; at += partBytes) sink.write(bytes.subarray(at, at + partBytes))
   sink.finish()
 }
 
@@ -120,10 +124,11 @@ test.each([1, 2])('random commands, rollbacks and restores match a model: seed %
     // The commands have not affected the snapshot that was started before them.
     expect(decodeUtf8(bytesOf(unreadSnapshot))).toBe(textBefore)
 
-    // Restoring a snapshot changes neither the next snapshot nor the digest.
+    // Restoring a snapshot changes neither the next snapshot nor the digest (a checksum of the state). The rounds
+    // without deletions skip the restore, so the rounds after them work on a table that writes have built.
     const bytes = bytesOf(storage.snapshot())
     const digest = storage.digest().step()
-    if (deletedShare > 0) install(storage, bytes, 1 + below(5000))
+    if (deletedShare > 0) install(storage, bytes, { partBytes: 1 + below(5000) })
     expect(decodeUtf8(bytesOf(storage.snapshot()))).toBe(decodeUtf8(bytes))
     expect(storage.digest().step()).toEqual(digest)
   }
@@ -222,6 +227,7 @@ test.each<[string, (rows: Rows) => unknown]>([
 test('a damaged snapshot, or one with an undeclared table, is refused and leaves the state unchanged', () => {
   const text = decodeUtf8(bytesOf(filledWith([1, 2]).snapshot()))
   const storage = filledWith([3])
+  // The text ends with one line per row: the key, a tab and the value.
   const damagedTexts = {
     empty: '',
     withoutLastLineBreak: text.slice(0, -1),
@@ -232,7 +238,7 @@ test('a damaged snapshot, or one with an undeclared table, is refused and leaves
   }
 
   for (const damaged of Object.values(damagedTexts))
-    expect(() => install(storage, encodeUtf8(damaged), 3)).toThrow(Malformed)
+    expect(() => install(storage, encodeUtf8(damaged), { partBytes: 3 })).toThrow(Malformed)
   expect(() => install(storage, encodeUtf8(text.replace('rows', 'other')))).toThrow(StorageFailure)
 
   expect([...storage.state.rows]).toEqual([[3, 0]])
@@ -261,6 +267,7 @@ const v3 = collections({ names: table<string, { at: number }>() }, (_, name: str
     for (const [name, place] of previous.names) {
       names.delete(name)
       names.set(`${name}!`, { at: now + place })
+      // A name with "!" would mean that the loop has reached a row that this migration wrote.
       if (name === 'bad' || name.endsWith('!')) throw new Error('cannot convert')
     }
   },
@@ -279,8 +286,9 @@ test('migrations lead from an immutable state to tables, and on to other tables'
 
   storage.migrate(3, context)
   storage.commit()
-  install(copy, bytesOf(storage.snapshot()), 7, 3)
+  install(copy, bytesOf(storage.snapshot()), { partBytes: 7, version: 3 })
 
+  // Version 1 has appended "1", and version 3 "!". `at` is `context.now` (5) plus the name's place in the list.
   const entries = [
     ['a1!', { at: 5 }],
     ['b1!', { at: 6 }],
@@ -288,7 +296,7 @@ test('migrations lead from an immutable state to tables, and on to other tables'
   for (const { state } of [storage, copy]) expect(entriesOf(state)).toEqual([['names', entries]])
 
   // An early snapshot takes the storage back to the immutable state.
-  install(copy, snapshotOfVersion0, 7, 0)
+  install(copy, snapshotOfVersion0, { partBytes: 7, version: 0 })
   expect(copy.state).toEqual(['a', 'b'])
 })
 
@@ -302,6 +310,7 @@ test('a migration that throws leaves the previous version running', () => {
   storage.rollback()
 
   expect(bytesOf(storage.snapshot())).toEqual(before)
+  // Version 3 would return the name.
   expect(run(storage, 'c')).toBeUndefined()
 })
 
@@ -350,6 +359,8 @@ test('a command that keeps moving entries ahead of its iteration is rejected, on
     checksum: crc32,
     rules,
   })
+  // An iteration may read 16 MiB, and after that an amount that depends on the table's size. Rows of 1 MiB soon reach
+  // those limits. `move` keeps moving the only row one key ahead, until the row has the key 30.
   const value = 'x'.repeat(2 ** 20)
   const move = (rows: Rows): void => {
     for (const [key] of rows.range({ to: 30 })) {
@@ -360,7 +371,7 @@ test('a command that keeps moving entries ahead of its iteration is rejected, on
 
   run(storage, (rows) => rows.set(0, value))
 
-  // Level 1 rejects the command.
+  // Cluster level 1, which a finalized upgrade sets, rejects the command.
   expect(() => run(storage, move)).toThrow('table rows keeps reaching entries that were added meanwhile')
   expect(storage.state.rows.has(0)).toBe(true)
 
@@ -369,7 +380,7 @@ test('a command that keeps moving entries ahead of its iteration is rejected, on
   run(storage, move)
   expect(storage.state.rows.has(30)).toBe(true)
 
-  // A long iteration that adds nothing is allowed.
+  // An iteration that adds nothing may read more than 16 MiB: here the row with the key 30, and 19 new ones.
   rules.cluster = rulesAt(1)
   for (let key = 0; key < 19; key++) run(storage, (rows) => rows.set(key, value))
   expect(run(storage, (rows) => [...rows].length)).toBe(20)

@@ -34,12 +34,15 @@ function snapshotOf(machine: ReplicatedMachine): Buffer {
   return Buffer.concat(chunks)
 }
 
+// A snapshot begins with a _head_, which names the version and the kind of its machine. A build that knows no levels
+// would discard an unknown format as damaged. So a snapshot of a higher level begins with a decoy head in the old
+// format (`v: 2`), whose made-up version and kind make such a build stop instead.
 test.each([
   [1, "newer Synod release's"],
   [2, "newer Synod release's level-2"],
 ])('a snapshot of level %i begins with a head at which earlier builds stop', (level, kind) => {
   const bytes = snapshotOf(machineAt(level))
-  // The first head is JSON behind its length in four bytes. It names a machine version that no code can have.
+  // A head is JSON behind its length in four bytes.
   const firstHead: unknown = JSON.parse(bytes.toString('utf8', 4, 4 + bytes.readUInt32LE()))
   expect(firstHead).toMatchObject({ v: 2, version: 2 ** 53 - 1, kind })
 
@@ -79,13 +82,14 @@ test('a member stops at the snapshot of a level that it does not know, and does 
   const halts: Halt[] = []
   const sink = machineAt(2, halts).install()
 
+  // The head of a future format. `framed` puts the length in front of it.
   sink.write(joinBytes([framed(JSON.stringify({ v: 9, level: unknownLevel, unheardOf: true }))]))
   sink.finish()
 
   expect(halts).toMatchObject([incompatible])
 })
 
-/** Operations whose encoding differs between levels 1 and 2. */
+/** Operations whose encoding differs between levels 1 and 2. The encoding of level 2 is called _plain_. */
 const operations: Operation[] = [
   commandWith({ text: '1', isStrict: true }),
   commandWith({ text: '~["n","1"]', isStrict: true, isAmongDialects: true, time: 5 }),
@@ -101,6 +105,7 @@ test.each(operations)('$type is read back alike from the encodings of levels 1 a
   expect(readEntry(entryAt(2, operation))).toEqual([operation])
 })
 
+// Under PBFT, an entry may come from a faulty member. If `readUntrustedEntry` throws `Malformed`, the entry is skipped.
 test.each(operations)(
   'under PBFT, the plain encoding of $type is skipped before level 2, as earlier builds do',
   (operation) => {

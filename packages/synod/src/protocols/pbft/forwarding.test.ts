@@ -3,16 +3,21 @@ import { inFlight, loseAll, pbftWorld, propose, requestOf, tell } from '../../..
 import type { PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 
 // Goal: a backup blames the primary only for a request that the primary has been sent, and does blame it for those.
-// Method: the faulty member d sends requests to single replicas. The test fires the status timers. a is the primary.
+// Method: the faulty member d sends requests to single replicas, and the test fires their status timers.
+//
+// A request is _ordered_ once the primary has assigned it a sequence number, in a pre-prepare. If a request is late and
+// not ordered, the backup first forwards it to the primary. The backup then _times_ the request: it starts its
+// view-change timer, and will ask for a new primary unless the request is executed before that timer expires.
 //
 // `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
 // message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
 // `requestOf(world, member, text, number)` signs a request. A link counts as busy while its `backlog` is above zero.
 //
-// A request is late after 2 status intervals, plus the time for its transfer if it is large.
+// The status timer fires once per interval of 100 ms. A request is late after 2 intervals. A large request is allowed
+// extra intervals for each transfer over the network.
 
-/** Needs two status intervals of 100 ms for its transfer and its repetition on the narrowest link. */
+/** Is allowed 2 extra intervals for each transfer: twice the 100 ms that it takes on the slowest supported link. */
 const largeText = 'x'.repeat(125_000)
 
 /**
@@ -36,6 +41,7 @@ test('a backup forwards a request although an older one of the same member is or
   propose(world, 'd', 'ordinary')
   world.deliverAll(({ message }) => message.type === 'request' || message.type === 'prePrepare')
 
+  // d sends its next request only to b. Any number above that of the ordered request would do.
   const laterNumber = 100
   tell(world, 'd', 'b', requestOf(world, 'd', 'withheld', laterNumber))
 
@@ -83,11 +89,13 @@ test('a request that is withheld or has no predecessor does not make the primary
   const world = pbftWorld('abcd')
   world.node('b').env.backlog = () => 1
 
+  // b has not yet forwarded this request when the test ends, because a large request is late only after 4 intervals.
   tell(world, 'd', 'b', requestOf(world, 'd', largeText))
   // c's request number 2 is pipelined behind its number 1, which never arrives.
   tell(world, 'c', 'b', { ...requestOf(world, 'c', 'x', 2), after: 1 })
   for (let i = 0; i < 3; i++) world.fire('b', 'status')
 
+  // `pace.waited` adds up the intervals of waiting that b blames on the primary.
   expect(world.node('b').state.pace.waited).toBe(0)
 })
 
@@ -105,6 +113,7 @@ test('a backup stops timing a request once another one with the same number is e
 
 test('a faulty primary gains no time with a long round trip', () => {
   const world = pbftWorld('abcd')
+  // A backup allows more time if the replicas are distant. But only a is slow to respond here, which it could fake.
   world.node('b').env.roundTrip = (id) => (id === 'a' ? 60_000 : 0)
 
   tell(world, 'd', 'b', requestOf(world, 'd', 'x'))

@@ -10,8 +10,16 @@ import { Comparison } from './comparison.ts'
 import { Quarantine } from './quarantine.ts'
 import { Reporter } from './reporter.ts'
 
-// Checks when `Comparison` asks and confirms, in cases that a simulated cluster does not reach. Member a runs in manual
-// time, and its operations are applied at once. Member b reports the same digests, and c is down.
+// Members check that their states are equal. One member _asks_ for a comparison with a `compare` operation. Each member
+// then computes a digest (a checksum) of its state, and _reports_ it with a `digest` operation. A state is _confirmed_
+// if a majority has the same digest. Until then, `requiredState` keeps a starting member in the state `comparing`.
+// Afterward `requiredState` is undefined, and the member may serve.
+//
+// A state that came from a peer's snapshot is a _copy_, which `Quarantine` remembers. A copy agrees with that peer even
+// if both are wrong, so the other members get time to object.
+//
+// These tests cover cases that a simulated cluster does not reach. Member a runs in manual time, and its operations are
+// applied at once. Member b reports the same digests as a, and c is down.
 
 const disk = { write: () => undefined, sync() {}, syncDirectory() {}, remove() {} } as unknown as Ports['disk']
 
@@ -23,6 +31,7 @@ class ScriptedMember extends ManualTime {
   readonly signals = new Signals()
   readonly state = new ReplicaState()
   readonly quarantine = new Quarantine({ disk, log: silent }, () => undefined)
+  /** Whether the peers have announced that they respond to `compare`. */
   readonly peersRespondTo = (): boolean => true
   readonly enter = (call: () => void): void => call()
   readonly read = async <State>(take: () => State) => ({ state: take() })
@@ -46,8 +55,10 @@ class ScriptedMember extends ManualTime {
     })
     signals.opened.emit()
 
-    // Level 2 is the first with comparisons on request. `entryAt` takes the level at which an entry is written.
+    // Raise the level from 0 to 2, which is the first level at which all members respond to `compare`. The first
+    // argument of `entryAt` is the level in force when the entry is written.
     machine.apply(++this.applied, entryAt(0, { type: 'raise', level: 2 }), undefined)
+    // A command needs an open session.
     this.apply({ type: 'open', member: 'a', opening: 1 })
     this.apply(commandWith({ text: '1' }))
     return comparison
@@ -57,6 +68,7 @@ class ScriptedMember extends ManualTime {
     if (operation.type === 'compare') this.requests++
     if (this.losesOperations) return new Unknown('lost', { code: 'timeout' })
 
+    // Tell the machine to compute a digest at the index that this operation is about to get.
     if (operation.type === 'compare') this.machine.digests.request(this.applied + 1, operation.isUrgent)
     this.apply(operation)
 
@@ -118,11 +130,13 @@ test('a state counts as a copy as soon as the engine has adopted a snapshot, bef
 })
 
 test('at level 2, a member asks for its comparison whatever a peer has published', async () => {
+  // No peer has announced that it responds to `compare`.
   const member = Object.assign(new ScriptedMember(), { peersRespondTo: () => false })
   const comparison = await member.start()
 
   member.state.enter('comparing')
   await member.runUntil(0)
 
+  // The state is confirmed, so the member must have asked.
   expect(comparison.requiredState).toBeUndefined()
 })

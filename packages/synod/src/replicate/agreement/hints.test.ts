@@ -7,6 +7,10 @@ import type { LocalMember } from '../local-member.ts'
 import { Signals } from '../signals.ts'
 import { Hints } from './hints.ts'
 
+// A member whose state differs from its peers' has _diverged_, and its error message suggests remedies. One is the
+// option `execution: 'leader'`: only the leader runs a command and the others copy its writes, so the command need not
+// be deterministic.
+
 const schema = { rows: table() }
 const commands = { add: () => 0 }
 

@@ -34,10 +34,12 @@ class Loop {
 test('a disk has to show that it is quick, and to show it again after one slow sync', () => {
   const loop = new Loop()
 
+  // The decision uses a moving average of the durations, which starts high and falls with each quick sync.
   expect(loop.syncUntilOnMainThread()).toBeGreaterThan(30)
 
   // The main thread runs this sync, because nothing shows in advance that it will be slow.
   expect(loop.sync({ takes: 1000 })).toBe(true)
+  // The slow sync has raised the average far above its initial value, so it takes longer to fall again.
   expect(loop.syncUntilOnMainThread()).toBeGreaterThan(60)
 })
 

@@ -35,6 +35,7 @@ function send(count: number, impairment: LinkImpairment | undefined, planned: re
   if (impairment !== undefined) link.impair(impairment)
   for (const deviation of planned) link.planned.set(deviation.frame, deviation.fate)
 
+  // A frame's number is also the time at which it is sent.
   for (; number < count; number++) link.send(number, frame.slice())
   return { arrived, fired, deviations, link }
 }
@@ -44,7 +45,7 @@ function inOrder(arrived: readonly Arrival[]): boolean {
 }
 
 describe('a link', () => {
-  test('without faults delivers each frame once, in order, within its latency', () => {
+  test('without faults delivers each frame once, and in order', () => {
     const { arrived, fired } = send(500, undefined)
 
     expect(arrived).toHaveLength(500)
@@ -84,7 +85,7 @@ describe('a link', () => {
     expect(link.latency()).toBeLessThan(9)
   })
 
-  test('with two faults applies the worse of each kind until both end', () => {
+  test('that two faults have cut stays cut until both end', () => {
     const { link } = send(0, undefined)
     const first: LinkImpairment = { cut: true }
     const second: LinkImpairment = { cut: true, loss: 1 }

@@ -35,6 +35,7 @@ function loadIndex(keys: readonly string[], isDeleted: (key: string) => boolean 
     index.add(id, keyBytes(key))
     if (isDeleted(key)) {
       recordDeletion(table, id)
+      // A deleted key stays in the index, but is no longer counted.
       index.recount(keyBytes(key), -1)
     }
     return id
@@ -98,6 +99,7 @@ test('many keys are sorted in steps, and the tree supports inserts and removals 
   const isDeleted = (key: string) => key < '2'
   const { table, index, keysInTree } = loadIndex(keys, isDeleted)
 
+  // `order` is a generator, which yields after each step.
   const steps = Array.from(index.order()).length
   expect(steps).toBeGreaterThan(5)
 

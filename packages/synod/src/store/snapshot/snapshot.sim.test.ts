@@ -8,6 +8,9 @@ import { StoreSink } from './snapshot-sink.ts'
 import { StoreSnapshot } from './snapshot.ts'
 
 // Writes snapshots of a store with `StoreSnapshot`, which returns them in pieces, and restores them with `StoreSink`.
+//
+// The store's revision starts at 1, and each put or deletion adds one. A compaction makes the history before a revision
+// obsolete, and `reclaim` later frees the memory of that history in steps.
 
 /** The format number follows the eight magic bytes. */
 const formatOffset = 8
@@ -46,6 +49,7 @@ function reclaimAll(store: Store, pagesPerStep = 1): void {
   while (store.reclaim(pagesPerStep)) continue
 }
 
+/** The hash of the store's keys and history up to a revision, where 0 means the current one. */
 function hash(store: Store, revision: number): number {
   const hashing = store.hashKv(revision)
   if (!('finish' in hashing)) throw new Error(hashing.message)
@@ -124,13 +128,14 @@ test('a snapshot takes no more memory than a few pieces, however large the store
   for (let i = 0; i < 10_000; i++) store.apply(put(`key${i}`, new Uint8Array(300)))
 
   const source = new StoreSnapshot(store)
-  const buffer = Reflect.get(source, 'out') as Writer
-  let bytes = 0
-  for (let piece = source.next(); piece !== undefined; piece = source.next()) bytes += piece.length
+  // The private writer in which the snapshot builds its pieces. `control` is its buffer.
+  const writer = Reflect.get(source, 'out') as Writer
+  let totalBytes = 0
+  for (let piece = source.next(); piece !== undefined; piece = source.next()) totalBytes += piece.length
   source.close()
 
-  expect(bytes).toBeGreaterThan(3_000_000)
-  expect(buffer.control.length).toBeLessThanOrEqual(1024 * 1024)
+  expect(totalBytes).toBeGreaterThan(3_000_000)
+  expect(writer.control.length).toBeLessThanOrEqual(1024 * 1024)
 })
 
 test('equal states have equal bytes, however they were reached', () => {
@@ -162,6 +167,7 @@ test('pitfall G7: a restore never lowers the revision or the compacted revision,
   reclaimAll(store)
   expect(store.sizeInUseBytes).toBe(0)
 
+  // Ten puts and a deletion have led to revision 12.
   const copy = restore(drain(new StoreSnapshot(store)))
   expect(copy).toMatchObject({ revision: 12, compacted: 12 })
   expect(copy.apply(compact(12)).type).toBe('error')
@@ -243,7 +249,9 @@ test('borrowed pieces have the same bytes, and reuse one buffer', () => {
   const copies: Uint8Array[] = []
   const buffers = new Set<ArrayBufferLike>()
 
-  for (let piece = source.next(true); piece !== undefined; piece = source.next(true)) {
+  // A caller that borrows a piece promises to finish with it before asking for the next.
+  const isBorrowed = true
+  for (let piece = source.next(isBorrowed); piece !== undefined; piece = source.next(isBorrowed)) {
     copies.push(piece.slice())
     buffers.add(piece.buffer)
   }
@@ -256,11 +264,13 @@ test('borrowed pieces have the same bytes, and reuse one buffer', () => {
 })
 
 test('snapshots and hashes match earlier releases until the upgrade, and are equal on all members after it', () => {
+  // The deletion of a has revision 4, which is also the compacted revision. The live store still remembers it.
   const live = new Store()
   for (const operation of [put('a', '1'), put('b', '1'), remove('a'), compact(4)]) live.apply(operation)
   const before = drain(new StoreSnapshot(live))
 
-  // This member lacks the deletion, like one that ran an earlier release at the time.
+  // Format 3, which earlier releases read, omits the deletion. So the loaded store has forgotten the key a, and differs
+  // from the live one until the `upgrade` operation.
   const loaded = restore(before)
   expect(before.readUInt32LE(formatOffset)).toBe(3)
   expect(live.keys.size).toBe(2)
@@ -280,6 +290,7 @@ test('snapshots and hashes match earlier releases until the upgrade, and are equ
 
 test('a snapshot has the lease checkpoints from the moment it started', () => {
   const store = new Store()
+  // A checkpoint records the time, and the leases that clients are renewing. A lease that it omits has been idle.
   const checkpoint = (time: number, renewed: bigint[]): void => {
     store.apply({ type: 'leaseCheckpoint', term: 0, time, grantedThrough: 1, renewed, renewableUntil: time + 9 })
   }

@@ -35,7 +35,8 @@ test('a member that applied entries that were not on its disk restarts from its 
   expect(cluster.machines.get(leader)?.operations.length).toBeLessThan(100)
 
   cluster.heal()
-  // The members may agree on a prefix before a new leader has committed the last entry.
+  // Read first, which waits until a new leader has committed all 103 numbers. `agree` alone could return earlier, when
+  // all members have the same shorter list.
   expect(cluster.read(leader)).toHaveLength(103)
   expect(cluster.agree()).toBe(true)
   expect(cluster.machines.get(leader)?.operations).toEqual(Array.from({ length: 103 }, (_, i) => i + 1))

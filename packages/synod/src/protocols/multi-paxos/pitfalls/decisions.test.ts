@@ -12,7 +12,8 @@ describe('pitfall C6: a quorum belongs to one ballot', () => {
   test('a duplicate acceptance, or one from an older ballot, does not count', () => {
     const member = new OneMember(['a', 'b', 'c', 'd', 'e'])
 
-    // a becomes the leader, and proposes its no-op in slot 1.
+    // a becomes the leader. It first asks whether its peers would support it (`canvass`), and then collects their
+    // promises. As the leader, it proposes a no-op in slot 1.
     member.timeout('election')
     const round = member.take('canvass')[0]?.round ?? 0
     for (const id of ['b', 'c']) {
@@ -23,6 +24,7 @@ describe('pitfall C6: a quorum belongs to one ballot', () => {
 
     member.accepted('b', [1])
     member.accepted('b', [1])
+    // This acceptance is for a ballot of round 0, which is older than a's.
     member.accepted('c', [1], ballotOf(0, 'a'))
     expect(member.decided).toEqual([])
 

@@ -15,6 +15,7 @@ test('a refused proposer uses randomized exponential backoff', () => {
 
   const delays: unknown[] = []
   for (let refusals = 1; refusals <= 5; refusals++) {
+    // b refuses a's current ballot, because it has promised a higher one. The retry must go above that promise.
     const { attempt } = world.node('a').state
     const promised = { round: 10 * refusals, id: 'b' }
     world.ask('a', (proposer) =>
@@ -25,6 +26,7 @@ test('a refused proposer uses randomized exponential backoff', () => {
     expect(world.node('a').state.attempt?.ballot.round).toBe(10 * refusals + 1)
   }
 
+  // The upper bound doubles with each refusal, up to 16 times `backOff`.
   expect(delays).toEqual([200, 400, 800, 1600, 1600].map((max) => ({ min: 100, max })))
 })
 

@@ -16,6 +16,7 @@ describe('pitfall C2: the highest ballot wins, not the majority', () => {
     'a proposer picks the value with the highest ballot (order %#)',
     (reports) => {
       const world = paxosWorld('abcde')
+      // Any three nodes other than the proposer e would do. Each is made to accept the proposal that it will report.
       const acceptors = ['a', 'b', 'd']
       for (const [i, id] of acceptors.entries()) {
         const proposal = present(reports[i], 'each acceptor has a report')
