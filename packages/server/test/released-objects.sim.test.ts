@@ -73,6 +73,7 @@ test('the members of a subject have their released names', () => {
   }
 
   expect([raft?.engine.standing.parting, multiPaxos?.engine.standing.parting]).toEqual([[], []])
+  // `witnesses` is f + 1, and four replicas tolerate one fault.
   expect(pbft?.engine.distrust?.witnesses).toBe(2)
 })
 

@@ -98,6 +98,7 @@ describe('a first start', () => {
       const port = await freePorts(4)
       const other = createServer().listen(port, '127.0.0.1')
       await once(other, 'listening')
+      // All ports are free, except that `flag` gets the one that is taken.
       const urls: Record<string, string> = {
         '--listen-client-urls': `http://127.0.0.1:${port + 1}`,
         '--listen-metrics-urls': `http://127.0.0.1:${port + 2}`,
@@ -116,6 +117,7 @@ describe('a first start', () => {
       other.close()
 
       expect([code, stderr]).toEqual([1, expect.stringContaining(`${flag}: port ${port} on 127.0.0.1 is in use`)])
+      // Formatting the directory would have written this file.
       expect(existsSync(`${folder.path}/identity`)).toBe(false)
     },
   )

@@ -54,7 +54,8 @@ test('one port cannot serve both TLS and plaintext', () => {
 })
 
 describe('identity', () => {
-  // `identify(members, token)` derives the cluster's ID (`text`) and each member's ID (`node`).
+  // `identify(members, token)` derives the cluster's ID, in the field `text`, and each member's ID, in its field
+  // `node`.
   const members = [
     { name: 'a', peerUrl: 'http://10.0.0.1:2380' },
     { name: 'b', peerUrl: 'http://10.0.0.2:2380' },
@@ -137,6 +138,7 @@ describe('settings', () => {
       initialAdvertisePeerUrls: 'http://10.0.0.1:2380',
       insecurePeers: true,
     })
+    // One warning is for the clients, and one for the peers.
     expect(open.warnings).toHaveLength(2)
   })
 
@@ -193,7 +195,7 @@ describe('settings', () => {
 
   const https = { listenClientUrls: 'https://127.0.0.1:2379' }
   // Each case is the options that differ from the defaults, and a part of the error.
-  const withTls: [Partial<StartOptions>, string | RegExp][] = [
+  const refusedTls: [Partial<StartOptions>, string | RegExp][] = [
     [{ ...https, certFile: 's.crt' }, '--cert-file is given without --key-file'],
     [{ ...https, keyFile: 's.key' }, '--key-file is given without --cert-file'],
     [{ ...https, certFile: '', keyFile: 's.key' }, '--cert-file is empty'],
@@ -243,7 +245,7 @@ describe('settings', () => {
     [{ certFile: 'x', keyFile: 'y', clientCrlFile: 'x' }, '--client-crl-file is given without --trusted-ca-file'],
     [{ peerCrlFile: 'x' }, '--peer-crl-file is given without'],
   ]
-  for (const [options, message] of withTls) {
+  for (const [options, message] of refusedTls) {
     test(`${JSON.stringify(options)} is refused, and says why`, () => {
       expect(refusal(options)).toMatch(message)
     })
@@ -281,6 +283,7 @@ describe('settings', () => {
     expect(tls.clients?.curves).toMatch(/^(X25519MLKEM768:)?X25519:P-256$/)
   })
 
+  // As above, each case is the options and a part of the error.
   const refused: [Partial<StartOptions>, string][] = [
     [{ autoCompactionRetention: 'soon' }, '--auto-compaction-retention soon: soon is not a duration'],
     [{ autoCompactionRetention: '-1' }, '-1 is not a duration'],
@@ -351,6 +354,7 @@ test('PBFT rejects a quota above the size that all members allow', () => {
 })
 
 test("an option that a JavaScript program leaves out gets its flag's default", () => {
+  // `Object` hides from TypeScript that required options are missing.
   const partial = Object({ name: 'a', quotaBackendBytes: defaults.quotaBackendBytes })
 
   expect(resolveConfig(partial)).toEqual(resolveConfig({ ...defaults, name: 'a' }))

@@ -40,8 +40,8 @@ const published = ['etcdserverpb', 'v3lockpb', 'v3electionpb']
   .flatMap((item) => (item instanceof protobuf.Service ? item.methodsArray : []))
 
 /**
- * The files that are published with etcd's do not include reflection or the load report, and the schema writes
- * HealthList's map as a list.
+ * Whether a name in our schema can be compared with the published files. Those files lack gRPC's reflection service and
+ * the load report. They do have HealthList, but with a map where our schema has a list.
  */
 const isPublished = (name: string): boolean => !/grpc\.reflection\.|HealthList|[./]Load|StoredPrefix/.test(name)
 const nameOf = (item: protobuf.ReflectionObject | null): string | undefined => item?.fullName.slice(1)

@@ -24,7 +24,10 @@ import type { World } from './world.ts'
 const calm = { seeds: 1, faults: [] } as const
 /** The same without any members. */
 const alone = { ...calm, members: 0 } as const
-/** Already a replacement, which follows the simulation. Its prototype is the real `setTimeout`. */
+/**
+ * `setTimeout` as it is while no simulation runs. Loading the simulation's module has already wrapped it once, and the
+ * wrapper's prototype is the real function. Each simulation wraps it again for as long as it runs.
+ */
 const savedSetTimeout = setTimeout
 
 /** Returns the message with which the simulation rejects. */
@@ -49,7 +52,7 @@ describe('time and randomness', () => {
       const clocks = (): number[] => [Date.now(), +new Date(), performance.now(), Number(process.hrtime.bigint()) / 1e6]
       const before = clocks()
 
-      // These steps take 70 seconds in all.
+      // Four waits of 10 seconds each.
       await new Promise((resolve) => setTimeout(resolve, 10_000))
       await sleep(10_000)
       await promisify(setTimeout)(10_000)
@@ -57,11 +60,15 @@ describe('time and randomness', () => {
         name: 'AbortError',
         cause: { name: 'TimeoutError' },
       })
+
+      // Two ticks in 20 seconds.
       let ticks = 0
       for await (const step of every(10_000, 1)) {
         ticks += step
         if (ticks === 2) break
       }
+
+      // Three more ticks within the last 10 seconds.
       const interval = setInterval(() => {
         ticks++
         if (ticks === 5) clearInterval(Number(interval))
@@ -112,6 +119,7 @@ describe('time and randomness', () => {
     const globals = (): unknown[] => [setTimeout, Date, Math.random, sleep, Object.hasOwn(performance, 'now')]
     const before = globals()
     let realTime: number | undefined
+    // This simulation keeps running until the test has read the clock.
     const simulation = simulateCluster({ ...alone, timeLimit: 1e12 }, async () => {
       while (realTime === undefined) await sleep(1)
     })
@@ -238,7 +246,7 @@ describe('failures', () => {
   test('a scenario that keeps state between runs is reported as unrepeatable', async () => {
     let runs = 0
 
-    // The first run fails. Shrinking repeats it, and the second run passes.
+    // The first run fails. `simulateCluster` repeats a failed seed before it shrinks it, and that second run passes.
     const message = await failureOf(alone, async () => expect(runs++).toBe(1))
 
     expect(message).toContain('A second run of seed 1 was different')
@@ -263,6 +271,7 @@ describe('failures', () => {
     [{ faults: ['fire'] }, 'unknown fault type "fire"'],
     [{ engine: 'pbft' }, '`engine` must be one of "raft", "multi-paxos"'],
     [{ onlyFaults: [1] }, 'onlyFaults needs the seed'],
+    // These options are valid, so the scenario runs, and names a member that does not exist.
     [alone, 'no member or process is named m9'],
   ])('bad input is explained: %j', async (options, expected) => {
     const scenario = async (world: World): Promise<unknown> => world.inject('crash', 'm9')
@@ -290,6 +299,7 @@ describe('scripted faults', () => {
       const leader = await world.leader()
 
       world.inject(type, leader)
+      // This write may fail, while the client still talks to the old leader.
       await client.put('other', '').catch(tolerate)
       await sleep(10_000)
 

@@ -12,17 +12,24 @@ import { NotReplayable, replay } from './etcd-replay.ts'
 import { crc32c, readWal } from './etcd-wal.ts'
 import { readSnapshot } from './read-snapshot.ts'
 
-// Goal: an import has every write that etcd acknowledged, or fails. Method: the files of etcd 3.7.5 with authentication.
-// After the database was copied, etcd got puts, deletions, transactions, leases, a compaction, reads and rejected
-// writes, ending with a long put of the key "last". Then it saved a snapshot, denied a put of the key "forbidden",
-// added the role "newcomer", and was killed.
+// An import reads etcd's database, and replays the later writes from etcd's write-ahead log (WAL).
+//
+// Goal: an import has every write that etcd acknowledged, or fails. Method: files that were recorded from etcd 3.7.5,
+// with authentication enabled, in this order:
+//
+// 1. The database was copied, as 3.7-killed.db.
+// 2. etcd got puts, deletions, transactions, leases, a compaction, reads and rejected writes. The last write was a long
+//    put of the key "last", which created revision 12.
+// 3. etcd saved a snapshot, as 3.7-saved.db.
+// 4. etcd denied a put of the key "forbidden", added the role "newcomer", and was killed. Its WAL is 3.7-killed.wal.
+//
 // `etcdDirectory(database, wal)` writes an etcd data directory with these two files.
 
 /** etcd's database, without the unused space at its end. */
 const database = recorded('3.7-killed.db').subarray(0, 64 * 1024)
 const wholeWal = recorded('3.7-killed.wal')
 
-/** The offset of the frame that contains the text. */
+/** The offset of the WAL's frame, which holds one record, that contains the text. */
 function frameOf(text: string): number {
   const textOffset = wholeWal.indexOf(text)
   let at = 0
@@ -34,7 +41,7 @@ function frameOf(text: string): number {
   }
 }
 
-/** The WAL as it was when etcd saved its snapshot. */
+/** The WAL as it was at step 3, without the denied put and the new role. */
 const wal = wholeWal.subarray(0, frameOf('forbidden'))
 /** The unwritten space with which a WAL file ends. */
 const zeros = Buffer.alloc(8192)
@@ -67,8 +74,7 @@ test('the replayed WAL gives the same history as the snapshot that etcd saved', 
   const file = join(folderWith({ db: recorded('3.7-saved.db') }), 'db')
   const saved = await readSnapshot(file, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })
 
-  // `replayed` counts the writes that were only in the WAL. It is not the revision, although both are 12 here: that is
-  // the revision of etcd's snapshot, whose history was compacted at revision 5.
+  // `replayed` counts the writes that were only in the WAL. That it equals the revision is a coincidence.
   expect(imported).toMatchObject({ replayed: 12, machine: { store: { revision: 12, compacted: 5 } } })
   expect(contents(imported.machine.store)).toEqual(contents(saved.machine.store))
 })
@@ -133,14 +139,16 @@ test.each([
 })
 
 test('a denied write is left out, unless some release of etcd would have applied it', async () => {
+  // This WAL ends with the denied put, which creates no revision.
   const member = join(etcdDirectory(database, wholeWal.subarray(0, frameOf('newcomer'))), 'member')
   const { store } = (await readEtcdFiles({ database: join(member, 'snap/db'), wal: join(member, 'wal') })).machine
   expect(store.revision).toBe(12)
 
+  // The request names no user, so it is denied too. `replay` returns the number of writes that it has applied.
   const txn = { success: [{ requestPut: { key: Buffer.from('forbidden') } }] }
   expect(replay(store, [asWalRequest(encode('TxnRequest', txn))], withoutAlarm)).toBe(0)
 
-  // etcd 3.4 does not check permissions in nested transactions.
+  // etcd 3.4 does not check permissions in nested transactions, so it would have applied this one.
   const nested = encode('TxnRequest', { success: [{ requestTxn: txn }] })
   expect(() => replay(store, [asWalRequest(nested)], withoutAlarm)).toThrow(NotReplayable)
 })
@@ -202,7 +210,10 @@ describe('the log', () => {
     encode('raftpb.Entry', { term: 1, index, data: Buffer.from(text) }),
   ]
 
-  /** Writes one file for each list of records, and reads the requests after index 1. */
+  /**
+   * Writes one WAL file for each list of records. Returns the requests that `readWal` finds for a database that has
+   * applied entry 1.
+   */
   function requestsIn(...files: readonly (readonly [type: number, data: Uint8Array])[][]): string[] {
     let crc = 0
     const frame = ([type, data]: readonly [number, Uint8Array]): Uint8Array[] => {
@@ -211,6 +222,7 @@ describe('the log', () => {
       return [Uint8Array.of(record.length, 0, 0, 0, 0, 0, 0, 0), record]
     }
 
+    // A file's name is its sequence number and an index. Every file begins with a record that carries over the CRC.
     const named = files.map((records, i) => [
       `${String(i).padStart(16, '0')}-${String(10 * i).padStart(16, '0')}.wal`,
       Buffer.concat([[recordTypes.crc, new Uint8Array(0)] as const, ...records].flatMap(frame)),
@@ -227,6 +239,7 @@ describe('the log', () => {
 
   test('must continue the database without a gap', () => {
     expect(() => requestsIn([entry(3, 'c')])).toThrow('entry 2 is missing')
+    // The commit index shows that entries after entry 2 once existed.
     const committed = encode('raftpb.HardState', { commit: 9 })
     expect(() => requestsIn([entry(2, 'b'), [recordTypes.state, committed]])).toThrow('entry 3 is missing')
   })

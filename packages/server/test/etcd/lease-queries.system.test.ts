@@ -11,16 +11,19 @@ import { configFor, ImmediateReplica } from '../fixtures/one-node.ts'
 // without a log entry.
 //
 // Goal: the leader responds to a query only if any later leader would honor the response, and a follower falls back to
-// the log. Method: one member, with the test at the other end of its link. The test controls the lessor's clock.
+// the log. Method: one member, which leads unless a test says otherwise, and has lease 1 with a TTL of 60 seconds. The
+// test is at the other end of the member's `link`, which carries the queries, and controls the clock of its lessor, the
+// component that times the leases.
 //
-// The member installs two functions on the link. `responder` responds to a query at once, and `recorder` writes a
-// renewal to the log first. `followsRead` says that the sender has made a linearizable read before its query.
+// The member installs two functions on the link. `responder` responds to a query at once, or declines. `recorder`
+// serves the renewals that must be written to the log first. In a query, `followsRead` says that the sender has made a
+// linearizable read before it.
 
 let replica: ImmediateReplica
 let etcd: EtcdParts
 let link: LeaseQueryLink
 let now: number
-/** The callbacks of the queries that the member has sent. */
+/** For each query that the member has sent, the callback that takes the response. Undefined means declined. */
 let sent: ((seconds: number | undefined) => void)[]
 
 beforeEach(async () => {
@@ -46,6 +49,7 @@ beforeEach(async () => {
   await apply({ type: 'leaseGrant', id: 1n, ttlSeconds: 60 })
 })
 
+/** Lets pending proposals be applied. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 5; i++) await new Promise(setImmediate)
 }
@@ -55,6 +59,7 @@ async function apply(operation: Operation): Promise<void> {
   await settle()
 }
 
+/** Runs the lessor's periodic work once. */
 async function tick(): Promise<void> {
   etcd.lessor.tick()
   await settle()
@@ -72,7 +77,7 @@ function follow(features: string[]): void {
 }
 
 test('a leader declines queries until its takeover is applied', async () => {
-  // The takeover is the log entry with which a new leader takes charge of the leases.
+  // The takeover is the log entry with which a new leader takes charge of the leases. The first query proposes it.
   expect(query({ renews: true })).toBeUndefined()
   expect(query({ renews: false })).toBeUndefined()
 
@@ -82,6 +87,7 @@ test('a leader declines queries until its takeover is applied', async () => {
 })
 
 test('with authentication, a query must follow a read', async () => {
+  // Take over the leases.
   await tick()
   expect(query({ renews: true, followsRead: false })).toBe(60)
 
@@ -89,7 +95,7 @@ test('with authentication, a query must follow a read', async () => {
   expect(query({ renews: true, followsRead: false })).toBeUndefined()
   expect(query({ renews: true, followsRead: true })).toBe(60)
 
-  // Without a read, the member neither records a renewal nor sends a query of its own. Both return false for that.
+  // Without a read, the member also refuses to record a renewal, and to send a query of its own.
   expect(link.recorder?.({ lease: 1n, renews: true, followsRead: false }, () => {})).toBe(false)
   expect(etcd.lessor.renewWithoutRead([1n], () => {})).toBe(false)
 })
@@ -97,11 +103,12 @@ test('with authentication, a query must follow a read', async () => {
 test('renewals without a read succeed only together', () => {
   const outcomes: (readonly number[] | undefined)[] = []
 
-  // The leader renews lease 1 both times. It renews lease 2 the first time, and declines the second time.
-  for (const last of [30, undefined]) {
+  // The member sends one query for each of two leases, and the responses arrive in reverse order. Lease 1 is renewed in
+  // both rounds. Lease 2 is renewed in the first round, and declined in the second.
+  for (const responseForLease2 of [30, undefined]) {
     sent = []
     etcd.lessor.renewWithoutRead([1n, 2n], (seconds) => outcomes.push(seconds))
-    sent[1]?.(last)
+    sent[1]?.(responseForLease2)
     sent[0]?.(60)
   }
 
@@ -109,7 +116,8 @@ test('renewals without a read succeed only together', () => {
 })
 
 test('pitfall G5: a renewal that must be recorded gets its response once it is', async () => {
-  // From level 2 on, the leader logs how much time has passed. A renewal after such a checkpoint must be logged too.
+  // Once the store is upgraded, the leader regularly logs how much time has passed. A later leader would take the lease
+  // for idle during that time, so a renewal after these ten seconds must be logged too.
   await apply({ type: 'upgrade' })
   for (now = 0; now <= 10_000; now += 5000) await tick()
   const responses: number[] = []
@@ -136,6 +144,7 @@ test('a query that fails is repeated through the log', () => {
 })
 
 test('a leader of an earlier release is asked through the log', () => {
+  // This leader lacks the feature 'lease-queries'.
   follow(['users'])
   const submit = vi.spyOn(etcd.member, 'submit')
 

@@ -43,6 +43,11 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 3; i++) await new Promise(setImmediate)
 }
 
+/** Waits until a question to the leader and its response have both gone through the log. */
+async function settleRoundTrip(): Promise<void> {
+  for (let i = 0; i < 3; i++) await settle()
+}
+
 /** Sets the clock, runs the lessor's periodic work once, and waits for what it proposes. */
 async function tickAt(time: number): Promise<void> {
   now = time
@@ -50,6 +55,7 @@ async function tickAt(time: number): Promise<void> {
   await settle()
 }
 
+/** Grants a lease, and attaches the key to it if one is given. */
 async function grant(id: bigint, ttlSeconds: number, key?: string): Promise<void> {
   etcd.member.submit({ type: 'leaseGrant', id, ttlSeconds }, ignored)
   if (key !== undefined) {
@@ -98,16 +104,17 @@ test("the leader reports a lease's remaining time, and other members ask the lea
   expect(etcd.lessor.remaining(1n)).toBe(3)
   expect(etcd.lessor.remaining(2n)).toBeUndefined()
 
+  // `ask` sends a question through the log, as a follower does. Here the only member both asks and responds.
   const responses: number[] = []
   etcd.lessor.ask('leaseAsk', 1n, (seconds) => responses.push(seconds))
-  for (let i = 0; i < 3; i++) await settle()
+  await settleRoundTrip()
   expect(responses).toEqual([3])
 
   // This member must not respond if another one leads.
   replica.leader = 'another'
   expect(etcd.lessor.remaining(1n)).toBeUndefined()
   const cancel = etcd.lessor.ask('leaseAsk', 1n, (seconds) => responses.push(seconds))
-  for (let i = 0; i < 3; i++) await settle()
+  await settleRoundTrip()
   cancel()
   expect(responses).toEqual([3])
 })
@@ -147,10 +154,11 @@ test('a follower asks the leader to renew a lease', async () => {
   await tickAt(0)
   await grant(1n, 5)
 
+  // The only member plays both roles: it asks through the log, and responds as the leader.
   now = 4000
   const responses: number[] = []
   lessor.ask('leaseRenew', 1n, (seconds) => responses.push(seconds))
-  for (let i = 0; i < 3; i++) await settle()
+  await settleRoundTrip()
 
   expect(responses).toEqual([5])
   expect(lessor.remaining(1n)).toBe(5)
@@ -163,6 +171,7 @@ test('a new leader takes over the leases before it renews any', async () => {
   await tickAt(0)
   await grant(1n, 5)
 
+  // The lease is overdue, but its expiry was never proposed. The takeover in the new term gives it its full TTL again.
   now = 6000
   replica.term = 7
   await tickAt(6000)
@@ -190,21 +199,24 @@ test('a leader that learns late that its takeover failed does not restart the ti
   const submit = vi.spyOn(etcd.member, 'submit')
   await tickAt(0)
 
-  // The lease is overdue when the first proposal, the takeover, is reported as failed.
+  // The takeover has been applied, and the lease has become overdue since. Only now is that first proposal reported as
+  // failed.
   now = 5000
   lessor.tick()
   submit.mock.calls[0]?.[1].failed(noLeader)
 
   expect(lessor.renew(1n)).toBeUndefined()
+  // There is no second takeover (`leaseLead`), which would have restarted the timers.
   expect(submit.mock.calls.map(([{ type }]) => type)).toEqual(['leaseLead', 'leaseExpire'])
 })
 
+// "Pitfall own" marks a past bug of Synod itself. The numbered pitfalls are listed in verify/pitfalls.md.
 test('pitfall own: a new leader does not respond to logged requests for earlier leaders', async () => {
   await tickAt(0)
   await grant(1n, 5)
   replica.term = 3
 
-  // As after a restart, the member already leads while it applies the log.
+  // As after a restart, the member leads a new term, and applies questions from before its takeover.
   const indexBefore = replica.index
   for (let i = 0; i < 50; i++) lessor.ask('leaseAsk', 1n, () => {})
   await settle()
@@ -216,7 +228,7 @@ test('pitfall own: a new leader does not respond to logged requests for earlier 
   await tickAt(500)
   const responses: number[] = []
   lessor.ask('leaseAsk', 1n, (seconds) => responses.push(seconds))
-  for (let i = 0; i < 3; i++) await settle()
+  await settleRoundTrip()
   expect(responses).toEqual([5])
 })
 
@@ -305,6 +317,7 @@ test('a leader that could not take over retries before it expires any lease', as
   await tickAt(0)
   replica.failure = undefined
 
+  // This tick only repeats the takeover, which the store records with its term. The lease's timer starts then.
   await tickAt(5000)
   expect(activeLeases()).toEqual([1n])
   expect(etcd.member.store.leases.term).toBe(replica.term)

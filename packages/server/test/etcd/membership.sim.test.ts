@@ -8,7 +8,12 @@ import type { Json } from '../conformance/transcript.ts'
 
 // Goal: adding a member cannot cost the quorum (etcd#10499, #10114, #3505, #6103, #15107). Method: the steps by which
 // etcd operators have lost clusters, on simulated members, while a client keeps writing.
+//
+// `simulateMembers(count, options, scenario)` starts a cluster, whose members are numbered from 1. `cluster.ask(n,
+// method, request)` calls etcd's API at member n, with keys and values in base64. `cluster.plan()` reserves a name and
+// ports for a new member, and `cluster.join` starts that member. `cluster.until` waits for a condition.
 
+/** Nothing listens at this address in the simulation. */
 const unusedUrl = 'http://127.0.0.1:1'
 
 /** Writes one key after the other, through one member, and reports those that were not acknowledged. */
@@ -37,6 +42,7 @@ class Writer {
   }
 }
 
+/** The new member's ID in a response to MemberAdd. */
 function idOf(answer: Readonly<Record<string, Json>>): string {
   return String((Object(answer['member']) as { ID?: string }).ID)
 }
@@ -54,7 +60,7 @@ async function isVoter(cluster: SimulatedCluster, member: SimulatedMember, at = 
   return members.some(({ ID, isLearner }) => ID === String(member.id) && isLearner !== true)
 }
 
-test("a removed member's series end with its removal", () =>
+test("a removed member's metrics end with its removal", () =>
   simulateMembers(3, {}, async (cluster) => {
     const dead = cluster.member(3)
     const { id } = dead
@@ -107,7 +113,9 @@ describe('adding a member cannot cost the quorum', () => {
 
       expect(await cluster.ask(1, 'Cluster/MemberRemove', { ID: deadId })).toHaveProperty('members')
       await writer.progress(cluster)
-      expect(await cluster.ask(4, 'KV/Range', { key: 'a2V5LzA=' })).toHaveProperty('count', '1')
+      // The fourth member has the writer's first key.
+      const firstKey = Buffer.from('key/0').toString('base64')
+      expect(await cluster.ask(4, 'KV/Range', { key: firstKey })).toHaveProperty('count', '1')
 
       // With another member down, removing a running one would lose the quorum.
       await fourth.stop()
@@ -119,6 +127,7 @@ describe('adding a member cannot cost the quorum', () => {
       )
 
       await writer.progress(cluster)
+      // No write has failed, except perhaps for lack of a leader.
       expect(writer.failures.filter((failure) => !failure.includes('no leader'))).toEqual([])
     }))
 
@@ -137,7 +146,7 @@ describe('adding a member cannot cost the quorum', () => {
       await cluster.until(async () => isVoter(cluster, fourth))
       await writer.progress(cluster)
 
-      // The new member publishes its name and its client URLs itself; then the others list them.
+      // The new member publishes its name and its client URLs itself. Only then do the others list them.
       const find = async (): Promise<Json | undefined> =>
         (await membersOf(cluster, 3)).find(({ ID }) => ID === String(fourth.id))
       await cluster.until(async () => 'clientURLs' in Object(await find()))
@@ -174,6 +183,7 @@ describe('an added member', () => {
     }))
 
   test('is acknowledged only when it votes, if so configured', () =>
+    // With `strictAdd`, MemberAdd responds only when the new member votes.
     simulateMembers(1, { strictAdd: true }, async (cluster) => {
       const second = await cluster.plan()
       const adding = cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [second.peerUrl] })
@@ -190,6 +200,7 @@ describe('an added member', () => {
     simulateMembers(1, { strictAdd: true }, async (cluster) => {
       const { client } = cluster.member(1)
 
+      // The new member never starts, so only this metadata makes the call return.
       const added = client.call('Cluster/MemberAdd', { peerURLs: [unusedUrl] }, { 'synod-answer': 'decided' })
       expect(await added).toMatchObject({ member: { peerURLs: [unusedUrl] } })
     }))
@@ -243,6 +254,7 @@ test('pitfall E10: peer addresses come from the membership, not from the flags o
     const moved = cluster.member(3)
     const oldUrl = moved.peerUrl
     await moved.stop()
+    // Give the member new ports.
     await moved.plan()
     expect(moved.peerUrl).not.toBe(oldUrl)
 

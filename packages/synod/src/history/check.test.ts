@@ -11,9 +11,9 @@ import type {
   RegisterResult,
 } from './index.ts'
 
-// Goal: pin the semantics of outcomes, equal timestamps and limits, and avoid known bugs of other checkers, whose
-// issues the titles name. Method: short histories with an obvious verdict, and large ones that are checked under limits
-// with a fake clock. A recorder's methods take the client, the time, and the operation or its result.
+// Goal: the linearizability checker handles unknown outcomes, equal timestamps and limits correctly, and avoids known
+// bugs of other checkers, whose issues the titles name. Method: short histories with an obvious verdict, and large ones
+// that are checked under limits. A recorder's methods take the client, the time, and the operation or its result.
 
 type Event = HistoryEvent<RegisterOperation, RegisterResult>
 
@@ -45,8 +45,8 @@ function parseCall(call: string): { operation: RegisterOperation; result: Regist
   return { operation: { type: 'cas', from: first, to: second }, result: true }
 }
 
-/** Returns the verdict on a register that starts at 0, and checks that both checkers agree on it. */
-function outcome(...texts: string[]): string {
+/** Returns the verdict on a register that starts at 0. `check` and the `IncrementalChecker` must agree on it. */
+function verdictOn(...texts: string[]): string {
   const history: History<RegisterOperation, RegisterResult> = { model: 'register', events: events(...texts) }
   const verdict = check(history, register(0)).outcome
 
@@ -58,23 +58,23 @@ function outcome(...texts: string[]): string {
 
 describe('an operation of unknown outcome', () => {
   test('may have happened', () => {
-    expect(outcome('w1? a 0 5', 'r1 b 6 7')).toBe('linearizable')
+    expect(verdictOn('w1? a 0 5', 'r1 b 6 7')).toBe('linearizable')
   })
 
   test('may not have happened', () => {
-    expect(outcome('w1? a 0 5', 'r0 b 6 7')).toBe('linearizable')
+    expect(verdictOn('w1? a 0 5', 'r0 b 6 7')).toBe('linearizable')
   })
 
   test('may happen long after its client gave up', () => {
-    expect(outcome('w1? a 0 5', 'r0 b 6 7', 'r1 b 8 9')).toBe('linearizable')
+    expect(verdictOn('w1? a 0 5', 'r0 b 6 7', 'r1 b 8 9')).toBe('linearizable')
   })
 
   test('happens at most once', () => {
-    expect(outcome('w1? a 0 5', 'r1 b 6 7', 'w2 b 8 9', 'r1 b 10 11')).toBe('not-linearizable')
+    expect(verdictOn('w1? a 0 5', 'r1 b 6 7', 'w2 b 8 9', 'r1 b 10 11')).toBe('not-linearizable')
   })
 
   test('does not happen before its invocation', () => {
-    expect(outcome('r1 b 0 1', 'w1? a 2 3')).toBe('not-linearizable')
+    expect(verdictOn('r1 b 0 1', 'w1? a 2 3')).toBe('not-linearizable')
   })
 
   test('includes one that is still in flight when the history ends', () => {
@@ -87,9 +87,10 @@ describe('an operation of unknown outcome', () => {
 
 describe('identical operations with an unknown outcome are interchangeable', () => {
   test("unless one must follow its client's previous response", () => {
-    // Both writes start at time 5. a's write must follow the read that needs it, but b's need not.
-    expect(outcome('r1 a 0 5', 'w1? a 5 9', 'w1? b 5 9')).toBe('linearizable')
-    expect(outcome('r1 a 0 5', 'w1? a 5 9', 'w1? b 6 9')).toBe('not-linearizable')
+    // The read of 1 needs a write before it. The write by a cannot be that one, because a starts it after its own read.
+    // The write by b can, but only if it starts no later than the read ends.
+    expect(verdictOn('r1 a 0 5', 'w1? a 5 9', 'w1? b 5 9')).toBe('linearizable')
+    expect(verdictOn('r1 a 0 5', 'w1? a 5 9', 'w1? b 6 9')).toBe('not-linearizable')
   })
 
   test("so twelve of them are cheap, even if each starts at its client's previous response", () => {
@@ -99,6 +100,7 @@ describe('identical operations with an unknown outcome are interchangeable', () 
       recorder.ok(`c${i}`, i + 1, '')
       recorder.invoke(`c${i}`, i + 1, { type: 'append', key: 'k', value: 'x' })
     }
+    // No order of the appends gives this value, so the checker must rule them all out.
     recorder.invoke('r', 20, { type: 'get', key: 'k' })
     recorder.ok('r', 21, 'no')
 
@@ -111,12 +113,12 @@ describe('identical operations with an unknown outcome are interchangeable', () 
 })
 
 test('a rejected operation certainly did not happen', () => {
-  expect(outcome('w1! a 0 5', 'r1 b 6 7')).toBe('not-linearizable')
-  expect(outcome('w1! a 0 5', 'r0 b 6 7')).toBe('linearizable')
+  expect(verdictOn('w1! a 0 5', 'r1 b 6 7')).toBe('not-linearizable')
+  expect(verdictOn('w1! a 0 5', 'r0 b 6 7')).toBe('linearizable')
 })
 
 test('an empty history is linearizable', () => {
-  expect(outcome()).toBe('linearizable')
+  expect(verdictOn()).toBe('linearizable')
 })
 
 test('unpaired events are rejected with their position', () => {
@@ -132,17 +134,17 @@ test('unpaired events are rejected with their position', () => {
 
 describe('porcupine#40: events at one instant are not ordered', () => {
   test('a read that begins when a write ends may come before it', () => {
-    expect(outcome('w1 a 0 5', 'r0 b 5 6')).toBe('linearizable')
-    expect(outcome('w1 a 0 5', 'r0 b 6 7')).toBe('not-linearizable')
+    expect(verdictOn('w1 a 0 5', 'r0 b 5 6')).toBe('linearizable')
+    expect(verdictOn('w1 a 0 5', 'r0 b 6 7')).toBe('not-linearizable')
   })
 
   test('operations that take no time are concurrent', () => {
-    expect(outcome('w1 a 5 5', 'r0 b 5 5', 'r1 c 5 5')).toBe('linearizable')
+    expect(verdictOn('w1 a 5 5', 'r0 b 5 5', 'r1 c 5 5')).toBe('linearizable')
   })
 
   test("one client's operations keep their order", () => {
-    expect(outcome('w1 a 0 5', 'r0 a 5 6')).toBe('not-linearizable')
-    expect(outcome('w1 a 5 5', 'r0 a 5 5')).toBe('not-linearizable')
+    expect(verdictOn('w1 a 0 5', 'r0 a 5 6')).toBe('not-linearizable')
+    expect(verdictOn('w1 a 5 5', 'r0 a 5 5')).toBe('not-linearizable')
   })
 })
 
@@ -165,6 +167,7 @@ describe('limits', () => {
     const slow: typeof model = {
       ...model,
       step(state, operation, result) {
+        // Each step of the model takes 5 ms on the fake clock.
         now += 5
         return model.step(state, operation, result)
       },
@@ -192,6 +195,8 @@ describe('limits', () => {
   })
 
   test('an intractable partition does not hide a violation in another', () => {
+    // A partition is a part of the history that is checked by itself, here the calls on one key. The key `hard` has too
+    // many orders to search, and the key `wrong` has an obvious violation.
     const recorder = new Recorder<KeyValueOperation, KeyValueResult>('key-value')
     for (let i = 0; i < 30; i++) recorder.invoke(`c${i}`, 0, { type: 'append', key: 'hard', value: `${i} ` })
     recorder.invoke('b', 0, { type: 'get', key: 'wrong' })
@@ -222,9 +227,9 @@ describe('limits', () => {
 
 test('knossos#10: the cache key includes the state, not only the placed calls', () => {
   // Both orders of the writes place the same calls, but only one of them leaves the value 1 for the read.
-  expect(outcome('w1 a 0 9', 'w2 b 0 9', 'r1 c 10 11')).toBe('linearizable')
-  expect(outcome('w2 a 0 9', 'w1 b 0 9', 'r1 c 10 11')).toBe('linearizable')
-  expect(outcome('w1 a 0 9', 'w2 b 0 9', 'r1 c 10 11', 'r2 c 12 13')).toBe('not-linearizable')
+  expect(verdictOn('w1 a 0 9', 'w2 b 0 9', 'r1 c 10 11')).toBe('linearizable')
+  expect(verdictOn('w2 a 0 9', 'w1 b 0 9', 'r1 c 10 11')).toBe('linearizable')
+  expect(verdictOn('w1 a 0 9', 'w2 b 0 9', 'r1 c 10 11', 'r2 c 12 13')).toBe('not-linearizable')
 })
 
 test('knossos#25, #26: an infinite model is evaluated only in the states that are reached', () => {
@@ -254,6 +259,7 @@ test('knossos#25, #26: an infinite model is evaluated only in the states that ar
 })
 
 test('a pure operation that changes the state is reported as a bug in the model', () => {
+  // A pure operation is one that only reads. This model wrongly claims that of every operation, even `add`.
   const wrong = { ...set(), isPure: () => true }
   const recorder = new Recorder<{ type: 'add'; value: number }, null>('set')
   recorder.invoke('a', 0, { type: 'add', value: 1 })
@@ -274,7 +280,7 @@ test('a non-deterministic model follows every choice', () => {
     describe: (operation, result) => `${operation} → ${result ?? '?'}`,
   })
 
-  const outcomeAfterSeeing = (...sides: string[]): string => {
+  const verdictAfterSeeing = (...sides: string[]): string => {
     const recorder = new Recorder<'toss' | 'look', string | null>('coin')
     recorder.invoke('a', 0, 'toss')
     recorder.ok('a', 1, null)
@@ -285,9 +291,9 @@ test('a non-deterministic model follows every choice', () => {
     return check(recorder.history(), coin).outcome
   }
 
-  expect(outcomeAfterSeeing('heads')).toBe('linearizable')
-  expect(outcomeAfterSeeing('tails', 'tails')).toBe('linearizable')
-  expect(outcomeAfterSeeing('tails', 'heads')).toBe('not-linearizable')
+  expect(verdictAfterSeeing('heads')).toBe('linearizable')
+  expect(verdictAfterSeeing('tails', 'tails')).toBe('linearizable')
+  expect(verdictAfterSeeing('tails', 'heads')).toBe('not-linearizable')
 })
 
 test('calls are found in the order of their invocation', () => {

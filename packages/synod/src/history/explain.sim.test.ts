@@ -18,15 +18,18 @@ import { Meter } from './limits.ts'
 import { arrange } from './problem.ts'
 import { Search } from './search.ts'
 
-// Goal: a violation comes with a readable explanation. Method: small histories, and recorded ones with a stale read.
-// The window (the calls around the violation) and the proof (the same from the initial state) must be non-linearizable
-// and minimal.
-// The blocked call is the first whose response no order explains. A recorder's methods take the client, the time, and
-// the operation or its result.
+// Goal: a violation of linearizability comes with a readable explanation. Method: small histories, and recorded ones
+// with a stale read. An explanation has three main parts:
+//
+// - The _blocked_ call is the first whose response no order of the calls explains.
+// - The _window_ is a minimal set of calls around it that have no valid order, given the states `before` them.
+// - The _proof_ is such a set too, but begins from the initial state.
+//
+// A recorder's methods take the client, the time, and the operation or its result.
 
 const folder = join(import.meta.dirname, '../../testdata/histories')
 
-function read(name: string): History {
+function readHistory(name: string): History {
   return parseHistory(readFileSync(join(folder, name), 'utf8'))
 }
 
@@ -56,6 +59,7 @@ describe('a stale read', () => {
 
   test("is the only call in the window, which starts from the register's last value", () => {
     expect(explanation.window).toEqual([explanation.blocked])
+    // `possible` has the states when the blocked call returned, and `others` counts the calls outside the window.
     expect(explanation).toMatchObject({ blocked: { client: 'late' }, before: ['50'], possible: ['50'], others: 100 })
   })
 
@@ -75,7 +79,7 @@ describe('a stale read', () => {
 })
 
 describe.each(['register-stale-read.jsonl', 'appends-stale-read.jsonl'])('%s', (name) => {
-  const history = read(name)
+  const history = readHistory(name)
   const { explanation } = explained(history)
 
   test('has a minimal proof that holds whether or not the other calls took effect', () => {
@@ -84,7 +88,8 @@ describe.each(['register-stale-read.jsonl', 'appends-stale-read.jsonl'])('%s', (
     if (verdict.outcome !== 'not-linearizable') throw new Error(verdict.outcome)
     const { blocked, proof } = explanation
 
-    // Whether the history up to the blocked call is still not linearizable if all other calls are optional.
+    // Whether the `required` calls alone refute the history, up to the blocked call's response. All other calls get an
+    // unknown outcome, so that the search may place them or leave them out.
     const isRefutedBy = (required: readonly Call[]): boolean => {
       const calls = verdict.calls.flatMap((call): Call[] => {
         if (call.invoked > blocked.returned) return []
@@ -93,7 +98,7 @@ describe.each(['register-stale-read.jsonl', 'appends-stale-read.jsonl'])('%s', (
       })
       return new Search(arrange(calls, model), model, new Meter({})).run(Infinity) === 'not-linearizable'
     }
-    // The proof comes from another check, so its calls are replaced by this verdict's objects.
+    // `isRefutedBy` compares calls by identity, so look up each call of the proof among this verdict's calls.
     const proofCalls = proof.map(
       (call) => verdict.calls.find(({ client, invoked }) => client === call.client && invoked === call.invoked) ?? call,
     )
@@ -122,9 +127,10 @@ test('a proof includes the write that overwrote the stale value', () => {
 
   recordCall('a', 0, 1, { type: 'write', value: 1 }, null)
   recordCall('b', 1.5, 2, { type: 'write', value: 0 }, null)
-  // This call changes nothing, and fits anywhere. Placed too early, it would make the search think that `write 1`,
-  // which the proof treats as optional, can no longer take effect.
+  // This failed compare-and-swap changes nothing, so it fits anywhere. The proof may treat `write 1` as optional. If
+  // the search then placed this call too early, it would conclude that `write 1` can no longer take effect.
   recordCall('c', 3, 4, { type: 'cas', from: 5, to: 6 }, false)
+  // The stale read: b has overwritten this value.
   recordCall('d', 5, 6, { type: 'read' }, 1)
   recorder.ok('long', 9, 0)
 
@@ -134,7 +140,8 @@ test('a proof includes the write that overwrote the stale value', () => {
 })
 
 describe('a proof for the store model is self-contained', () => {
-  // The put by a claims revision 2, but an observation shows that b's unknown put created it.
+  // The put by b times out, but a watch (the client "observer") sees that it created revision 2. The put by a claims
+  // revision 2 as well. `isPutLater` says whether a's put comes after the observation or before it.
   const history = (isPutLater: boolean): History => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     const put = (time: number): void => {
@@ -159,7 +166,8 @@ describe('a proof for the store model is self-contained', () => {
 
 test('with too many configurations to track, the explanation starts from the initial state', () => {
   const recorder = new Recorder<KeyValueOperation, string | null>('key-value')
-  // Eight concurrent appends have 40,320 orders, each with a state of its own. At most 10,000 are tracked.
+  // A configuration is one way to order the calls so far. Eight concurrent appends have 40,320 orders, each with a
+  // state of its own, but at most 10,000 are tracked.
   for (let i = 0; i < 8; i++) recorder.invoke(`c${i}`, 0, { type: 'append', key: 'k', value: `${i}` })
   for (let i = 0; i < 8; i++) recorder.ok(`c${i}`, 1, null)
   recorder.invoke('r', 2, { type: 'get', key: 'k' })
@@ -174,6 +182,7 @@ test('with too many configurations to track, the explanation starts from the ini
 })
 
 test('a long window shows only its last fifty operations', () => {
+  // Take the explanation of a single impossible read, and replace its window with 60 copies of that read.
   const recorder = new Recorder<RegisterOperation, RegisterResult>('register')
   recorder.invoke('a', 0, { type: 'read' })
   recorder.ok('a', 1, 1)
@@ -218,7 +227,8 @@ describe('a timeline', () => {
 
   test('has the longest partial linearization that contains each operation, with its states', () => {
     const { calls, partials, states } = draw(history, model, verdict)
-    // The steps of the partial linearization that contains a call, each as "operation: state after it".
+    // A partial linearization is a valid order of some of the calls. This lists the steps of the one that contains a
+    // call, each as "operation: state after it". `partial.states` begins with the initial state, hence the `i + 1`.
     const stepsThrough = (call: number): string[] | undefined => {
       const partial = partials[calls[call]?.partial ?? -1]
       return partial?.order.map((id, i) => `${calls[id]?.text ?? ''}: ${states[partial.states[i + 1] ?? -1] ?? ''}`)

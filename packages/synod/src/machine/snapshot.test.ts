@@ -12,10 +12,9 @@ const head =
 /** Reads a snapshot with this head and an empty state, and returns the parsed head. */
 function restore(text: string): unknown {
   let restored: unknown
-  const sink = new MachineSink(
-    (value) => new PieceSink(() => (restored = value)),
-    () => undefined,
-  )
+  // The sink passes the head to its first callback, which returns the sink for the rest of the snapshot.
+  const ignorePage = (): void => undefined
+  const sink = new MachineSink((parsedHead) => new PieceSink(() => (restored = parsedHead)), ignorePage)
 
   // The head follows its length as a u32, and a length of 0 ends the state.
   sink.write(Uint8Array.of(text.length, 0, 0, 0, ...encodeUtf8(text), 0, 0, 0, 0))
@@ -26,7 +25,7 @@ function restore(text: string): unknown {
 test.for(['"commands":8', '[[7', '"next":9'])('a head whose number after %s overflows is rejected', (field) => {
   const overflowing = head.replace(field, `${field}e999`)
 
-  // The intact head is accepted. Parsing replaces its format `v` with the cluster level.
+  // The intact head is accepted. The parsed head has no format number `v`, but a `level`, which is 0 for this format.
   expect(restore(head)).toEqual({ ...JSON.parse(head), v: undefined, level: 0 })
   expect(() => restore(overflowing)).toThrow('invalid head')
 })

@@ -55,7 +55,8 @@ test('nondeterminism is traced to the node where it occurred', () => {
   const deterministic = subjectFor(MendedPaxos)
   const nondeterministic = subjectFor(NondeterministicPaxos)
 
-  // Begin with a plan that has no faults. Node b proposes a value, but its messages are lost, so its retry timer fires.
+  // Begin with a plan that has no faults, and add one operation and one fault. Node b proposes a value, but its
+  // messages are lost, so its retry timer fires.
   const seed = 1
   const plan: Plan = {
     ...drawPlan(deterministic, seed, { nodes: 3, duration: 5000, without: 'all' }),

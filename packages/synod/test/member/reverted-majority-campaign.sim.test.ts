@@ -4,14 +4,22 @@ import { random, type NodeId, type RandomState } from '../../src/core/index.ts'
 import { pick } from '../../src/simulator/index.ts'
 import { VolumeCluster } from '../fixtures/member/volume-cluster.ts'
 
+// An operator copies the members' disks (volumes) at different times, and later puts the copies back. Most members have
+// then lost records. They notice that, and refuse to continue, unless they are started with the option
+// `acceptRevertedMajority`. With that option, they hold a _recovery election_, and continue from the best log left.
+//
 // Goal: whenever and in whatever order the volumes were copied, and whoever crashes during the recovery, the cluster
 // continues with every write from before the oldest copy. Method: seeded runs of whole members. For a longer search,
 // set SEEDS to their number.
+//
+// `cluster.operate(ms, until?)` lets time pass while a client writes numbers, and returns whether `until` became true.
+// `cluster.run` does the same without the client. `cluster.acknowledged` lists the writes that have succeeded.
 
 const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 6) }, (_, i) => i + 1)
 
 interface Restored {
   readonly cluster: VolumeCluster
+  /** The run's source of random numbers. */
   readonly draws: RandomState
   /** The writes that were acknowledged before the oldest copy was made. */
   readonly kept: readonly number[]
@@ -19,7 +27,7 @@ interface Restored {
 
 /**
  * Copies a majority of the volumes, or all of them, while leaders and members change. Then puts the copies back. The
- * time between two copies is drawn from `spacings`.
+ * milliseconds between two copies are drawn from `spacings`.
  */
 function restored(engine: EngineName, seed: number, spacings: readonly number[]): Restored {
   const nodes = seed % 3 === 0 ? ['a', 'b', 'c', 'd', 'e'] : ['a', 'b', 'c']
@@ -29,8 +37,9 @@ function restored(engine: EngineName, seed: number, spacings: readonly number[])
   cluster.operate(500)
   const kept = [...cluster.acknowledged]
 
-  const spared = Math.floor(random(draws) * (nodes.length / 2))
-  for (const id of shuffled(draws, nodes).slice(spared)) {
+  // Up to a minority of the members keep their own disks.
+  const uncopiedCount = Math.floor(random(draws) * (nodes.length / 2))
+  for (const id of shuffled(draws, nodes).slice(uncopiedCount)) {
     cluster.copyVolume(id)
     if (random(draws) < 0.3) cluster.restart(cluster.leader() ?? id)
     if (random(draws) < 0.3) requestLearner(cluster, `never-started-${id}`)
@@ -51,7 +60,10 @@ function requestLearner(cluster: VolumeCluster, id: NodeId): void {
   cluster.present('a').change([{ type: 'addLearner', id, contact: '' }], () => undefined)
 }
 
-/** Cuts the power of a member as soon as the recovery election has begun, and of others shortly afterwards. */
+/**
+ * Waits until a recovery election has begun, which `hasRecovered` reports. Then cuts the power of up to four members,
+ * one after another and at random times.
+ */
 function crashDuringRecovery({ cluster, draws }: Restored): void {
   for (let steps = 0; steps < 40 && !cluster.hasRecovered; steps++) {
     cluster.operate(1)
@@ -73,6 +85,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     const { cluster, draws, kept } = run
     const acknowledgedBefore = cluster.acknowledged.length
 
+    // Restart the members with the option, one at a time.
     for (const id of shuffled(draws, cluster.members)) {
       cluster.startAccepting([id])
       cluster.operate(pick(draws, [0, 50, 300]))
@@ -83,18 +96,20 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     cluster.operate(1000)
     expect(cluster.operate(20_000, () => cluster.members.every(isIntact))).toBe(true)
     expect(cluster.takesWrites(10_000)).toBe(true)
+
+    // All members agree, and have the writes from before the oldest copy and those from after the restore.
     const expected = [...kept, ...cluster.acknowledged.slice(acknowledgedBefore)]
     expect(cluster.agree()).toBe(true)
     expect(cluster.missingAt('a', expected)).toEqual([])
   })
 
   test.each(seeds.slice(0, seeds.length / 3))('without it, no write contradicts the lost ones: seed %d', (seed) => {
+    // The copies are made 6.5 s apart. That is long enough for each copy to show that the earlier ones are outdated.
     const { cluster } = restored(engine, seed, [6500])
     const acknowledgedBefore = [...cluster.acknowledged]
 
     for (const id of cluster.members) cluster.start(id)
 
-    // The copies were made so far apart that all but the newest one are noticed.
     expect(cluster.takesWrites(4000)).toBe(false)
     expect(cluster.acknowledged).toEqual(acknowledgedBefore)
   })

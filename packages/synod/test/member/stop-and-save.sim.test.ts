@@ -12,18 +12,23 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 // `agree()` runs until all members have the same list.
 
+/** How long a stopping member waits for its requests to complete, and for another member to take over. */
 const grace = 3000
 const nothing = (): void => undefined
+/** Callbacks for a request whose outcome the test does not need. */
 const ignored: TallyContext = { applied: nothing, failed: nothing, readable: nothing }
 
 /** The member's state at the moment when its stop ended. */
 interface Stop {
+  /** What `stopAndSave` reported. Undefined until the stop has ended. */
   outcome: string | undefined
+  /** The index of the last applied log entry. */
   applied: number
+  /** The member's list of numbers. */
   operations: readonly number[]
 }
 
-/** Begins to stop a member, which loses power as soon as it is done. */
+/** Begins to stop a member, which loses power as soon as it is done. The returned object is filled in at that time. */
 function beginStop(cluster: TallyCluster, id: NodeId): Stop {
   const stop: Stop = { outcome: undefined, applied: 0, operations: [] }
   const member = cluster.present(id)
@@ -37,6 +42,7 @@ function beginStop(cluster: TallyCluster, id: NodeId): Stop {
   return stop
 }
 
+/** Stops a member, which must be down within `limit` milliseconds. */
 function stopAndWait(cluster: TallyCluster, id: NodeId, limit = 60_000): Stop {
   const stop = beginStop(cluster, id)
   expect(cluster.run(limit, () => !cluster.isUp(id))).toBe(true)
@@ -55,7 +61,10 @@ function warnings(cluster: TallyCluster): string[] {
   return cluster.logs.filter((line) => line.includes('may not be saved'))
 }
 
-/** Makes each snapshot of this member take about the given time, unless the journal grows fast. */
+/**
+ * Makes each snapshot of this member take about `duration` milliseconds. A member writes `piecesPerTurn` pieces of a
+ * snapshot at a time, so this puts enough empty pieces before the real ones.
+ */
 function slowDownSnapshots(cluster: TallyCluster, id: NodeId, duration: number): void {
   const machine = cluster.machines.get(id)
   if (machine === undefined) throw new Error(`${id} has not started`)
@@ -72,6 +81,7 @@ function withHooks(hooks: MemberHooks<TallyContext>): TallyCluster {
   return new TallyCluster({}, (parts) => new Member({ ...parts, hooks }))
 }
 
+/** Starts the cluster, and appends the numbers 1 to 5. */
 function started(cluster = new TallyCluster()): TallyCluster {
   cluster.startAll()
   cluster.puts(1, 5)
@@ -86,6 +96,7 @@ describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
     slowDownSnapshots(cluster, id, 20)
 
     const stop = beginStop(cluster, id)
+    // Another member keeps writing for as long as the stop takes.
     for (let value = 6; value < 500 && cluster.isUp(id); value++) cluster.put(writer, value)
 
     expect(stop.outcome).toBe('stopped')
@@ -113,6 +124,7 @@ test('a snapshot in progress is followed by one of the later entries', () => {
   const cluster = started()
   const [id = ''] = cluster.followers()
   slowDownSnapshots(cluster, id, 200)
+  // Write until the member begins a regular snapshot. That snapshot is too early to contain the number 100.
   for (let value = 6; !cluster.present(id).snapshots.taker.busy; value++) cluster.put(id, value)
   cluster.put(id, 100)
 
@@ -179,6 +191,7 @@ test('a member whose disk is full gives up with a warning, and loses nothing', (
   expect(cluster.read('a')).toEqual([1, 2, 3, 4, 5])
 })
 
+// Through these hooks, the application says that no entry is worth saving, or that a restart should replay the log.
 test.each([
   ['has run no new command', { lastCommandIndex: () => 0 }],
   ['defers its saves', { defersSaving: () => true }],

@@ -3,11 +3,13 @@ import { silent } from '../../src/replicate/options.ts'
 import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
 import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
-// Goal: an upgrade of Synod stays reversible for as long as the operator holds it. Method: simulations, in which the
-// members in `holding` start with `holdUpgrade`, and one real member. A command with a `key` needs a finalized upgrade.
+// After an upgrade of Synod, the members can go back to the old release until the upgrade is _finalized_. That happens
+// by itself once all members run the new release, unless one of them _holds_ the upgrade with the option `holdUpgrade`.
+// The operator then calls `finalizeUpgrade`, or restarts that member without the option.
 //
-// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
-// letter of `members`.
+// Goal: an upgrade stays reversible for as long as it is held. Method: simulated clusters, by default of the members a,
+// b and c. A member holds the upgrade if its name is in the set `holding` when it starts. A command with a `key` is
+// accepted only after the finalization, so the tests use such commands to observe it.
 
 /** One run of the simulation, without injected faults. `counter` adds each command to a total, and returns that. */
 const calm = { machine: counter, seed: 1, disturbances: false }
@@ -24,7 +26,7 @@ test('one member holds the upgrade, and so does one that is down', async () => {
     await replicas.sleep(1000)
     await expect(a.propose(1, { key: 'k' })).rejects.toThrow('finalized')
 
-    // Member c stops holding the upgrade while b is down.
+    // Member c stops holding the upgrade, but b is down by then. So the upgrade is still not finalized.
     replicas.crash('b')
     await replicas.sleep(2000)
     replicas.crash('c')
@@ -34,6 +36,7 @@ test('one member holds the upgrade, and so does one that is down', async () => {
     expect(await a.propose(1)).toBe(2)
     expect(isFinalized(a)).toBe(false)
 
+    // Once b is back, it is finalized.
     replicas.start('b')
     await replicas.sleep(2000)
     expect(await a.propose(1, { key: 'k' })).toBe(3)
@@ -74,9 +77,10 @@ test('a member logs the state of the upgrade, and the finalization has its own c
   const cluster = await LocalCluster.create()
   const lines: string[] = []
   const record = (line: string): void => void lines.push(line)
-  // The command 0 makes `apply` read the clock.
+  // A command sets the state to a given time. The command 0 makes `apply` read the clock instead.
   const machine = { initial: () => 0, apply: (_: number, time: number) => time || Date.now() }
   const log = { ...silent, info: record, warn: record }
+  // This is a real member a, which is the only one in its cluster.
   const member = await cluster.start({ ...cluster.options('a', 'a'), machine, holdUpgrade: true, log })
   const countLogged = (text: string): number => lines.filter((line) => line.includes(text)).length
 
@@ -84,6 +88,8 @@ test('a member logs the state of the upgrade, and the finalization has its own c
   await expect.poll(() => countLogged('not finalized: `holdUpgrade` is set on a'), { timeout: 20_000 }).toBe(1)
   expect(countLogged('cannot go back')).toBe(0)
 
+  // The old release does not replicate the clock, so a command that reads it may prevent going back. The member warns
+  // of that only once.
   await Promise.all([member.propose(0), member.propose(0)])
   expect(countLogged('cannot go back')).toBe(1)
 

@@ -6,11 +6,15 @@ import { sqlite } from '../../src/api/sqlite.ts'
 import { crash } from '../fixtures/replicate/crash.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
-// Goal: the parts of `execution: 'leader'` that need real files and sockets. Method: members in this process.
+// With `execution: 'leader'`, only the leader runs a command, and the members replicate what it wrote. A command
+// therefore need not be deterministic, and its code may change.
+//
+// Goal: the parts of that mode that need real files and sockets work. Method: members in this process.
 //
 // `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
 // letter of `members`.
 
+/** A machine whose command `add` stores and returns a new ID from `idOf`, and whose query `all` lists the IDs. */
 function inDatabase(idOf: () => string) {
   return sqlite({
     execution: 'leader',
@@ -20,6 +24,7 @@ function inDatabase(idOf: () => string) {
   })
 }
 
+/** The same machine, built with `collections` instead of SQLite. */
 function inTables(idOf: () => string) {
   return collections(
     { ids: table<number, string>() },
@@ -48,7 +53,7 @@ test.each([
     snapshotEntries: 8,
   })
 
-  // The old code stores random IDs, which no replay could reproduce. The saved backup lacks the last one.
+  // The old code stores 13 random IDs, which no replay could reproduce. A backup is saved before the last one.
   const old = await cluster.start(optionsIn('old', randomUUID))
   const ids = []
   for (let count = 0; count < 12; count++) ids.push(await old.commands.add(undefined, { key: `${count}` }))
@@ -56,12 +61,15 @@ test.each([
   ids.push(await old.commands.add())
   await crash(old, optionsIn('old').data)
 
+  // Make a second backup from the crashed member's directory, and restore each backup into a folder of its own.
   await backupFromDirectory(optionsIn('old'), fileOf('recovered'))
   for (const folder of ['saved', 'recovered']) await restoreFromBackup(optionsIn(folder), fileOf(folder))
 
   for (const folder of ['old', 'saved', 'recovered']) {
     const member = await cluster.start(optionsIn(folder))
+    // A command with a `key` that was used before does not run again, but returns its first result.
     expect(await member.commands.add(undefined, { key: '11' })).toBe(ids[11])
+    // The new code stores the ID "new".
     await member.commands.add()
     expect(await member.queries.all()).toEqual([...(folder === 'saved' ? ids.slice(0, 12) : ids), 'new'])
     await member.close()
@@ -101,6 +109,8 @@ test('a command that exceeds a log entry is rejected, and one just below the lim
     timeout: 100_000,
   })
   const members = await Promise.all(['a', 'b'].map(async (name) => cluster.start(optionsOf(name))))
+
+  // Wait until there is a leader, and then call the other member, so that each command is forwarded.
   for (const member of members) await member.read()
   const { commands, queries } = members.find(({ leads }) => !leads) ?? expect.unreachable()
   const tooLarge = {

@@ -7,8 +7,14 @@ import { sqlite } from '../../src/api/sqlite.ts'
 import { simulateReplicas } from '../../src/testing/replicas/simulate-replicas.ts'
 import { context, open } from '../fixtures/sqlite-store.ts'
 
-// Goal: one copy of the schema and of the commands adds a column while the cluster serves, and no call loses its new
-// field. Method: the deployed machine and its edited successor run side by side in a simulation.
+// An application deploys version 2 of its machine, which adds the column `priority`. The cluster stays on version 1
+// until all members have the new code, and then runs the migration. That moment is the _switch_. Until then, the new
+// code must act as version 1 does. Its `rollout` option says which calls can be served in that way, and the others must
+// wait.
+//
+// Goal: the cluster serves throughout, although the new code has only the new schema and commands, and no call loses
+// its new field. Method: a simulated cluster starts with `deployed`. `replicas.deploy(member)` restarts one member with
+// the new `machine`, and `replicas.upgrade()` deploys it to all.
 
 const migrations = [
   'CREATE TABLE jobs (id INTEGER PRIMARY KEY, title TEXT NOT NULL, parent INTEGER)',
@@ -46,6 +52,7 @@ test('a call with a new field waits for the switch, while other calls continue',
       message: expect.stringContaining('not deployed on c'),
     })
 
+    // The call with a priority waits, while the one without runs. Both existing rows show the default priority.
     const urgent = commands.add({ title: 'urgent', priority: 9 })
     await commands.add({ title: 'during' })
     await replicas.sleep(500)
@@ -92,6 +99,7 @@ test('a rollout under faults keeps every acknowledged field', async () => {
       }
     }
 
+    // Jobs with and without the new field are added while the upgrade runs.
     await add('a', { title: 'first' })
     const calls = [replicas.upgrade()]
     for (let i = 0; i < 20; i++) {
@@ -108,20 +116,22 @@ test('a rollout under faults keeps every acknowledged field', async () => {
 
 test('before the switch, Drizzle reads a new column as its default, and neither writes nor passes it on', () => {
   const up = relations(jobs, ({ one }) => ({ up: one(jobs, { fields: [jobs.parent], references: [jobs.id] }) }))
-  const tried = sqlite({
+  const probingMachine = sqlite({
     migrations,
     rollout: { from: 1, to: 2, commands: {} },
     commands: {
       work(db) {
         const orm = drizzle(db, { schema: { jobs, up }, casing: 'snake_case' })
 
-        // An upsert, an insert from a select, and an update all try to write the new column.
+        // An upsert, an insert from a select, and an update all try to write the new column. The upsert runs twice, and
+        // leaves job 1 with the title "b". The insert copies it to job 2, whose parent is job 1.
         const upsert = { target: jobs.id, set: { title: 'b', priority: sql`excluded.priority` } }
         for (let i = 0; i < 2; i++) orm.insert(jobs).values({ id: 1, title: 'a' }).onConflictDoUpdate(upsert).run()
         const child = { id: sql`2`.as('id'), title: jobs.title, parent: jobs.id, priority: jobs.priority }
         orm.insert(jobs).select(orm.select(child).from(jobs)).run()
         orm.update(jobs).set({ priority: 5 }).run()
 
+        // Read the new column through a subquery, and whole rows through a join and through the relation `up`.
         const other = alias(jobs, 'other')
         const inner = orm.select().from(jobs).where(gt(jobs.priority, 2)).as('inner')
         return [
@@ -134,7 +144,7 @@ test('before the switch, Drizzle reads a new column as its default, and neither 
     },
   })
 
-  const store = tried.open({ directory: undefined, isByzantine: false, checksum: () => 0 })
+  const store = probingMachine.open({ directory: undefined, isByzantine: false, checksum: () => 0 })
   const one = { id: 1, title: 'b', parent: null }
   const two = { id: 2, title: 'b', parent: 1 }
   const joined = [
@@ -142,11 +152,14 @@ test('before the switch, Drizzle reads a new column as its default, and neither 
     { jobs: two, other: one },
   ]
 
-  // The version is still 1, and the priority is the default. The whole rows have no priority.
-  expect(store.apply(['work'], context)).toEqual([1, 3, joined, { ...two, up: one }])
+  // The version is still 1, and the priority reads as its default. Whole rows have no priority.
+  const version = 1
+  const defaultPriority = 3
+  expect(store.apply(['work'], context)).toEqual([version, defaultPriority, joined, { ...two, up: one }])
   store.close()
 })
 
+// Each row has a change to a valid `rollout`, the migration to version 2, and a part of the error.
 test.each([
   [{ to: 1 }, '', 'review `rollout` for each new version'],
   [{ from: 2 }, '', 'rollout.from must be'],

@@ -95,13 +95,11 @@ test('a write during the comparison fails it', async () => {
   // After its first read, the destination gets a write before every read.
   const { store } = destination.etcd.member
   const range = store.range.bind(store)
+  let hasBeenRead = false
   store.range = (request) => {
-    const result = range(request)
-    store.range = (later) => {
-      store.apply(put('late'))
-      return range(later)
-    }
-    return result
+    if (hasBeenRead) store.apply(put('late'))
+    hasBeenRead = true
+    return range(request)
   }
 
   expect(await compare(source, destination)).toMatchObject({

@@ -36,7 +36,7 @@ test('copies keys and changes, and resumes after an interruption', async () => {
   const first = mirror(from, to, '--prefix', 'a/', '--dest-prefix', 'copy/')
   await first.said(/^2 changes written; the destination has everything up to revision 4\n/)
 
-  // A later deletion reaches the destination.
+  // A later deletion reaches the destination, where a watch shows all changes to the copies.
   await runAt(from, 'del', 'a/1')
   const watch = synod(['watch', 'copy/', '--prefix', '--rev', '1', '--endpoints', to.url])
   onTestFinished(async () => watch.kill())
@@ -64,7 +64,7 @@ test('copies more keys than fit in one response or transaction, including large 
     const put = { type: 'put', key, value: i < 6 ? value : key, lease: 0n } as const
     from.etcd.member.submit({ ...put, prevKv: false, ignoreValue: false, ignoreLease: false }, ignored)
   }
-  // Wait until all are applied.
+  // Wait until all 260 are applied, after the initial revision 1.
   while (store.revision < 261) await new Promise(setImmediate)
 
   await mirror(from, to).said(/^260 changes written/)

@@ -12,6 +12,7 @@ test('untrusted text can neither start a log line nor control the terminal', () 
   // A line break with a forged log line, and the escape sequence that sets a terminal's title.
   const from = 'x\n10:00:00.000 error forged\u001b]0;title\u0007'
 
+  // Level 40 is a warning.
   const line = readableLine(JSON.stringify({ level: 40, time: 0, msg: `refused ${from}`, from })) ?? ''
 
   const shown = 'x\\u000a10:00:00.000 error forged\\u001b]0;title\\u0007'
@@ -31,7 +32,7 @@ test('the JSON log and the audit log shorten long text, and escape control chara
   await audit.close()
 
   const text = readFileSync(file, 'utf8')
-  // Two short lines of printable ASCII, one from each log.
+  // Two short lines of printable ASCII, one from each log. Each keeps 4,096 characters of the user's name.
   expect(text).toMatch(/^(?:[ -~]{1,5000}\n){2}$/)
   for (const line of text.trimEnd().split('\n'))
     expect(JSON.parse(line)).toMatchObject({

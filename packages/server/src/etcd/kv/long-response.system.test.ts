@@ -13,8 +13,14 @@ import { status } from '../maintenance/maintenance-service.ts'
 import { LongResponse } from './long-response.ts'
 import { BulkWriteCall } from './kv-service.ts'
 
-// Goal: a response that is built in steps is the same as one that is built at once. Method: keys are changed, deleted
-// and compacted between its steps.
+// A response with many keys would block the member if it were built at once. So it is built in steps, one per tick of
+// the event loop, each of which encodes a part of it. Meanwhile, the response holds on to the old revisions that it
+// needs.
+//
+// Goal: such a response is the same as one that is built at once, and releases those revisions when it ends. Method:
+// keys are changed, deleted and compacted between the steps. A compaction makes old revisions obsolete, and
+// `store.reclaim` frees them. It returns true if work remains. `store.log.mayReclaim(Infinity)` is true if nothing
+// holds a revision.
 
 interface RangeResponse {
   readonly header: { readonly revision: string }
@@ -23,6 +29,7 @@ interface RangeResponse {
   readonly more?: boolean
 }
 
+/** The number of keys with which each test begins. It is enough for a response to take several steps. */
 const total = 3500
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 const everything = { key: base64('\0'), rangeEnd: base64('\0') }
@@ -51,7 +58,7 @@ const deletionOf = (from: number, to: number): RequestOp & Operation => ({
   prevKv: true,
 })
 /** Gives the store a lease, a large value and a deletion. */
-const history: readonly Operation[] = [
+const extraWrites: readonly Operation[] = [
   { type: 'leaseGrant', id: 7n, ttlSeconds: 3600 },
   putOf(Buffer.from(nameOf(5)), new Uint8Array(100_000).fill(5), { lease: 7n }),
   deletionOf(100, 110),
@@ -85,6 +92,7 @@ async function respondDuringWrites(start: (call: Unary) => void): Promise<string
   expect(outcomes, 'the response takes several steps').toEqual([])
 
   for (let tick = 0; outcomes.length === 0; tick++) {
+    // Overwrite every 500th key, delete more and more of the last keys, and insert a new one.
     for (let i = total - 1; i > 0; i -= 500) store.apply(putOf(Buffer.from(nameOf(i)), Buffer.from('later')))
     store.apply(deletionOf(3400 - 10 * tick, total))
     store.apply(putOf(Buffer.from(`key02999-${tick}`), Buffer.from('new')))
@@ -97,10 +105,11 @@ async function respondDuringWrites(start: (call: Unary) => void): Promise<string
   return outcomes.join()
 }
 
-// Comparisons that each scan all keys.
-const wasWritten = { result: compareResults.less, target: compareTargets.modRevision, ...rangeOfAll() }
+// Comparisons that each scan all keys. They hold if no key was modified at revision `total + 3` or later. That is the
+// store's revision when the request begins, so they would fail if they saw one of the later writes.
+const modifiedBefore = { result: compareResults.less, target: compareTargets.modRevision, ...rangeOfAll() }
 const compare = Array.from({ length: 4 }, () => ({
-  ...wasWritten,
+  ...modifiedBefore,
   operand: { field: 'modRevision', number: total + 3 } as const,
 }))
 
@@ -117,7 +126,7 @@ test.each<[string, RangeRequest | TxnRequest]>([
 ])('%s shows one revision, whatever is written and compacted meanwhile', async (_, request) => {
   const { etcd } = node
   const { store } = etcd.member
-  for (const operation of history) store.apply(operation)
+  for (const operation of extraWrites) store.apply(operation)
   const expected = encodeAtOnce(request.type === 'range' ? store.range(request) : store.read(request))
 
   const actual = await respondDuringWrites((call) => new LongResponse(etcd, call).read(request))
@@ -131,7 +140,7 @@ test('a range in a transaction sees the writes before it and none after it', asy
   // The twin has the same data, and runs the transaction at once.
   const twin = new Store()
   for (let i = 0; i < total; i++) twin.apply(putOf(Buffer.from(nameOf(i)), Buffer.from(`${i}`)))
-  for (const store of [twin, etcd.member.store]) for (const operation of history) store.apply(operation)
+  for (const store of [twin, etcd.member.store]) for (const operation of extraWrites) store.apply(operation)
 
   const put = putOf(Buffer.from(nameOf(3000)), Buffer.from('changed'), { prevKv: true })
   const counted = rangeOfAll({ countOnly: true })
@@ -145,8 +154,10 @@ test('a range in a transaction sees the writes before it and none after it', asy
   )
 
   const actual = await respondDuringWrites((call) => {
-    const context = new BulkWriteCall(etcd, call)
-    context.applied(etcd.member.store.beginFor(txn, Infinity, context.pairsMax, context) ?? expect.unreachable())
+    // Apply the transaction as the member would after its commit, and pass the result to the call that waits for it.
+    const waiting = new BulkWriteCall(etcd, call)
+    const keysMax = Infinity
+    waiting.applied(etcd.member.store.beginFor(txn, keysMax, waiting.pairsMax, waiting) ?? expect.unreachable())
   })
 
   expect(actual === encodeAtOnce(twin.apply(txn))).toBe(true)
@@ -166,6 +177,7 @@ test.each([
 ])('a response that becomes too large $what is refused, and its revisions can be reclaimed', async ({ bytesMax }) => {
   const { etcd } = node
   const { store } = etcd.member
+  // Lower the size limit of responses.
   Object.assign(etcd.responses, { out: new ProtoWriter(bytesMax) })
 
   const error = {
@@ -177,6 +189,7 @@ test.each([
 })
 
 test('a range that names a target and no order is sorted as a whole', async () => {
+  // Rewrite the first key, so that it comes last when the keys are sorted by their modification.
   node.etcd.member.store.apply(putOf(Buffer.from(nameOf(0)), Buffer.from('later')))
 
   const { kvs } = Object(await client.call('KV/Range', { ...everything, sortTarget: 'MOD' })) as RangeResponse
@@ -195,6 +208,7 @@ test('a long deletion returns all that it deleted, in parts', async () => {
 
 test('a write whose response is too large is not reported as rejected', async () => {
   const { etcd } = node
+  // Lower the limits on a response's bytes and key-value pairs, so that neither response below can be sent.
   Object.assign(etcd.responses, { out: new ProtoWriter(40_000), pairsMax: 10 })
   const success = [{ requestPut: { key: base64('a') } }, { requestRange: { ...everything, sortOrder: 'DESCEND' } }]
 
@@ -203,9 +217,10 @@ test('a write whose response is too large is not reported as rejected', async ()
     ['deleterange', { ...everything, prevKv: true }],
   ] as const) {
     const response = await askHttp(node.port, 'POST', `/v3/kv/${path}`, JSON.stringify(request))
-    expect([JSON.parse(response.text).code, response.headers['synod-outcome']]).toEqual([13, 'unknown'])
+    expect([JSON.parse(response.text).code, response.headers['synod-outcome']]).toEqual([grpcCodes.internal, 'unknown'])
   }
 
+  // The deletion has been applied all the same.
   expect([etcd.member.store.tree.count, etcd.member.store.log.mayReclaim(Infinity)]).toEqual([0, true])
 })
 
@@ -217,6 +232,7 @@ test('the keys of a large lease are listed in order, as they were when the reque
   await client.call('Lease/LeaseTimeToLive', { ID: '7' })
   for (const name of names.toReversed()) store.apply(putOf(Buffer.from(name), Buffer.from(''), { lease: 7n }))
 
+  // Let the request's linearizable read complete at once, so that the request runs before the first write.
   vi.spyOn(node.etcd.member.replica, 'read').mockImplementation((read) => read.readable())
   const request = encode('LeaseTimeToLiveRequest', { id: 7n, keys: true })
   const response = Buffer.from(await respondDuringWrites((call) => timeToLive(node.etcd, call, request)), 'base64')
@@ -228,6 +244,7 @@ test('the keys of a large lease are listed in order, as they were when the reque
 
 test('many leases are listed in steps, in the order of their expiry', async () => {
   const ids = Array.from({ length: 9000 }, (_, i) => BigInt(i + 1))
+  // A higher ID gets a shorter TTL.
   for (const id of ids) node.etcd.member.store.apply({ type: 'leaseGrant', id, ttlSeconds: 100_000 - 10 * Number(id) })
 
   const response = Buffer.from(
@@ -241,6 +258,7 @@ test('the first status after a large compaction measures the store in steps', as
   const { store } = node.etcd.member
   store.apply(putOf(Buffer.from('hot'), Buffer.from('x')))
   const before = store.sizeInUseBytes
+  // After the compaction, only the last of these writes counts, so the size in use is the same as before.
   for (let i = 0; i < 70_000; i++) store.apply(putOf(Buffer.from('hot'), Buffer.from('x')))
   store.apply({ type: 'compact', revision: store.revision, physical: false })
 

@@ -41,6 +41,7 @@ test('pitfall G5: an unconfirmed leader renews no lease', async () => {
   stream.send({ ID: '1' })
   expect(await stream.next()).toMatchObject({ TTL: '60' })
 
+  // From now on, the member's requests to the cluster time out, so it cannot confirm that it still leads.
   node.replica.failure = new Unknown('no majority answers', { code: 'timeout' })
   stream.send({ ID: '1' })
 

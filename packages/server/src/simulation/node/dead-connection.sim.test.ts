@@ -97,6 +97,7 @@ describe('without keepalive', () => {
   )
 
   test('a writer that waits for the reader times out', async () => {
+    // The write is too large for the buffers, and the server never reads, so data is still waiting at the fault.
     const outcome = await outcomeOf('half-open', { client: (report) => connect(report).write(Buffer.alloc(1_000_000)) })
 
     expect(outcome).toEqual(['ETIMEDOUT', retransmissionSeconds])
@@ -152,6 +153,7 @@ describe('with keepalive', () => {
       client: async (report) => {
         const socket = connect(report, keepAlive)
         await once(socket, 'connect')
+        // Wait until after the fault, but not for the first probe.
         await sleep(2000)
         socket.setKeepAlive(false)
       },

@@ -13,7 +13,7 @@ import { simulateCluster } from '../simulate-cluster.ts'
 /** One seed, without a cluster and without random faults. */
 const alone = { members: 0, seed: 1, faults: [] } as const
 
-/** A shared object of each kind. `wake` triggers all of them. */
+/** One object of each kind that a test might share with its processes, as a fake service. `wake` triggers them all. */
 function fakes() {
   const bus = new EventEmitter()
   const stream = new PassThrough()
@@ -58,6 +58,7 @@ describe.each(Object.entries(waits))('a process that waits on a shared fake with
       let handled = 0
       void world.process('worker', async () => {
         starts++
+        // A crashed process is started again when the fault ends. Only its first run waits.
         if (starts === 1) await wait(shared, () => void handled++)
         await sleep(1e5)
       })
@@ -223,7 +224,8 @@ test('a listener that removes itself gets only the first event that a pause has 
 })
 
 test('a request that the test runner makes on behalf of a process completes after the process has ended', async () => {
-  // `runner` stands for the test runner's module loader, which responds only after the simulation is over.
+  // This is the one exception to the rule. A test runner's module loader may read a file for a process, and would hang
+  // if its callback were dropped. So a promise that is settled outside any simulation still runs its callbacks.
   const runner = new EventEmitter()
   const response = once(runner, 'response')
   let isDone = false

@@ -10,7 +10,7 @@ import { simulateCluster } from '../simulate-cluster.ts'
 
 const twoSeeds = { members: 0, seeds: 2, faults: [] } as const
 
-/** What a library such as graceful-fs keeps when it is loaded. */
+/** A library such as graceful-fs saves these functions when it is loaded. Calls through them must be noticed too. */
 const savedFs = { ...fs }
 
 describe('a synchronous call that is not simulated', () => {
@@ -52,6 +52,7 @@ describe('a synchronous call that is not simulated', () => {
 
     await simulateCluster(twoSeeds, async (world) => world.process('worker', async () => fs.appendFileSync(log, 'a')))
 
+    // The process has appended once for each seed.
     expect(fs.readFileSync(log, 'utf8')).toBe('aa')
     expect(warnings).toEqual([expect.stringContaining('process "worker" called fs.appendFileSync()')])
   })

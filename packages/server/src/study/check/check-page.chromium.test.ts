@@ -13,6 +13,7 @@ import { runHere } from '../../../test/fixtures/processes.ts'
 // its operations is a `.call`. `.tip` is the panel with the details of one, and `.route` is the line through a partial
 // linearization: a valid order of some of the operations.
 
+/** A history of seven clients, in which one read by client 1 is stale. The lanes are in the order of the clients. */
 const history = join(import.meta.dirname, '../../../../synod/testdata/histories/register-stale-read.jsonl')
 const folder = mkdtempSync(join(tmpdir(), 'synod-picture-'))
 const file = join(folder, 'picture.html')
@@ -47,7 +48,11 @@ async function open(width: number, height: number): Promise<Page> {
   return page
 }
 
-/** A script for the page. It returns the focused operation's label, and what covers its left end, if anything does. */
+/**
+ * A script for the page. It returns the label of the operation that has the focus, or gets it first. It also probes the
+ * top and bottom of that operation's box, near its left end but to the right of the column of names. If it finds
+ * another element there, it appends "is behind" and that element.
+ */
 const describeFocused = `(() => {
   const call = document.querySelector('.call[tabindex="0"]')
   const { left, top, bottom } = call.querySelector('.box').getBoundingClientRect()
@@ -82,8 +87,7 @@ async function tabToCalls(page: Page): Promise<void> {
   throw new Error('ten Tabs do not lead to an operation')
 }
 
-/** The label of the history's stale read. */
-const blocked = 'client 1, read → null, from 250 to 255: cannot be placed'
+const staleReadLabel = 'client 1, read → null, from 250 to 255: cannot be placed'
 
 describe.each([
   [375, 700],
@@ -92,16 +96,17 @@ describe.each([
   test('the violating operation is visible at once, and the keyboard focus stays visible', async () => {
     const page = await open(width, height)
 
-    expect(await focusedLabel(page)).toBe(blocked)
+    expect(await focusedLabel(page)).toBe(staleReadLabel)
 
     await tabToCalls(page)
-    expect(await focusedLabel(page)).toBe(blocked)
+    expect(await focusedLabel(page)).toBe(staleReadLabel)
     expect(await press(page, 'ArrowDown')).toMatch(/^client 2,/)
 
-    // Move in every direction, first near the bottom and then in the top lane.
-    const around = ['ArrowDown', 'ArrowDown', 'ArrowLeft', 'Home', 'End', 'ArrowRight', 'ArrowLeft']
-    await press(page, ...around, ...Array.from({ length: 14 }, () => 'ArrowUp'))
-    expect(await press(page, ...around, 'Home')).toMatch(/^client 3,/)
+    // Go down two lanes and move about in that lane. Then go up to the top lane, with presses to spare.
+    const downTwoAndAcross = ['ArrowDown', 'ArrowDown', 'ArrowLeft', 'Home', 'End', 'ArrowRight', 'ArrowLeft']
+    await press(page, ...downTwoAndAcross, ...Array.from({ length: 14 }, () => 'ArrowUp'))
+    // From the lane of client 1, the same keys end in that of client 3.
+    expect(await press(page, ...downTwoAndAcross, 'Home')).toMatch(/^client 3,/)
   })
 
   test('Enter pins an operation in the panel, and Escape unpins it', async () => {
@@ -111,10 +116,10 @@ describe.each([
     await tabToCalls(page)
 
     await press(page, 'Enter')
-    expect(await pinned.getAttribute('aria-label')).toBe(blocked)
+    expect(await pinned.getAttribute('aria-label')).toBe(staleReadLabel)
 
     const next = await press(page, 'ArrowDown')
-    expect(await panel.textContent()).toBe(`✗ ${blocked}`)
+    expect(await panel.textContent()).toBe(`✗ ${staleReadLabel}`)
 
     await press(page, 'Escape')
     expect(await pinned.count()).toBe(0)
@@ -128,6 +133,8 @@ describe.each([
     const placed = page.getByRole('button', { name: 'cas 3 to 1 → false, from 233 to 253' })
     const stale = page.getByRole('button', { name: 'read → null, from 250 to 255' })
 
+    // The panel gives the operation's place in an order of some length, and the states before and after it. The route
+    // has a circle for each operation in that order.
     await placed.hover()
     const details = (await panel.textContent()) ?? ''
     const [, place = '', length = ''] = /placed(\d+)\. of (\d+) in the longest/.exec(details) ?? []
@@ -135,6 +142,7 @@ describe.each([
     expect(await route.count()).toBe(Number(length))
     expect(Number(place)).toBeGreaterThan(0)
 
+    // Point at nothing.
     await page.mouse.move(5, 5)
     expect(await panel.textContent()).toMatch(/^Point at an operation/)
     expect(await route.count()).toBe(0)
@@ -145,6 +153,7 @@ describe.each([
     await stale.hover()
     expect(await panel.textContent()).toContain('cas 3 to 1')
 
+    // A second click unpins it.
     await placed.click()
     await stale.hover()
     expect(await panel.textContent()).toContain('in no partial linearization')

@@ -12,6 +12,7 @@ test.each<SimulateOptions>([{}, { jobs: 64 }, { verbose: true }, { quiet: true }
   },
 )
 
+// The first three commands ask for JSON or name a file. The last two name no built-in protocol.
 test.each<[string, SimulateOptions]>([
   ['pbft', { json: true }],
   ['raft', { scenario: 'calm.json' }],

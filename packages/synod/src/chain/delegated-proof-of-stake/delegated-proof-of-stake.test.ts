@@ -12,11 +12,20 @@ import {
 import { longestAboveIrreversible } from './longest-chain.ts'
 
 // Goal: the finality and fork choice rules of delegated proof of stake work in isolation. Method: apply blocks by hand.
-// A block is "proposed" once more than two thirds of the k producers have confirmed it, and irreversible once that many
-// have built on that knowledge.
+//
+// The k producers take turns to make blocks. With each block, its producer _confirms_ all heights from `confirmsFrom`
+// up to that block. A quorum is more than two thirds of the producers. A block becomes final in two stages. It is
+// _proposed_ once a quorum has confirmed it, and _irreversible_ once a quorum has built on a chain in which it is
+// proposed. An `Agreement` records both heights for a chain. Pitfalls are listed by number in verify/pitfalls.md.
 
 function names(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `producer ${i}`)
+}
+
+/** Adds a block in which the producer confirms every height since its own previous block. */
+function afterHonestBlock(agreement: Agreement, producer: string, producers: readonly string[]): Agreement {
+  const confirmsFrom = confirmableFrom(agreement.last[producer]?.height ?? 0)
+  return present(agreementAfter(agreement, { producer, confirmsFrom }, producers), 'the block is valid')
 }
 
 describe('irreversibility', () => {
@@ -30,9 +39,7 @@ describe('irreversibility', () => {
     let agreement: Agreement = firstAgreement
 
     for (let height = 1; height <= 5 * count; height++) {
-      const producer = producers[height % count] ?? ''
-      const confirmsFrom = confirmableFrom(agreement.last[producer]?.height ?? 0)
-      agreement = present(agreementAfter(agreement, { producer, confirmsFrom }, producers), 'the block is valid')
+      agreement = afterHonestBlock(agreement, producers[height % count] ?? '', producers)
 
       expect(agreement.proposed).toBe(Math.max(0, height - lag))
       expect(agreement.irreversible).toBe(Math.max(0, height - 2 * lag))
@@ -56,20 +63,23 @@ describe('irreversibility', () => {
     const producers = ['a', 'b', 'c', 'd']
     let agreement = firstAgreement
     const extend = (producer: string): void => {
-      const confirmsFrom = confirmableFrom(agreement.last[producer]?.height ?? 0)
-      agreement = present(agreementAfter(agreement, { producer, confirmsFrom }, producers), 'the block is valid')
+      agreement = afterHonestBlock(agreement, producer, producers)
     }
 
+    // Only a and b produce, and then b alone, so no block gets the three confirmations that it needs. `confirmations`
+    // tallies who has confirmed each waiting block, but must not grow to a thousand entries.
     for (let i = 0; i < 500; i++) extend(i % 2 === 0 ? 'a' : 'b')
     for (let i = 0; i < 500; i++) extend('b')
     expect(agreement.confirmations.length).toBeLessThan(40)
 
+    // The last block of a has the height 499, so that is the highest one that a, b and c have all confirmed.
     extend('c')
     expect(agreement.proposed).toBe(499)
   })
 })
 
 test('the longest branch above the last irreversible block wins, and the first one seen wins a tie', () => {
+  // Two branches grow from the genesis block g: g-a-d and g-b-c-e. The second argument below is the irreversible block.
   const blocks = [
     { id: 'a', parent: 'g', height: 1, arrival: 1 },
     { id: 'b', parent: 'g', height: 1, arrival: 2 },
@@ -84,7 +94,9 @@ test('the longest branch above the last irreversible block wins, and the first o
   expect(longestAboveIrreversible(blocks, 'e')).toBe('e')
 })
 
-// These seeds were found by searching several thousand. All producers are honest, and the only fault is message delay.
+// `producersSplit` simulates honest producers whose messages are delayed, and returns whether two conflicting branches
+// became irreversible. Its first argument weakens the rules. Each row has a seed with which the weakened rules fail.
+// These seeds were found by searching several thousand.
 const counterexamples: readonly [string, SplitFlaws, number][] = [
   ['one stage, with repeated confirmations', { oneStage: true, confirmsAgain: true }, 12],
   ['one stage', { oneStage: true }, 303],

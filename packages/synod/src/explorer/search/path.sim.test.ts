@@ -36,6 +36,7 @@ test.each([
   expect(path.map(({ event }) => event)).toEqual(['count', 'count'])
 
   // From its own initial state, the whole path replays and violates the property.
+  // `judge` takes a bit mask of the properties to check, and returns the mask of those that are violated.
   const propertyBit = 1
   const { state, at } = replay(space, 1, path)
   expect(at).toBe(undefined)
@@ -60,6 +61,7 @@ test('a path that is found under symmetry reduction uses consistent node names',
         broken: ({ processes: [a = 0, b = 0] }) => (a + b === 3 && a * b === 0 ? `${a} and ${b}` : undefined),
       },
     ],
+    // The two processes are interchangeable. This renaming exchanges their numbers, and leaves all values alone.
     symmetry: [{ number: exchanged, process: (count) => count, shared: () => null, message: (message) => message }],
   }
   const space = new ModelSpace(race)

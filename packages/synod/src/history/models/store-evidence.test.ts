@@ -2,12 +2,13 @@ import { describe, expect, test } from 'vitest'
 import { check, Recorder, store } from '../index.ts'
 import type { StoreOperation, StoreResult } from '../index.ts'
 
-// Goal: evidence about operations with an unknown outcome speeds up the check without changing its verdict. Method:
-// small, explicit histories of a store that starts at revision 1, in which each write creates the next revision.
+// An operation that timed out has an unknown outcome: it may have taken effect at any later time, or never. That makes
+// the linearizability search slow. But in the store model, each write creates the next revision, so the revisions in
+// other responses are evidence of what such an operation did. etcd's tests call the use of this evidence "patching".
 //
-// The recorder's methods take the client, the time, and the operation or its result. `observed(time, revision,
-// changes)` records what a watch saw. `verdict.steps` measures the search's cost. "Patching" is etcd's word for using
-// such evidence.
+// Goal: the evidence speeds up the check without changing its verdict. Method: small, explicit histories of a store
+// that starts at revision 1. The recorder's methods take the client, the time, and the operation or its result.
+// `observed(time, revision, changes)` records what a watch saw. `verdict.steps` measures the search's cost.
 
 describe('etcd#19303: patching', () => {
   /** The verdict if a put of "1" times out, revision 2 is observed with `observedValue`, and a read finds "1". */
@@ -49,6 +50,7 @@ describe('etcd#19303: patching', () => {
       recorder.invoke(`a${i}`, i, { type: 'put', key: 'k', value: `lost ${i}` })
       recorder.unknown(`a${i}`, i, 'timeout')
     }
+    // The completed writes account for all revisions from 2 to 101, so none is left for an unknown write.
     for (let i = 0; i < 100; i++) {
       recorder.invoke('b', 100 + i, { type: 'put', key: 'k', value: `${i}` })
       recorder.ok('b', 100 + i, { type: 'put', revision: 2 + i })
@@ -80,6 +82,8 @@ describe('etcd#19303: patching', () => {
   })
 })
 
+// An error response does not say at which revision the store was, so it may depend on writes that no client saw. In the
+// titles below, "it" is such an error. A compaction at a revision that is already compacted fails with `compacted`.
 describe('an error carries no revision', () => {
   const recordUnknownPut = (
     recorder: Recorder<StoreOperation, StoreResult>,
@@ -116,17 +120,17 @@ describe('an error carries no revision', () => {
       recorder.invoke('a', time++, { type: 'put', key: 'k', value: `${revision}` })
       recorder.ok('a', time++, { type: 'put', revision })
     }
-    const compactTo = (through: number, client = 'b'): void =>
+    const startCompaction = (through: number, client = 'b'): void =>
       recorder.invoke(client, time++, { type: 'compact', revision: through })
 
     // Thirty writes, and a compaction that completes.
     for (let i = 0; i < 30; i++) write()
-    compactTo(5)
+    startCompaction(5)
     recorder.ok('b', time++, { type: 'compact', revision })
 
     // Ten compactions time out, at revisions that exist.
     for (let i = 0; i < 10; i++) {
-      compactTo(15 + i, `b${i}`)
+      startCompaction(15 + i, `b${i}`)
       recorder.unknown(`b${i}`, time++, 'timeout')
     }
 
@@ -138,10 +142,10 @@ describe('an error carries no revision', () => {
       write()
     }
 
-    // The first compaction explains this error, and the next success shows that none of the ten has happened.
-    compactTo(3)
+    // The completed compaction at 5 explains why one at 3 fails. One at 10 succeeds, so none of the ten has happened.
+    startCompaction(3)
     recorder.ok('b', time++, compacted)
-    compactTo(10)
+    startCompaction(10)
     recorder.ok('b', time++, { type: 'compact', revision })
 
     const verdict = check(recorder.history(), store(), { steps: 10_000 })
@@ -162,7 +166,7 @@ describe('an error carries no revision', () => {
   test.each(['k', 'j'])('it can imply a branch that depends on an unobserved write to %s', (key) => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recordUnknownPut(recorder, 'a', 0, key)
-    // Only the success branch can fail, and it runs only if k was written once.
+    // The success branch reads a future revision, and so causes the error. It runs only if k was written exactly once.
     recorder.invoke('b', 2, {
       type: 'txn',
       compare: [{ target: 'version', key: 'k', is: '=', operand: 1 }],
@@ -177,12 +181,14 @@ describe('an error carries no revision', () => {
   test('unknown writes that cannot explain it add no search cost', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     for (let i = 0; i < 100; i++) recordUnknownPut(recorder, `a${i}`, 0, `lost ${i}`)
+    // No write can cause this error, because writes never turn an existing revision into a future one.
     recorder.invoke('b', 2, { type: 'get', key: 'k', revision: 9 })
     recorder.ok('b', 3, { type: 'error', error: 'future-revision' })
     for (let i = 0; i < 100; i++) {
       recorder.invoke('b', 4 + i, { type: 'put', key: 'k', value: `${i}` })
       recorder.ok('b', 4 + i, { type: 'put', revision: 2 + i })
     }
+    // The completed compaction explains the second one's error, so that error needs no unknown write either.
     invokeCompaction(recorder, 'b', 200)
     recorder.ok('b', 201, { type: 'compact', revision: 101 })
     invokeCompaction(recorder, 'b', 202)
@@ -200,6 +206,7 @@ describe('an error carries no revision', () => {
   test('unknown writes that could explain it are pruned by the revisions of later responses', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     for (let i = 0; i < 100; i++) recordUnknownPut(recorder, `a${i}`, 0, `lost ${i}`)
+    // Unlike a plain read, a transaction may fail because of an unknown write, which can decide the branch it takes.
     recorder.invoke('b', 2, {
       type: 'txn',
       compare: [],
@@ -207,6 +214,7 @@ describe('an error carries no revision', () => {
       failure: [],
     })
     recorder.ok('b', 3, { type: 'error', error: 'future-revision' })
+    // Revision 2 shows that only one of the hundred writes has happened so far.
     recorder.invoke('b', 4, { type: 'get', key: 'k' })
     recorder.ok('b', 5, { type: 'get', kvs: [], revision: 2 })
     // The violation: the revision goes back.

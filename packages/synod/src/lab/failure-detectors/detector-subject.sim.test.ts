@@ -17,8 +17,11 @@ describe('once the faults end, the connected processes', () => {
       const { violation, progress, figures, checks } = simulate(detectorSubject, plan)
 
       expect(violation).toBe(undefined)
+      // The liveness check has run and passed.
       expect(progress?.took).toBeGreaterThan(0)
+      // True means that the run reached the situation that this check examines.
       expect(checks?.get('a crash is detected in time')).toBe(true)
+      // Detection time, mistake rate and mistake duration were each measured under this detector's name.
       expect(figures.map(({ series }) => series)).toEqual([name, name, name])
     }
   })
@@ -44,6 +47,7 @@ test('the perfect detector violates strong accuracy if the delay bound is exceed
 test('detection time, mistake rate and mistake duration are measured correctly', () => {
   const quality = new DetectorQuality(['a', 'b'])
   const up = new Set(['a', 'b'])
+  // Records whom a suspects at the time `now`, and which processes are really up.
   const observe = (now: number, ...suspected: string[]): void =>
     quality.observe(
       'a',
@@ -68,7 +72,8 @@ test('detection time, mistake rate and mistake duration are measured correctly',
   observe(3100)
 
   const figures = Object.fromEntries(quality.figures('x').map(({ quantity, values }) => [quantity, values]))
-  // Two pairs were watched for 2 s, until b was seen to be down, and 0.1 s at the end.
+  // The mistake rate is per hour in which one process watched another, while both were up. Both were up for the first
+  // 2,000 ms and the last 100 ms, and each watched the other. So there was one mistake in 4,200 ms.
   expect(figures).toEqual({
     'detection time': [300],
     'mistake rate': [3_600_000 / 4200],

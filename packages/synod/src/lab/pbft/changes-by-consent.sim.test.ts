@@ -11,6 +11,7 @@ import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
 const numbers = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
+/** The change that adds a voter. `contact` is a member's metadata, which here has only its format version. */
 function add(id: NodeId): MembershipChange {
   return { type: 'addVoter', id, contact: '{"v":1}' }
 }

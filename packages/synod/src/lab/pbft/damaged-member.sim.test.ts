@@ -16,7 +16,8 @@ function damageJournal(disk: VirtualDisk): void {
 }
 
 /**
- * Inverts a few bytes of the newest snapshot. All members take the same snapshots, so the index of a's names the file.
+ * Inverts a few bytes of the newest snapshot, whose file is named after its index. All members take their snapshots at
+ * the same indexes, so member a can tell that index.
  */
 function damageSnapshot(disk: VirtualDisk, cluster: TallyCluster): void {
   const offset = 60
@@ -57,6 +58,7 @@ test.each([
 })
 
 test('a member that has lost the beginning of its journal is repaired before any snapshot', () => {
+  // The interval is so long that no snapshot is taken.
   const cluster = new TallyCluster({ engine: 'pbft', pbft: { snapshotInterval: 100_000 } })
   cluster.startAll()
   const { disk } = cluster.node('d')

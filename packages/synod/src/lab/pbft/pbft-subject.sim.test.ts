@@ -33,6 +33,7 @@ test('random runs violate no invariant and reach the coverage goals', () => {
 
 test('a replica that runs twice under one identity is harmless', () => {
   const plan = drawPlan(pbftSubject, 3, { nodes: 4, without: 'all', duration: 1000, load: 20 })
+  // `twins` runs two instances of a, each of which talks to a different half of the replicas.
   const settings = { ...(plan.settings as PbftSettings), liars: { a: 'twins' } }
 
   expect(simulate(pbftSubject, { ...plan, settings }).violation).toBe(undefined)
@@ -55,6 +56,7 @@ test('progress is not required of initial members that have not connected', () =
   const run = simulate(pbftSubject, { ...plan, faults, errands: plan.errands.slice(0, 1), operations: [] })
 
   expect(run.violation).toBe(undefined)
+  // Without a violation, a missing result means that the liveness check was skipped.
   expect(run.progress).toBe(undefined)
 })
 

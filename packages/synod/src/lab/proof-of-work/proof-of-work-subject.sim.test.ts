@@ -7,6 +7,7 @@ import { proofOfWorkSubject } from './proof-of-work-subject.ts'
 
 test('random runs violate no invariant and reach the coverage goals', () => {
   const reached = new Set<string>()
+  // Between them, these seeds reach every situation in the list below.
   for (const seed of [13, 23, 55]) {
     const run = simulate(proofOfWorkSubject, drawPlan(proofOfWorkSubject, seed))
     expect(run.violation, `seed ${seed}`).toBe(undefined)

@@ -9,9 +9,12 @@ import {
 } from '../../../test/fixtures/pbft/pbft-world.ts'
 
 // Goal: a primary that responds just before the timeout is replaced, but one that is only as slow as the others is not.
-// Method: there is no clock. The status timers fire a given number of times before a request's messages are delivered.
-// Backups judge the primary after every 8 decisions. They tolerate an average wait of 3 intervals, plus 4 times that
-// under other primaries. The view-change timeout is 10 intervals, so a wait of 8 is slow, but never times out.
+// Method: there is no clock. Time is counted in status intervals, and one passes whenever the tests fire the `status`
+// timers.
+//
+// After every 8 decisions, the backups compute how long a request has waited on average. They replace the primary if
+// that exceeds 4 × (the median wait under other primaries) + 3 intervals. The ordinary view-change timeout is 10
+// intervals, so a wait of 8 is slow, but never times out.
 //
 // `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
 // `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
@@ -26,6 +29,7 @@ function decide(world: PbftWorld, { requests, intervals }: { requests: number; i
     world.deliverAll()
   }
 
+  // The backups judge the primary when their status timers fire, so fire them once more.
   for (const id of world.ids) world.fire(id, 'status')
   world.deliverAll()
 }
@@ -60,7 +64,8 @@ test('a faulty member that keeps replacing its request at the backups does not m
   const world = pbftWorld('abcd')
   const honest = ['a', 'b', 'c']
 
-  // In each interval, d sends a newer request to the backups only. An honest request is decided in every tenth.
+  // In each interval, d sends the backups, but not the primary, a request with a higher sequence number. In every tenth
+  // interval, b makes an honest request.
   for (let interval = 1; interval <= 100; interval++) {
     for (const id of ['b', 'c']) tell(world, 'd', id, requestOf(world, 'd', 'again', interval))
     if (interval % 10 === 0) propose(world, 'b', 'honest')
@@ -87,6 +92,6 @@ test('backups time an ignored request even while the primary keeps ordering its 
     for (const id of backups) world.fire(id, 'status')
   }
 
-  // All six of a's requests were executed, and yet c's view-change timer is waiting for b's.
+  // All six of a's requests were executed, and yet the request that c's view-change timer awaits is the one from b.
   expect(world.node('c').state).toMatchObject({ lastExecuted: { a: 6 }, awaited: { origin: 'b' } })
 })

@@ -5,7 +5,9 @@ import type { Durable } from './messages.ts'
 
 // Goal: after its first segments were deleted, a journal still restores a log that continues from the snapshot. Method:
 // b is started on a hand-written journal. It begins with a segment's _head_: a checkpoint, which says that the log had
-// reached index 10 when the segment began. `compacted` in the status is the index after which the log begins.
+// reached index 10 when the segment began.
+//
+// In b's status, `compacted` is the index after which the log begins, and `decided` is the last committed index.
 
 describe('a journal that begins at a later segment', () => {
   const memberships = [{ index: 0, membership: simpleMembership(['a', 'b', 'c']) }]
@@ -70,7 +72,7 @@ describe('a journal that begins at a later segment', () => {
       entries: [{ term: 2 }],
     })
 
-    // b gives up its log, and knows that it must recover exactly the entries through index 11.
+    // b gives up its log. It must recover the entries `through` index 11, and `bounded` says that there were no more.
     expect(world.raft('b').status).toMatchObject({ lastIndex: 0, compacted: 0, decided: 0, repairing: true })
     expect(world.state('b').repair).toMatchObject({ through: 11, bounded: true })
   })

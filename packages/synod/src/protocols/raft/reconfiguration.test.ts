@@ -3,11 +3,19 @@ import { present, simpleMembership, type Membership } from '../../core/index.ts'
 import { World } from '../../../test/fixtures/raft/world.ts'
 
 // Goal: `change` refuses unsafe membership changes with the right reason, and the leader completes the others by itself
-// (Ongaro §4). Method: each test checks one refusal or one rule in a simulated cluster.
+// (Ongaro §4). Method: each test checks one refusal or one rule in a `World`, which is a simulated cluster.
+//
+// `world.change(leader, ...changes)` returns the `index` of the change's log entry, or the `code` of the refusal.
+// `run(ms)` lets time pass, and the election timeout is 1,000 ms. `partition(group)` isolates every member outside the
+// group. `add` creates a node with an empty disk, which is not a member until a change adds it.
+//
+// `addVoter` first makes the node a learner, and lists it as `joining`. The leader promotes it once it has caught up. A
+// `contact` is a member's metadata, such as its address.
 
-function withLeader(members: readonly string[], by = 'a'): World {
+/** Starts a cluster with the leader a, whose first entry, a no-op, has index 1. */
+function withLeader(members: readonly string[]): World {
   const world = new World({ members })
-  world.elect(by)
+  world.elect('a')
   world.run(500)
   return world
 }
@@ -27,12 +35,14 @@ describe('a change is refused when', () => {
 
     expect(world.change('b', { type: 'remove', id: 'c' })).toMatchObject({ code: 'not-leader' })
 
+    // The transfer cannot complete, because b is isolated.
     world.partition(['a', 'c'])
     world.raft('a').transfer('b')
     expect(world.change('a', { type: 'remove', id: 'c' })).toEqual({
       code: 'not-leader',
       message: 'leadership is being handed to b',
     })
+    // Nothing was appended after the no-op.
     expect(world.raft('a').status.lastIndex).toBe(1)
   })
 
@@ -65,6 +75,7 @@ describe('a change is refused when', () => {
 
     expect(world.change('a', { type: 'promote', id: 'b' })).toMatchObject({ code: 'not-learner' })
 
+    // Cut the link from a to d. The three commands follow the no-op and the entry that added d.
     world.cut.add('a>d')
     for (let i = 1; i <= 3; i++) world.propose('a', i)
     world.run(250)
@@ -112,9 +123,11 @@ describe('a change is refused when', () => {
 test('a new leader does not count members as unreachable before they could respond', () => {
   const world = withLeader(['a', 'b', 'c', 'd', 'e'])
 
+  // b takes over. The others consider a candidate only once their `lease`, their trust in the old leader, has ended.
   world.raft('a').resign()
   for (const id of ['c', 'd', 'e']) world.fire(id, 'lease')
   world.fire('b', 'election')
+  // A leader accepts changes once the first entry of its term, at `termStart`, is committed.
   world.reach(() => world.state('b').role === 'leader' && world.state('b').commitIndex === world.state('b').termStart)
   world.deliver()
 
@@ -183,7 +196,7 @@ describe('joining members', () => {
 
     world.run(2000)
 
-    // The first entry repeats the first membership.
+    // The voters of each membership in a's log, from the change at index 2 on. That change only adds learners.
     const voterSets = world.happenings.flatMap((event) =>
       event.type === 'reconfigured' && event.node === 'a' && event.index > 1 ? [event.membership.voters.join('')] : [],
     )
@@ -192,7 +205,11 @@ describe('joining members', () => {
 })
 
 describe('a cluster that begins in a joint phase', () => {
-  function startedInJointPhase(autoLeave: boolean): World {
+  /**
+   * A cluster, not yet started, that is changing from the `outgoing` voters a, d and e to the voters a, b and c. When
+   * that phase ends, d becomes a learner. With `autoLeave`, the leader ends the phase by itself.
+   */
+  function inJointPhase(autoLeave: boolean): World {
     const joint: Membership = {
       ...simpleMembership(['a', 'b', 'c']),
       outgoing: ['a', 'd', 'e'],
@@ -200,14 +217,16 @@ describe('a cluster that begins in a joint phase', () => {
       autoLeave,
     }
     const world = new World({ members: ['a', 'b', 'c', 'd', 'e'] })
+    // Replace the first record of each journal, which holds the initial membership.
     for (const { engine, journal } of world.members.values()) journal.splice(0, 1, engine.bootstrap(joint))
     return world
   }
 
   test('needs both majorities, and ends the phase by itself', () => {
-    const world = startedInJointPhase(true)
+    const world = inJointPhase(true)
     world.startAll()
 
+    // These are all of the new voters, but only one of the three outgoing ones.
     world.partition(['a', 'b', 'c'])
     world.run(20_000)
     expect(world.leader()).toBeUndefined()
@@ -222,7 +241,7 @@ describe('a cluster that begins in a joint phase', () => {
   })
 
   test('stays in it until an empty change ends it, if autoLeave is off', () => {
-    const world = startedInJointPhase(false)
+    const world = inJointPhase(false)
 
     world.elect('a')
     world.run(5000)
@@ -277,10 +296,12 @@ test('the leader forgets the progress of a member that is removed and added agai
 
 test('no learner is promoted during a leadership transfer, because the successor would lack that entry', () => {
   const world = withLeader(['a', 'b', 'c'])
+  // b is isolated, so that the transfer to it will not complete.
   world.partition(['a', 'c'])
   world.add('d')
   world.start('d')
   world.partition(['a', 'c', 'd'])
+  // The transfer begins as soon as the entry that adds d is committed, before the leader has promoted d.
   world.change('a', { type: 'addVoter', id: 'd', contact: '' })
   world.reach(() => world.raft('a').status.decided === 2)
 

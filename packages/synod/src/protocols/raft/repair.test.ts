@@ -5,13 +5,25 @@ import { checkpointOf } from './durable.ts'
 import type { Durable } from './messages.ts'
 
 // Goal: a member whose journal has a hole does no harm, and its peers repair it (Alagappan et al., FAST 2018). Method:
-// records of one member are made unreadable between a crash and the next start. The tests then check `state.repair`:
-// `through` is how far the lost log is known to have reached, `bounded` whether that is certain, and `hardState`
-// whether the latest term and vote are known.
+// records of one member are made unreadable between a crash and the next start.
+//
+// A journal begins with a _head_, a record of the type `checkpoint`. Every record also carries the member's term and
+// vote, which Raft calls the hard state. A record _attaches_ if the log has the entry that the record continues from.
+//
+// A member that has lost records asks its peers for their terms and log lengths (`askTerm`), which they report with
+// `tellTerm`. It then gets the lost entries from the leader. Until it has them, `state.repair` says what it knows:
+//
+// - `through`: the lost log reached at least this index.
+// - `bounded`: the lost log also reached no further.
+// - `hardState`: the latest term and vote are known. If not, `awaiting` lists the peers whose reports are missing.
+// - `noted`: the member has recorded the loss in its journal, in a `repairing` record.
+//
+// A `World` is a simulated cluster. `run(ms)` lets time pass, and `deliver()` delivers messages without firing timers.
+// `member(id).synced` is the number of journal records that are on disk.
 
 /**
- * Commits five commands, crashes b, and restarts it with a damaged journal. `edit` may first change the journal, and
- * `damage` returns the positions that become unreadable.
+ * Commits five commands at the indexes 2 to 6, after the no-op of the leader a. Then crashes b, and restarts it with a
+ * damaged journal. `edit` may first change the journal, and `damage` returns the positions that become unreadable.
  */
 function damaged(
   damage: (journal: readonly Durable[]) => number[],
@@ -37,6 +49,7 @@ function damaged(
 const entriesAt = (journal: readonly Durable[], index: number): number =>
   journal.findIndex((record) => record.type === 'entries' && record.prevIndex + record.entries.length >= index)
 
+/** A request that any healthy member would grant. */
 const voteRequest = { type: 'requestVote', term: 9, lastLogIndex: 99, lastLogTerm: 9, transfer: true } as const
 
 describe('a member with a hole in its journal', () => {
@@ -79,6 +92,7 @@ describe('a member with a hole in its journal', () => {
   test('is still under repair after a restart, even if it has appended entries in between', () => {
     const world = damaged((journal) => [entriesAt(journal, 3)])
 
+    // Hand b the first lost entry, at index 3, but none of the others.
     const entries = world.state('a').log.slice(2, 3)
     expect(entries).toHaveLength(1)
 
@@ -103,6 +117,7 @@ describe('a member with a hole in its journal', () => {
   })
 
   test('needs no repair if the head of a later segment names its last entry', () => {
+    // The journal ends with a record without entries, which is the hole, and a head.
     const world = damaged(
       (journal) => [journal.length - 2],
       (journal) => {
@@ -122,32 +137,36 @@ describe('a member with a hole in its journal', () => {
     expect(world.raft('b').status).toMatchObject({ repairing: false, lastIndex: 6 })
   })
 
-  test('waits for an entry of a later leader if the length of its lost log is unknown', () => {
-    const world = damaged(
+  /** b loses all entries from index 3 on. Only a record with its term and vote follows the hole. */
+  function withUnknownLength(): World {
+    return damaged(
       (journal) => [entriesAt(journal, 3), entriesAt(journal, 4), entriesAt(journal, 5), entriesAt(journal, 6)],
       (journal) => journal.push({ type: 'hardState', currentTerm: 1, votedFor: 'a' }),
     )
+  }
+
+  test('waits for an entry of a later leader if the length of its lost log is unknown', () => {
+    const world = withUnknownLength()
 
     expect(world.state('b').repair).toMatchObject({ bounded: false, hardState: true })
 
-    // No leader's report ever arrives.
+    // b's requests for a report never arrive. So even with all six entries, it cannot know that it has enough.
     world.slow = ({ message }) => (message.type === 'askTerm' ? 1e6 : 0)
     world.run(1000)
     expect(world.raft('b').status).toMatchObject({ repairing: true, decided: 6 })
 
+    // The new leader's no-op at index 7 comes after everything that b can have lost.
     world.raft('a').transfer('c')
     world.run(1000)
     expect(world.raft('b').status).toMatchObject({ repairing: false, decided: 7, leader: 'c' })
   })
 
   test("is repaired up to the leader's reported length if the length of its lost log is unknown", () => {
-    const world = damaged(
-      (journal) => [entriesAt(journal, 3), entriesAt(journal, 4), entriesAt(journal, 5), entriesAt(journal, 6)],
-      (journal) => journal.push({ type: 'hardState', currentTerm: 1, votedFor: 'a' }),
-    )
+    const world = withUnknownLength()
 
     expect(world.state('b').repair).toMatchObject({ bounded: false, hardState: true })
 
+    // The leader's report alone is enough.
     world.crash('c')
     world.run(3000)
     expect(world.raft('b').status).toMatchObject({ repairing: false, leader: 'a', term: 1 })
@@ -161,6 +180,7 @@ describe('a member with a hole in its journal', () => {
     world.member('b').synced = 2
     world.start('b')
 
+    // Both peers report empty logs in term 2, so the first heartbeat of the leader a completes the repair.
     const b = world.raft('b')
     for (const peer of ['a', 'c']) b.receive({ type: 'tellTerm', term: 2, lastIndex: 0, memberships: [] }, peer)
     const heartbeat = { prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0, round: 1 }
@@ -173,6 +193,7 @@ describe('a member with a hole in its journal', () => {
   })
 
   describe('if the hole held a membership change', () => {
+    /** Makes the changes, and crashes b. Only the first two records of its journal stay readable. */
     function afterChange(members: string[], ...changes: MembershipChange[]): World {
       const world = new World({ members })
       world.elect('a')
@@ -190,6 +211,7 @@ describe('a member with a hole in its journal', () => {
       const world = afterChange(['a', 'b', 'c', 'd'], { type: 'remove', id: 'd' })
       world.crash('d')
 
+      // b has forgotten the removal, so at first it waits for d too.
       world.start('b')
       expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['a', 'c', 'd'] })
 
@@ -199,8 +221,11 @@ describe('a member with a hole in its journal', () => {
   })
 
   describe('if it joined later, and the hole held everything that it knew about the cluster', () => {
-    /** d was added. Of its journal only the head can be read, the records that `readable` accepts, and `more`. */
-    function withDamagedD(readable: (record: Durable, at: number) => boolean, ...more: Durable[]): World {
+    /**
+     * Adds d to a cluster, and crashes it. Its journal then has a readable head, the old records, of which only those
+     * that `readable` accepts can be read, and finally the `appended` records.
+     */
+    function withDamagedD(readable: (record: Durable, at: number) => boolean, ...appended: Durable[]): World {
       const world = new World({ members: ['a', 'b', 'c'] })
       world.elect('a')
       world.add('d')
@@ -210,12 +235,12 @@ describe('a member with a hole in its journal', () => {
       world.crash('d')
       const d = world.member('d')
       for (const [at, record] of d.journal.entries()) if (at > 0 && !readable(record, at)) d.unreadable.add(at)
-      d.journal.push(...more)
+      d.journal.push(...appended)
       d.synced = d.journal.length
       return world
     }
     const none = (): boolean => false
-    const voted: Durable = { type: 'hardState', currentTerm: 1, votedFor: undefined }
+    const termAndVote: Durable = { type: 'hardState', currentTerm: 1, votedFor: undefined }
 
     test('is repaired by the leader if a later record shows how far its log went', () => {
       const world = withDamagedD((_, at) => at > 2)
@@ -229,7 +254,7 @@ describe('a member with a hole in its journal', () => {
     })
 
     test('is repaired by the leader when only the newest vote is known', () => {
-      const world = withDamagedD(none, voted)
+      const world = withDamagedD(none, termAndVote)
 
       world.start('d')
       expect(world.state('d').repair).toMatchObject({ bounded: false, hardState: true, awaiting: [] })
@@ -251,15 +276,16 @@ describe('a member with a hole in its journal', () => {
     test('asks the members that a readable record between two holes names', () => {
       const memberships = [{ index: 3, membership: simpleMembership(['a', 'b', 'c', 'd']) }]
       const position = { index: 3, term: 1 }
-      const mark: Durable = {
-        ...voted,
+      const laterHead: Durable = {
+        ...termAndVote,
         type: 'checkpoint',
         last: position,
         snapshot: undefined,
         memberships,
         repair: undefined,
       }
-      const world = withDamagedD(none, mark, voted)
+      const world = withDamagedD(none, laterHead, termAndVote)
+      // The last record is the second hole.
       world.member('d').unreadable.add(world.member('d').journal.length - 1)
 
       world.start('d')
@@ -271,6 +297,7 @@ describe('a member with a hole in its journal', () => {
   })
 
   test('finds the same damage again if it loses power before it has recorded the loss', () => {
+    // The journal ends with the entries 3 and 4, and both are unreadable.
     const world = damaged(
       (journal) => [entriesAt(journal, 3), entriesAt(journal, 4)],
       (journal) => journal.splice(entriesAt(journal, 5)),
@@ -279,12 +306,12 @@ describe('a member with a hole in its journal', () => {
     const { state } = world.raft('b')
     expect(state.repair).toMatchObject({ hardState: false, bounded: false })
 
-    // The `repairing` record is not durable yet. Only the checkpoint that every startup writes first has reached the
-    // disk.
+    // The `repairing` record is not durable yet, so the crash loses it.
     world.crash('b')
     const { journal } = world.member('b')
     expect(journal.some(({ type }) => type === 'repairing')).toBe(false)
 
+    // A real member writes a head at every startup. Suppose that this head, but nothing after it, has reached the disk.
     journal.push({ ...checkpointOf(state), repair: { ...present(state.repair, 'it is damaged'), noted: false } })
     world.member('b').synced = journal.length
     world.start('b')
@@ -309,7 +336,8 @@ describe('a member with a hole in its journal', () => {
     const { currentTerm, votedFor, snapshot } = b.durable
     const journal = [...b.journal]
 
-    // The only record of the snapshot is that of an earlier repair. The entries just before the snapshot are lost.
+    // Rebuild the journal, so that its readable entries end at index 3, and the record with entry 4 is a hole. Only the
+    // final record of an earlier repair mentions the snapshot, which is at index 6.
     b.journal = journal.slice(0, entriesAt(journal, 4) + 1)
     b.journal.push({ type: 'repaired', currentTerm, votedFor, last: { index: 6, term: 1 }, snapshot })
     b.synced = b.journal.length
@@ -368,6 +396,7 @@ describe('a member with a hole in its journal', () => {
 
 describe('a member whose snapshot cannot be read', () => {
   function withoutSnapshot(): World {
+    // All members take a snapshot at index 6, and one more command follows at index 7.
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
     for (let i = 1; i <= 5; i++) world.propose('a', i)
@@ -399,22 +428,28 @@ describe('a member whose snapshot cannot be read', () => {
   })
 
   test('stays under repair if the record of that loss is lost as well', () => {
+    // With small messages, the repair takes several steps, so that a crash can interrupt it.
     const world = new World({ members: ['a', 'b', 'c'], raft: { maxMessageBytes: 64 } })
     world.elect('a')
     for (let i = 1; i <= 6; i++) world.propose('a', i)
     world.deliver()
-    world.compact('b', 6)
+    // Only b takes a snapshot, so the leader will repair it with entries, from index 1 on.
+    const entriesKept = 6
+    world.compact('b', entriesKept)
     world.deliver()
 
     world.crash('b')
     world.member('b').snapshotUnreadable = true
     world.start('b')
+    // The start has written the `repairing` record. Run until the first entries of the new log are on disk.
     const lossRecord = world.member('b').journal.length - 1
-    world.reach(() => world.member('b').durable.log.length > 0, true)
+    const firesTimers = true
+    world.reach(() => world.member('b').durable.log.length > 0, firesTimers)
     expect(world.raft('b').status.repairing).toBe(true)
 
     world.crash('b')
-    // The later records attach to the start of the new log, which must not be taken as proof that it is complete.
+    // Lose the `repairing` record, and the snapshot's record before it. The later records attach to the start of the
+    // new log, which must not be taken as proof that it is complete.
     const { unreadable } = world.member('b')
     unreadable.add(lossRecord)
     unreadable.add(lossRecord - 1)

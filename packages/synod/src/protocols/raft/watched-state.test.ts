@@ -31,6 +31,7 @@ const changes: { readonly [Part in keyof WatchedState]: readonly ((state: RaftSt
   log: [
     (state) => append(state, [{ term: 2 }]),
     (state) => truncateAfter(state, 2),
+    // The remaining changes keep the log's length. They replace its last entry, the array, or an earlier entry.
     (state) => {
       truncateAfter(state, 2)
       append(state, [{ term: 2 }])
@@ -67,6 +68,7 @@ const changes: { readonly [Part in keyof WatchedState]: readonly ((state: RaftSt
 }
 
 describe.each(Object.entries(changes))('%s', (_, ways) => {
+  // A node's `state` is its memory, and `durable` is what its disk would restore. `incarnation` counts its starts.
   test.each(['state', 'durable'] as const)('a change in `%s` is detected exactly once', (which) => {
     for (const change of ways) {
       const node = { id: 'a', incarnation: 1, state: leading(), durable: leading() }

@@ -6,6 +6,9 @@ import type { ReadonlyDatabase } from '../index.ts'
 import { execute, kysely } from './kysely.ts'
 
 // Goal: statements that Kysely has built run inside commands, and as reads through a member.
+//
+// `open` gives a database with two tables: `t` has the columns id, v and at, and `loose` has one column. `perform` runs
+// a function as a command, `run` does so with SQL, and `save` writes the database to its folder.
 
 interface Tables {
   t: { id: Generated<number>; v: string }

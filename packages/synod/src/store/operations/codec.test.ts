@@ -57,6 +57,7 @@ const aRange: fc.Arbitrary<RangeRequest> = fc.record({
   minCreateRevision: aNumber,
   maxCreateRevision: aNumber,
 })
+// A valid put that sets `ignoreValue` has no value, and one that sets `ignoreLease` has no lease. Hence two generators.
 const aPut = fc.oneof(
   fc.record({
     type: fc.constant('put' as const),

@@ -12,7 +12,8 @@ interface Exception {
   readonly onlyWith?: number
 }
 
-const fewestReplicas = 'Three replicas tolerate no Byzantine fault, so a cluster of four ignores consent to a removal.'
+const fourIsTheMinimum =
+  'Three replicas tolerate no Byzantine fault, so a cluster of four ignores consent to a removal.'
 
 /** The sections (§) are those of the PBFT paper. "News" is the suite's word for a message that may be delayed. */
 const cannotHold: readonly Exception[] = [
@@ -63,13 +64,13 @@ const cannotHold: readonly Exception[] = [
   },
   {
     claim: 'a member is removed, and the others go on without it',
-    reason: fewestReplicas,
+    reason: fourIsTheMinimum,
     failsAt: 'the removal must be committed',
     onlyWith: 4,
   },
   {
     claim: 'a leader that is removed hands over',
-    reason: fewestReplicas,
+    reason: fourIsTheMinimum,
     failsAt: 'another member must take over',
     onlyWith: 4,
   },
@@ -106,6 +107,7 @@ test.each(cannotHold.filter(({ onlyWith }) => onlyWith === 4))('one more replica
   expect(listed?.prove).not.toThrow()
 })
 
+// The suite checks its own options: the number of members must be a whole number in its range, and a stride positive.
 test.each([{ size: 2 }, { size: 25 }, { size: 3.5 }, { crashStride: 0 }])('the suite refuses %o', (options) => {
   expect(() => logEngineClaims(pbftParts([]), options)).toThrow(RangeError)
 })

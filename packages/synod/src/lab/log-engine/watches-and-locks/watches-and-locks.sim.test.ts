@@ -56,7 +56,8 @@ for (const subject of [raftSubject, multiPaxosSubject, pbftSubject] as unknown a
 }
 
 test('a new leader does not renew a lease that its predecessor is about to expire', () => {
-  // This seed reaches that moment within the shortened run. A `patience` of 0 skips the liveness check.
+  // This seed reaches that moment within the shortened run, if the faults that are aimed at particular moments
+  // (`strikes`) are left out. A `patience` of 0 skips the liveness check.
   const plan = withClients(drawPlan(raftSubject, 2342, { without: ['strikes'] }))
 
   expect(simulate(raftSubject, { ...plan, duration: 23_000, patience: 0 }).violation).toBeUndefined()

@@ -6,10 +6,15 @@ import { commandOf } from '../../../lab/log-engine/suite/engine-world.ts'
 import { quorumReached } from '../log.ts'
 import { initialState } from '../state.ts'
 
-// A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `run(ms)` lets
-// time pass, `deliver()` only delivers messages, and `fire(id, timer)` fires one timer. `propose(id, number)` proposes
-// a numbered command. `partition(['a'])` isolates a. `sync` and `syncOf` give the range of a disk sync in milliseconds.
-// `reach(condition)` delivers messages until the condition holds. Pitfalls are listed by number in verify/pitfalls.md.
+// A `World` is a simulated cluster, in which messages and disk syncs take 1 ms by default. Its main methods:
+//
+// - `elect(id)` starts the cluster with this leader, whose first entry, a no-op, has index 1.
+// - `run(ms)` lets time pass. `deliver()` delivers all messages, and `reach(condition)` does so until the condition
+//   holds. Neither of those two fires a timer, and `fire(id, timer)` fires one.
+// - `propose(id, number)` proposes a numbered command, and `partition(['a'])` isolates a.
+//
+// A follower's acknowledgement is an `appended` message, whose `matchIndex` is the last entry that it shares with the
+// leader. Pitfalls are listed by number in verify/pitfalls.md.
 
 // Goal: an entry of an older term is not committed just because a majority has it (§5.4.2, Figure 8; see also
 // testdata/figure-8.txt). Method: a and b have two old entries, and a becomes the leader. The test then sends b's
@@ -43,6 +48,7 @@ describe('pitfall B1: entries of an older term', () => {
     world.raft('a').receive({ type: 'appended', term, matchIndex: 2, rejection: undefined, round: 1 }, 'b')
     expect(world.state('a')).toMatchObject({ role: 'leader', commitIndex: 0 })
 
+    // Once b has the no-op too, that commits all three entries.
     world.raft('a').receive({ type: 'appended', term, matchIndex: 3, rejection: undefined, round: 1 }, 'b')
     expect(world.state('a').commitIndex).toBe(3)
   })
@@ -84,6 +90,7 @@ describe('pitfall B5: acknowledgements that do not count', () => {
     world.propose('a', 1)
     world.deliver()
 
+    // The command has index 2. Three of the five members must have it, but only a and b will.
     const { currentTerm: term, round, commitIndex } = world.state('a')
     const ack = { type: 'appended', term, matchIndex: 2, rejection: undefined, round } as const
     world.raft('a').receive(ack, 'b')
@@ -93,6 +100,7 @@ describe('pitfall B5: acknowledgements that do not count', () => {
   })
 
   test('a leader that is elected again ignores acknowledgements from its earlier term', () => {
+    // Each disk sync takes 20 ms.
     const world = new World({ members: ['a', 'b', 'c'], sync: [20, 20] })
     world.elect('a')
     world.partition(['a'])
@@ -108,6 +116,8 @@ describe('pitfall B5: acknowledgements that do not count', () => {
     world.fire('a', 'election')
     world.reach(() => world.state('a').role === 'leader')
     expect(world.state('a').currentTerm).toBeGreaterThan(old)
+
+    // Deliver acknowledgements from the old term, including the leader's own. None of them may count.
     for (const id of ['a', 'b', 'c']) {
       world.raft('a').receive({ type: 'appended', term: old, matchIndex: 2, rejection: undefined, round }, id)
     }
@@ -118,6 +128,7 @@ describe('pitfall B5: acknowledgements that do not count', () => {
   test('a leader does not count an entry that is not on its own disk', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
+    // Each sync of the leader's disk takes 50 ms. With c cut off, a quorum needs both a and b.
     world.syncOf.set('a', [50, 50])
     world.partition(['a', 'b'], ['c'])
 
@@ -132,6 +143,7 @@ describe('pitfall B5: acknowledgements that do not count', () => {
   test("the followers can commit an entry before it is on the leader's slow disk", () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
+    // Each sync of the leader's disk takes 50 ms.
     world.syncOf.set('a', [50, 50])
 
     world.propose('a', 1)
@@ -150,9 +162,10 @@ describe('pitfall B6: acknowledgements in any order', () => {
       fc.property(
         fc.array(fc.integer({ min: 0, max: 2000 }), { minLength: 1, maxLength: 9 }),
         fc.infiniteStream(fc.nat()),
-        (indexes, order) => {
-          const keyed = indexes.map((index, i) => ({ id: `m${i}`, index, key: order.next().value ?? 0 }))
-          const shuffled = keyed.toSorted((a, b) => a.key - b.key)
+        (indexes, randomRanks) => {
+          // Each member has acknowledged one of the indexes. Sorting by a random rank shuffles the members.
+          const ranked = indexes.map((index, i) => ({ id: `m${i}`, index, rank: randomRanks.next().value ?? 0 }))
+          const shuffled = ranked.toSorted((a, b) => a.rank - b.rank)
           const acknowledged = Object.fromEntries(shuffled.map(({ id, index }) => [id, index]))
 
           const state = initialState()
@@ -171,9 +184,11 @@ describe('pitfall B6: acknowledgements in any order', () => {
   })
 })
 
-// Goal: a follower with a waiting client learns of the commit at once. A heartbeat that overtakes the entries must not
-// count as having announced it (etcd's sentCommit). Method: entries to b take 10 ms longer than heartbeats. A read
-// sends a heartbeat in that time, and b must still commit long before the next regular one.
+// Goal: a follower with a waiting client learns of the commit at once (etcd's sentCommit). A heartbeat may overtake the
+// entries, and the follower then cannot use its commit index. So the leader must not regard the commit as announced.
+// Method: entries to b take 10 ms longer than heartbeats. A read makes the leader send a heartbeat in that time, and b
+// must still commit long before the next regular one.
+//
 // "Own" marks a past bug of Synod itself, which has no number in the list of pitfalls.
 describe('pitfall own: announcing a commit', () => {
   test('a heartbeat that overtakes the entries does not delay their commit on a member with a waiting client', () => {
