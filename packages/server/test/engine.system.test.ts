@@ -4,9 +4,15 @@ import { expect, test } from 'vitest'
 import { runHere } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 
-// These tests run the server with Multi-Paxos and PBFT. `RealCluster` has real members in this process, numbered from
-// 1. `cluster.ask(n, method, request)` calls the API of member n, and a response with a `header` is a success.
-// `cluster.plan()` reserves a name and ports for another member, and `runHere` runs a `synod` command.
+// These tests run the server with Multi-Paxos and PBFT. `RealCluster` has real members in this process, numbered from 1
+// and named m1, m2 and so on.
+//
+// - `cluster.ask(n, method, request)` calls the API of member n. A response with a `header` is a success.
+// - `cluster.until(condition)` waits for the condition, and fails the test if it never holds.
+// - `cluster.plan()` reserves a name and ports for another member.
+// - `runHere` runs a `synod` command.
+//
+// Under PBFT, the leader is called the primary, and each change of the primary begins a new _view_.
 
 const key = Buffer.from('k').toString('base64')
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
@@ -116,8 +122,8 @@ test('PBFT behind the server: writes and reads at each member, and without the p
   }
 })
 
-// Goal: an idle PBFT cluster recovers from a graceful stop. Method: the primary requests the next view as it stops, and
-// is the only one in that view after its restart. No client writes.
+// Goal: an idle PBFT cluster recovers from a graceful stop. Method: the primary requests the next view as it stops.
+// After its restart, it is in that view while the others are still in the old one. No client writes.
 test('a former primary finds a leader again though no client writes', async () => {
   const cluster = await new RealCluster({ engine: 'pbft' }).start(4)
   try {
@@ -144,7 +150,8 @@ test('a PBFT member with a damaged journal is repaired, and votes again', async 
     const puts = 150
     for (let i = 1; i <= puts; i++) await cluster.ask(1, 'KV/Put', { key, value: base64(`number ${i}.`) })
 
-    // Overwrite part of one record in member 4's journal.
+    // Overwrite part of one record in member 4's journal. The record is newer than the snapshot, which is taken after
+    // 128 entries, so the member needs it.
     const damaged = cluster.member(4)
     await damaged.stop()
     const [first = ''] = readdirSync(damaged.directory)
@@ -182,6 +189,7 @@ test('a damaged PBFT member finds its peers at the addresses in --initial-cluste
     await cluster.ask(1, 'KV/Put', { key, value: key })
     for (const member of cluster.members) await member.stop()
 
+    // Damage the first record that has a member's name.
     const damaged = cluster.member(4)
     const journal = join(damaged.directory, 'journal-0000000001')
     const bytes = readFileSync(journal)
@@ -219,7 +227,9 @@ test('a member joins with the consent of the others and survives a restart, and 
     const endpoints = ['--command-timeout', '60s', '--endpoints', cluster.members.map(({ url }) => url).join(',')]
     const added = await cluster.plan()
     const { name, peerUrl } = added
-    const keys = cluster.signingKeys()(added)
+    // Create a signing key for the new member, and get the flags that name its key files.
+    const keyFlagsOf = cluster.signingKeys()
+    const keys = keyFlagsOf(added)
     const add = ['member', 'add', name, '--peer-urls', peerUrl, '--signers-file', keys.signersFile ?? '']
     const result = await runHere([...add, ...endpoints])
     expect(result.stderr + result.stdout).toMatch(/--engine=pbft .*--signing-key-file=/)

@@ -28,6 +28,7 @@ test('a real member saves incremental snapshots, and recovers everything after a
       expect(await client.call('KV/Txn', putBatch(keys))).not.toHaveProperty('error')
       keys += 128
     }
+    // In etcd's API, this range stands for all keys.
     const everything = { key: base64('\0'), rangeEnd: base64('\0') }
     expect(await client.call('KV/Range', { ...everything, countOnly: true })).toMatchObject({ count: String(keys) })
 

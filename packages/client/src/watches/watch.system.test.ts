@@ -9,7 +9,8 @@ import { Compacted, connect } from '../api/index.ts'
 import type { Changes, Client } from '../api/index.ts'
 
 // Goal: a watch misses nothing and repeats nothing, whatever happens to its member, and throws if it cannot continue.
-// Method: one member's services, restarted while the watch is open.
+// Method: one member's services, restarted while the watch is open. `node.etcd.watches` is the server's watch service.
+// Its `streams` are the open gRPC streams, and its `watches.count` is the number of watches on all of them.
 
 function client(...endpoints: string[]): Client {
   const connected = connect(endpoints)
@@ -71,6 +72,8 @@ test('a watch of compacted changes reports the oldest revision that can be watch
   const node = await startedNode()
   const kv = client(node.url)
   for (const value of ['1', '2', '3']) await kv.put('a', value)
+
+  // The puts have the revisions 2 to 4. Compact up to 3, directly at the member, and ignore the result.
   const context = { applied: () => {}, readable: () => {}, failed: () => {} }
   node.etcd.member.submit({ type: 'compact', revision: 3, physical: false }, context)
 
@@ -145,6 +148,7 @@ test('a slow consumer is suspended without stalling other watches, and then rece
     written.push(revision)
     expect((await fast.next()).value).toMatchObject({ revision })
   }
+  // The client has suspended the slow watch, so the server has only the fast one.
   expect(node.etcd.watches.watches.count).toBe(1)
 
   const received: number[] = []

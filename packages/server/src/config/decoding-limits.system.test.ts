@@ -27,6 +27,7 @@ test.for(['compare', 'success', 'failure'] as const)('decoding stops at the limi
 
   expect(decodeTxn({ maxTxnOps: 129 }, message)[list]).toHaveLength(129)
   expect(() => decodeTxn(startDefaults, withBadEnd(message))).toThrow(TooMany)
+  // A request is also decoded to summarize it, and that must stop as well.
   expect(rpcAt(txnPath).summarize(startDefaults, withBadEnd(message))).toEqual({ fields: { tooLarge: true } })
 })
 
@@ -54,12 +55,14 @@ test('long lists are rejected over gRPC and JSON, in calls and in streams', asyn
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
 
-  // The hexadecimal bytes are one empty field, repeated beyond the limit of 1024.
+  // A list may have 1024 elements, and a message as many fields. In hexadecimal, 2000 is field 4 with the number 0, and
+  // 0a00 is field 1 with no bytes.
+  const tooManyFields = (fieldInHex: string): Buffer => Buffer.from(fieldInHex.repeat(1025), 'hex')
   const tooLong = [
-    [txnPath, Buffer.from('2000'.repeat(1025), 'hex')],
+    [txnPath, tooManyFields('2000')],
     [txnPath, nested(100, 100)],
-    ['/etcdserverpb.Cluster/MemberAdd', Buffer.from('0a00'.repeat(1025), 'hex')],
-    ['/etcdserverpb.KV/Put', Buffer.from('0a00'.repeat(1025), 'hex')],
+    ['/etcdserverpb.Cluster/MemberAdd', tooManyFields('0a00')],
+    ['/etcdserverpb.KV/Put', tooManyFields('0a00')],
     ['/etcdserverpb.Watch/Watch', encode('WatchRequest', { createRequest: { filters: times(1025, 1) } })],
   ] as const
   const invalidArgument = 3

@@ -9,7 +9,8 @@ import { askHttp } from '../../test/fixtures/ask-http.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 
 // Goal: all endpoints and the gateway work the same over HTTP/2, as some proxies use it, as over HTTP/1.1. Method: the
-// same requests over both, on the client port and on a metrics port.
+// same requests over both, on the client port and on a metrics port. The gateway is etcd's JSON API, under /v3.
+// `node.complaints` lists the warnings and errors that the server has logged.
 
 interface Answer {
   readonly status: number
@@ -93,6 +94,7 @@ test('responses over HTTP/2 match those over HTTP/1.1', async () => {
 
 test('a metrics port serves its endpoints over HTTP/2 too, but no RPCs', async () => {
   const node = await startedNode()
+  // Open a metrics port, which the system chooses.
   const { port } = await node.web.listen('127.0.0.1', 0)
   const client = session(port)
 

@@ -12,7 +12,10 @@ import type { Line } from './transcript.ts'
 const put: Line = { op: 'KV/Put', request: { key: 'YQ==' }, response: { header: '$any' } }
 const putWithWrongRevision: Line = { ...put, response: { header: { revision: '77' } } }
 
-/** Replays the lines of a transcript against a new member, and describes the verdict on each line. */
+/**
+ * Replays the lines of a transcript against a new member, and describes the verdict on each line. The verdict `not yet`
+ * means that the server does not implement the request.
+ */
 async function outcomes(lines: readonly Line[]): Promise<string[]> {
   const home = new NodeHome(await new OneNode().start())
   try {
@@ -40,6 +43,7 @@ test('a response that differs fails, and the difference is reported', async () =
 
   expect(first).toBe('passed')
   expect(second).toContain('failed: ')
+  // An empty store has revision 1, so the second put gets revision 3.
   expect(second).toContain('.header.revision: "3" instead of "77"')
   expect(third).toBe('failed: .error.code: 3 instead of 5')
 })

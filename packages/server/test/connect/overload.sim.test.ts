@@ -10,7 +10,7 @@ import { addresses, machine, rejected, withLedger } from '../fixtures/ledger.ts'
 const narrow = { bandwidth: 2, latency: 1 }
 const entry = 'x'.repeat(10_000)
 
-test('at twice the capacity, most of it goes to the commands of a client that succeed', async () => {
+test('at twice the load that the links can carry, most of their capacity goes to successful commands', async () => {
   await withLedger(
     'abc',
     async () => {
@@ -39,6 +39,7 @@ test('at twice the capacity, most of it goes to the commands of a client that su
 })
 
 test('a queued command is rejected when its signal is aborted, and is never applied', async () => {
+  // The scenario starts the members itself, because it needs the handle of a to send commands.
   await withLedger(
     '',
     async (world, ledger) => {

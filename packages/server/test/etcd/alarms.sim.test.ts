@@ -8,8 +8,8 @@ import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 
 test('one full member raises the alarm for all, and a compaction clears it automatically', () =>
   simulateMembers(3, { quotaBackendBytes: 200_000 }, async (cluster) => {
-    // A value is smaller than a sixteenth of the quota, so a full store has less than that free. With more free space,
-    // the alarm would be cleared at once.
+    // The alarm clears itself once a sixteenth of the quota is free. The value is smaller than that, so when the store
+    // refuses the value, there is too little free space for the alarm to clear at once.
     const request = { key: 'YQ==', value: Buffer.alloc(10_000, 'v').toString('base64') }
     // Resolves to whether the put was accepted.
     const put = async (member: number): Promise<boolean> => !('error' in (await cluster.ask(member, 'KV/Put', request)))
@@ -78,5 +78,6 @@ test('while CORRUPT is active, writes fail, reads work, and no lease expires', (
     expect(await client.call('KV/Range', { key })).toMatchObject({ count: '1' })
     expect(await client.call('KV/Txn', { success: [{ requestRange: { key } }] })).toMatchObject({ succeeded: true })
     expect(await client.call('Maintenance/Status', {})).toMatchObject({ errors: ['memberID:5 alarm:CORRUPT '] })
+    // Listing the alarms of another type finds none.
     expect(await client.call('Maintenance/Alarm', { alarm: 'NOSPACE' })).not.toHaveProperty('alarms')
   }))

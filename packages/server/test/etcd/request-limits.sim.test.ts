@@ -15,6 +15,7 @@ const mebibyte = 1024 * 1024
 const graceMs = 5000
 
 test('a write of more than 14 MiB is rejected until every member can receive it', async () => {
+  // The member 01 of cluster 09, with a fake replica that applies each write at once. Its only peer is 02.
   const replica = new ImmediateReplica('01')
   const identity = { cluster: '09', self: '01' }
   const member = new LocalMember({ identity, replica, machine: replica.machine, applied: () => replica.index }, 'raft')
@@ -47,7 +48,9 @@ test('members with the default limits apply and keep what a member with the high
     await cluster.member(1).start({ ...cluster.member(1).flags, maxRequestBytes: 32 * mebibyte, maxTxnOps: 5000 })
 
     const long = { success: Array.from({ length: 5000 }, (_, i): Json => ({ requestPut: { key: btoa(`k${i}`) } })) }
+    // The value leaves 100 bytes of the limit for the rest of the request.
     const large = { key: btoa('large'), value: Buffer.alloc(32 * mebibyte - 100, 7).toString('base64') }
+
     // Member 2 refuses the long transaction, but member 1 accepts both requests.
     expect(await cluster.ask(2, 'KV/Txn', long)).toMatchObject({
       error: { message: expect.stringContaining('too many') },

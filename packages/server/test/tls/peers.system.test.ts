@@ -13,8 +13,13 @@ import { until } from '../fixtures/until.ts'
 
 // Goal: the peer port refuses a process without a certificate from the CA, and a certificate lets its holder act only
 // as the member that it names. Method: two transports over real sockets, with certificates for each case.
-// `authority.peer(names)` gives the TLS settings with a certificate for those members. A "contact" is the metadata that
-// a member publishes. A transport greets its peer on each connection, before it sends any frame.
+//
+// A transport _greets_ its peer on each connection, with the ID of the member that it claims to be. A certificate has
+// a member's _name_, not its ID. The name and the addresses are in the member's _contact_, which is part of the
+// membership. In these tests, the name of a member equals its ID.
+//
+// `authority.peer(names, changes?)` gives TLS settings with a certificate for those names. By default it is valid for
+// the host 127.0.0.1, and for both `purposes`, as a server and as a client.
 
 const cluster = '0123456789abcdef'
 const authority = new TestAuthority()
@@ -25,7 +30,7 @@ afterEach(async () => {
 })
 
 /** Stands in for a member: it accepts every greeting, and records what its transport reports. */
-class Listener implements Host {
+class FakeMember implements Host {
   readonly greetings: Hello[] = []
   readonly refusals: Refusal[] = []
   readonly connections: string[] = []
@@ -52,7 +57,7 @@ class Listener implements Host {
 }
 
 interface Peer {
-  readonly listener: Listener
+  readonly member: FakeMember
   readonly transport: Transport
   readonly port: number
   /** Warnings, and messages at debug level. */
@@ -60,26 +65,26 @@ interface Peer {
 }
 
 interface StartOptions {
-  /** Whether it listens with TLS. By default, it does if it has a certificate. */
+  /** Whether the transport listens with TLS. By default, it does if it has a certificate. */
   readonly secure?: boolean
   readonly handshakeTimeout?: number
   /** The members' addresses according to the operator. */
   readonly given?: AddressBook
 }
 
-/** Starts the transport of member `id`. It dials the members in `contacts`, which holds their metadata by ID. */
+/** Starts the transport of member `id`. It dials the members in `contacts`, which holds their contacts by ID. */
 async function start(
   id: string,
   tls: PeerTls | undefined,
   contacts: Readonly<Record<string, string>>,
   { secure = tls !== undefined, handshakeTimeout = 2000, given = {} }: StartOptions = {},
 ): Promise<Peer> {
-  const listener = new Listener()
+  const member = new FakeMember()
   const logLines: string[] = []
   const record = (message: string): void => void logLines.push(message)
 
   const host = new GuardedHost(() => undefined)
-  host.bind(listener)
+  host.bind(member)
   const transport = new Transport({
     host,
     log: { ...silent, debug: record, warn: record },
@@ -93,11 +98,12 @@ async function start(
   cleanups.push(async () => transport.close())
   transport.reconfigure(contacts)
   const port = await transport.start({ cluster, id, diskId: `disk-${id}`, protocol: 'raft' })
-  return { listener, transport, port, logLines }
+  return { member, transport, port, logLines }
 }
 
 /**
- * Returns a member's metadata. The name is '' until the member publishes it. Port 1 is for one that nobody must reach.
+ * Returns a member's contact. The name is '' until the member has published it. The tests give port 1, where nothing
+ * listens, to a member that nobody needs to reach.
  */
 function contact(name: string, port: number, host = '127.0.0.1'): string {
   return writeContact({ name, peerUrls: [`https://${host}:${port}`] })
@@ -105,7 +111,7 @@ function contact(name: string, port: number, host = '127.0.0.1'): string {
 
 /**
  * Starts `a` with a valid certificate, and `b` with `tlsOfB`. Then `b` dials `a`.
- * `knownAs` is the metadata that `a` has for `b` ('' for none), and `claims` is what `b` says about itself.
+ * `knownAs` is the contact that `a` has for `b`, or '' if `a` does not know `b`. `claims` is the one that `b` sends.
  */
 async function dial(
   tlsOfB: PeerTls | undefined,
@@ -121,29 +127,29 @@ async function dial(
 }
 
 /** Waits until the one peer that this one dials has accepted it. */
-async function expectWelcome({ listener }: Peer): Promise<void> {
-  await until(() => listener.connections.length > 0, 6000)
-  expect(listener.connections).toHaveLength(1)
+async function expectWelcome({ member }: Peer): Promise<void> {
+  await until(() => member.connections.length > 0, 6000)
+  expect(member.connections).toHaveLength(1)
 }
 
 /** No greeting gets through, and one of the sides logs the reason. */
 async function expectRefusal({ a, b }: { a: Peer; b: Peer }, reason: RegExp): Promise<void> {
   await until(() => [...a.logLines, ...b.logLines].some((message) => reason.test(message)))
-  expect(a.listener.greetings).toEqual([])
-  expect(b.listener.connections).toEqual([])
+  expect(a.member.greetings).toEqual([])
+  expect(b.member.connections).toEqual([])
 }
 
 describe('a member with its certificate', () => {
   test('is accepted, and receives frames', async () => {
     const { a, b } = await dial(authority.peer(['b']))
     // A member opens three connections to each peer: for urgent messages, entries and snapshots.
-    await until(() => b.listener.connections.length === 1 && a.listener.greetings.length === 3)
+    await until(() => b.member.connections.length === 1 && a.member.greetings.length === 3)
 
-    expect(a.listener.greetings).toMatchObject([{ from: 'b' }, { from: 'b' }, { from: 'b' }])
+    expect(a.member.greetings).toMatchObject([{ from: 'b' }, { from: 'b' }, { from: 'b' }])
 
     expect(b.transport.send('a', 'urgent', [Uint8Array.of(1)])).toBe(true)
-    await until(() => a.listener.frames.length === 1)
-    expect(a.listener.frames).toEqual(['b'])
+    await until(() => a.member.frames.length === 1)
+    expect(a.member.frames).toEqual(['b'])
   })
 
   test('is accepted with both names in it during a rename', async () => {
@@ -164,7 +170,7 @@ describe('a member with its certificate', () => {
   test('can request the membership', async () => {
     const a = await start('a', authority.peer(['a']), {})
     const membership = simpleMembership(['a'], { a: contact('a', a.port) })
-    a.listener.introduction = { cluster, protocol: 'raft', decided: 1, membership }
+    a.member.introduction = { cluster, protocol: 'raft', decided: 1, membership }
     const address = { host: '127.0.0.1', port: a.port, secure: true }
 
     expect(await askForIntroduction(address, 2000, authority.peer(['d']))).toMatchObject({ cluster })
@@ -183,8 +189,8 @@ describe('a process that is not that member is refused', () => {
     const both = await dial(authority.peer(['c']))
     await expectRefusal(both, /\(wrong-certificate\): its certificate was issued to member c, but member b is named b/)
     // The refused side gets the reason itself.
-    await until(() => both.b.listener.refusals.length > 0)
-    expect(both.b.listener.refusals[0]).toMatchObject({ code: 'wrong-certificate' })
+    await until(() => both.b.member.refusals.length > 0)
+    expect(both.b.member.refusals[0]).toMatchObject({ code: 'wrong-certificate' })
   })
 
   test('a client of the cluster', async () => {
@@ -207,6 +213,7 @@ describe('a process that is not that member is refused', () => {
   })
 
   test('a member whose certificate has expired, or is valid only for servers', async () => {
+    // `to` is the end of the certificate's validity, in days from now.
     await expectRefusal(await dial(authority.peer(['b'], { to: -0.1 })), /its certificate has expired/)
     await expectRefusal(
       await dial(authority.peer(['b'], { purposes: ['server'] })),
@@ -215,6 +222,7 @@ describe('a process that is not that member is refused', () => {
   })
 
   test('a member that presents no certificate, and one that uses plaintext', async () => {
+    // Only `a` is needed here. Two raw sockets play the members.
     const { a } = await dial(undefined)
 
     const bare = connect({ host: '127.0.0.1', port: a.port, ca: authority.pem })
@@ -226,19 +234,23 @@ describe('a process that is not that member is refused', () => {
 
     const hasLogged = (text: string): boolean => a.logLines.some((message) => message.includes(text))
     await until(() => hasLogged('it presented no certificate') && hasLogged('plaintext'))
-    expect(a.listener.greetings).toEqual([])
+    expect(a.member.greetings).toEqual([])
     bare.destroy()
     plain.destroy()
   })
 
   test('another member that poses as one that has not published its name yet', async () => {
+    // The name of b is not known yet, so `a` can check only two things. The certificate must not belong to another
+    // known member, and it must be valid for the address with which b was added.
     const pending = { knownAs: contact('', 1), claims: contact('', 1) }
     await expectRefusal(await dial(authority.peer(['c']), pending), /issued to member c, whose ID is c, not b/)
+
     const elsewhere = await dial(authority.peer(['b'], { hosts: ['localhost'] }), pending)
     await expectRefusal(elsewhere, /is not valid for 127.0.0.1, where member b is/)
   })
 
   test("another member that uses an initial member's configured name", async () => {
+    // b has not published its name, but `firstNames` has the configured names of the initial members, by ID.
     const names = { ...authority.peer(['a']), firstNames: { b: 'b' } }
     const a = await start('a', names, { b: contact('', 1) })
     const b = await start('b', authority.peer(['d']), { a: contact('a', a.port), b: contact('', 1) })
@@ -280,14 +292,17 @@ describe('certificates that name hosts and no member, as for etcd', () => {
     return { a, b }
   }
 
-  /** Starts member `c`, which reports that `b` is on localhost. Returns its contact, and how often it was asked. */
+  /**
+   * If `a` has no matching address for a peer, it asks the members that it knows. This starts such a member, `c`, which
+   * reports that `b` is on localhost. Returns the contact of `c`, and how often `c` was asked.
+   */
   async function startWitness(
     tls: PeerTls | undefined,
     ofCluster = cluster,
   ): Promise<{ c: string; asked: () => number }> {
-    const { listener, port } = await start('c', tls, {})
+    const { member, port } = await start('c', tls, {})
     let asked = 0
-    listener.introduce = () => {
+    member.introduce = () => {
       asked++
       return {
         cluster: ofCluster,
@@ -311,6 +326,7 @@ describe('certificates that name hosts and no member, as for etcd', () => {
     const client = byHost({ ...localhost, purposes: ['client'] })
     await expectRefusal(await connectByHost(client, { b: onLocalhost }), /is not a peer certificate/)
 
+    // `name` is the certificate's common name, which does not count as a host.
     const hostless = byHost({ name: 'localhost', hosts: [] })
     await expectRefusal(await connectByHost(hostless, { b: onLocalhost }), /names neither a member nor a host/)
   })
@@ -338,7 +354,7 @@ describe('certificates that name hosts and no member, as for etcd', () => {
     const foreign = await startWitness(byHost(), 'fedcba9876543210')
     const plain = await startWitness(undefined)
     const both = await connectByHost(byHost(localhost), { c: foreign.c, d: plain.c })
-    // A second round starts only after the first has ended and the peer was refused again.
+    // Once `a` asks a second time, it has seen the first response, and has refused b nevertheless.
     await until(() => foreign.asked() >= 2, 20_000)
     await expectRefusal(both, /no known member has confirmed/)
     expect(plain.asked()).toBe(0)
@@ -395,12 +411,13 @@ test('unfinished handshakes block neither a member nor closing the port', async 
   const b = await start('b', authority.peer(['b']), { a: contact('a', a.port), b: contact('b', 1) })
   await expectWelcome(b)
 
-  // There are more than the limit allows, so the oldest were closed.
+  // A transport allows 32 unfinished handshakes, so it has closed at least the oldest 8 of the 40.
   await until(() => idle.filter((socket) => socket.destroyed || socket.closed || socket.readableEnded).length >= 8)
   const held = idle.filter((socket) => !(socket.destroyed || socket.closed || socket.readableEnded))
   expect(held.length).toBeGreaterThan(0)
 
-  // The handshake timeout is longer than this test's timeout, so it cannot be what closes them.
+  // The handshake timeout is longer than this test's timeout. So `close` returns in time only if it closes the
+  // remaining sockets itself.
   await b.transport.close()
   await a.transport.close()
 })

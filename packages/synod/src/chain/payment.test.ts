@@ -6,6 +6,7 @@ import { isSound, paymentId, readPayment, signPayment, writePayment, type Paymen
 // Goal: a payment is valid only exactly as its payer signed it. Method: modifications of one valid payment.
 
 const signatures = new VirtualSignatures()
+/** `port(name)` signs as that account, and verifies the signatures of all. This one only verifies. */
 const verifier = signatures.port('')
 const order: PaymentOrder = { chain: 'x', from: 'alice', to: 'bob', amount: 4, sequence: 1, expiry: 9 }
 const payment = signPayment(order, signatures.port('alice'))
@@ -21,6 +22,7 @@ test('a payment is decoded as it was encoded, with no bytes left over', () => {
   const input = new Reader(out.control.slice(0, out.length))
 
   expect(readPayment(input)).toEqual(payment)
+  // This throws if bytes are left.
   input.done()
 })
 

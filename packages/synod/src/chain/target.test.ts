@@ -2,9 +2,15 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { bitsOf, nextTarget, targetOf, workOf } from './target.ts'
 
+// A block is valid only if its hash does not exceed the _target_. A header stores the target in a compact form, `bits`,
+// with one byte of exponent and three of signed mantissa. A target's _work_ is how many hashes it takes on average.
+//
 // Goal: targets and work match Bitcoin's exactly. Method: values from mainnet, and edge cases of the compact encoding.
 
+/** The highest, and so the easiest, target that mainnet allows. */
 const limit = 0xffffn << 208n
+/** The intended length of a difficulty period, in seconds. */
+const twoWeeks = 1_209_600
 
 describe('pitfall M3: the compact form of a target', () => {
   test.each([
@@ -59,10 +65,11 @@ describe('pitfall M4: the next target', () => {
     { height: 46_367, bits: 0x1c387f6f, first: 1_263_163_443, last: 1_269_211_443, next: 0x1d00e1fd },
   ])('after block $height', ({ bits, first, last, next }) => {
     const target = targetOf(bits) ?? 0n
-    expect(bitsOf(nextTarget({ target, elapsed: last - first, timespan: 1_209_600, limit }))).toBe(next)
+    expect(bitsOf(nextTarget({ target, elapsed: last - first, timespan: twoWeeks, limit }))).toBe(next)
   })
 
   test('stays positive when the elapsed time is negative', () => {
+    // A target falls to no less than a quarter in one period.
     expect(nextTarget({ target: 400n, elapsed: -1000, timespan: 100, limit: 1000n })).toBe(100n)
   })
 })

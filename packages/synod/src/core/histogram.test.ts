@@ -6,6 +6,7 @@ test('each value is counted in the first bucket whose bound it does not exceed',
 
   for (const value of [0, 1, 1.5, 2, 3, 4, 5, 1000]) histogram.record(value)
 
+  // The fourth bucket has the values above the highest bound.
   expect([...histogram.counts]).toEqual([2, 2, 2, 2])
   expect(histogram.sum).toBe(1016.5)
 })

@@ -7,6 +7,9 @@ import { searchWithSleepSets } from './search/sleep-sets.ts'
 
 // JavaScript users have no type check. So the model checker must refuse a mistake in its options, instead of passing a
 // search that tests nothing. Each row of the tables has faulty options, and a part of the error message.
+//
+// The checker takes two kinds of input. A _system_ (`ActorSpace`) consists of nodes with handlers. A _model_
+// (`ModelSpace`) consists of initial states and a function for the actions between states.
 
 /** Searches a valid system of one node, after `change` has replaced some options and `handlers` some methods. */
 function searchSystem(change: object, handlers: object = {}): SearchReport {
@@ -76,6 +79,7 @@ describe('a system', () => {
   test.each(['restore', 'start', 'receive', 'timeout'])('with an async %s is refused', (handler) => {
     const fails = async (): Promise<void> => Promise.reject(new Error('must not be an unhandled rejection'))
 
+    // `bootstrap` puts a record on the node's disk, so that `restore` is called too.
     expect(() => searchSystem({ bootstrap: () => [1] }, { [handler]: fails })).toThrow(
       `"${handler}" returned a promise`,
     )
@@ -83,7 +87,8 @@ describe('a system', () => {
 
   test("may have the caller's own fields, which cause warnings, and inputs that return a value", () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-    // Unlike above, `bounds.crashes` is set, so the unknown fields cannot be misspellings that turn off the crashes.
+    // Alone, a misplaced `crashes` or a `maxCrashes` is an error, because the search would silently have no crashes.
+    // Here `bounds.crashes` is set as well, so they only cause warnings.
     const bounds = { crashes: 1, maxCrashes: 1, terms: 2, inputs: [{ name: 'go', call: () => false }] }
 
     expect(searchSystem({ crashes: 1, invariants: [], bounds }).complete).toBe(true)

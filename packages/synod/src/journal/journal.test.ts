@@ -4,8 +4,33 @@ import { Bench, command, values, write } from '../../test/fixtures/journal/journ
 import { segmentFileName } from './index.ts'
 
 // Goal: the journal returns what was durably appended, through power losses, failed syncs and the reuse of its files.
-// Method: a `Bench` is a virtual disk with segments of 16 KiB. `write` appends the records with the numbers in a range,
-// each in its own flush. `values` lists the numbers that a scan has found, with 'hole' for each loss.
+//
+// A journal is a series of files, called _segments_. Each begins with a _head_ of at least 4096 bytes, whose
+// _checkpoint_ is a record with the engine's hard state, such as its term and vote. Every startup also writes a
+// checkpoint. `journal.cut(n)` releases the segments that are not needed once the log is compacted up to record n.
+//
+// Method: a `Bench` is a virtual disk with segments of 16 KiB. A record is a number, and a checkpoint has the number 0.
+//
+// - `bench.formatted()` creates an empty journal. `bench.scan()` only reads it. `bench.opened()` is a full startup,
+//   which scans the journal (`found`) and opens it for writing.
+// - `bench.run()` completes the disk's pending operations. `bench.durable` counts the records reported as durable.
+// - `write(bench, journal, from, to)` appends these numbers, each in its own flush. The record n also has the payload
+//   `command(100, n)`, which is 100 bytes long.
+// - `values` lists the numbers that a scan has found, without checkpoints, and with 'hole' for each loss.
+
+/** A bench whose random choices, such as which bytes survive a power cut, differ for each seed. */
+function benchForSeed(seed: number): Bench {
+  const bench = new Bench()
+  for (let i = 0; i < seed; i++) random(bench.random)
+  return bench
+}
+
+function indexOf(bytes: Uint8Array, part: Uint8Array): number {
+  for (let at = 0; at + part.length <= bytes.length; at++) {
+    if (part.every((byte, i) => bytes[at + i] === byte)) return at
+  }
+  throw new Error('the bytes are not there')
+}
 
 describe('a journal', () => {
   it('returns the appended records in order, across several segments', () => {
@@ -36,18 +61,19 @@ describe('a journal', () => {
     const commands = records.flatMap((record) => (record.command === undefined ? [] : [record.command.bytes]))
     expect(commands).toHaveLength(3)
 
+    // A view into the bytes of the whole file would keep all of them in memory.
     const kept = [...segments.map(({ checkpoint }) => checkpoint), ...commands]
     for (const bytes of kept) expect(bytes.buffer.byteLength).toBeLessThan(fileBytes / 4)
   })
 
   it('keeps all durable records after a power loss, and truncates torn ones', () => {
     for (let seed = 0; seed < 50; seed++) {
-      const bench = new Bench()
-      for (let i = 0; i < seed; i++) random(bench.random)
+      const bench = benchForSeed(seed)
       bench.formatted()
       const { journal } = bench.opened()
       write(bench, journal, 1, 20)
 
+      // The power fails before the sync of this record completes, so the record may be torn.
       journal.append({ value: 21, command: command(3000, 21) })
       journal.flush()
       bench.powerCut()
@@ -87,6 +113,7 @@ describe('a journal', () => {
     const bytes = bench.disk.files.get(segmentFileName(1))?.bytes ?? new Uint8Array(0)
     const at = indexOf(bytes, command(100, 3).bytes)
 
+    // A mark is an extra record that an idle journal writes. It proves that the flush before it was complete.
     journal.mark()
     bench.disk.corrupt(segmentFileName(1), at)
 
@@ -114,6 +141,7 @@ describe('a journal', () => {
     const { journal } = bench.opened()
     write(bench, journal, 1, 300)
 
+    // Damage 8000 bytes of records, right after the first segment's head.
     bench.disk.corrupt(segmentFileName(1), 4096, 8000)
 
     const { items } = bench.scan()
@@ -158,6 +186,7 @@ describe('a journal', () => {
       expect(journal.segments.inUse).toHaveLength(1)
     }
 
+    // The first rounds allocate the few files that the later ones reuse.
     expect(allocated.mock.calls.length).toBeLessThan(9)
     expect(removed).not.toHaveBeenCalled()
 
@@ -182,11 +211,13 @@ describe('a journal', () => {
     writeAndCompact(1501, 2900)
     expect(allocated).not.toHaveBeenCalled()
 
+    // After a short interval, the journal shrinks to the eight files that it may always keep.
     writeAndCompact(2901, 3000)
     expect(bench.disk.files.size).toBe(8)
   })
 
-  // A member that is being repaired keeps every membership of its log in its checkpoint.
+  // `filler` pads the checkpoint, and `size` is that of three commands. Checkpoints can really be that large: a member
+  // that is being repaired keeps every membership of its log in its checkpoint.
   it.each([
     { what: 'a checkpoint', filler: 7000, size: 100 },
     { what: 'a flush', filler: 0, size: 20_000 },
@@ -230,6 +261,7 @@ describe('a journal', () => {
   })
 
   it('reports a full disk when the next segment cannot be allocated, uses the reserve, and recovers', () => {
+    // The disk has room for two segments. `bench.rooms` lists what the journal has reported about free space.
     const bench = new Bench({ capacity: 40_000 })
     bench.formatted()
     const { journal } = bench.opened()
@@ -238,10 +270,12 @@ describe('a journal', () => {
     expect(bench.rooms).toEqual(['low'])
     expect(bench.failures).toEqual([])
 
+    // The reserve is the rest of the current segment.
     const durable = bench.durable
     write(bench, journal, 71, 75)
     expect(bench.durable).toBe(durable + 5)
 
+    // With more space, another attempt to prepare the next segment succeeds.
     bench.disk.faults.capacity = 1_000_000
     journal.segments.maintain()
     bench.run()
@@ -271,8 +305,7 @@ describe('a journal', () => {
 
   it('after a restart, rewrites the data of a failed sync although the page cache shows it as clean', () => {
     for (let seed = 0; seed < 50; seed++) {
-      const bench = new Bench()
-      for (let i = 0; i < seed; i++) random(bench.random)
+      const bench = benchForSeed(seed)
       bench.formatted()
       const { journal } = bench.opened()
       write(bench, journal, 1, 3)
@@ -281,6 +314,7 @@ describe('a journal', () => {
       write(bench, journal, 4, 4)
       bench.disk.faults.failsSync = () => false
 
+      // The process restarts, and finds record 4 in the page cache. The record must then survive a power cut.
       const again = bench.opened()
       expect(values(again.found.items)).toEqual([1, 2, 3, 4])
 
@@ -299,21 +333,18 @@ describe('a journal', () => {
   })
 })
 
-function indexOf(bytes: Uint8Array, part: Uint8Array): number {
-  for (let at = 0; at + part.length <= bytes.length; at++) {
-    if (part.every((byte, i) => bytes[at + i] === byte)) return at
-  }
-  throw new Error('the bytes are not there')
-}
-
 it('finds the oldest segment from which the journal fits in a size limit', () => {
   const bench = new Bench()
   bench.formatted()
   const { journal } = bench.opened()
   write(bench, journal, 1, 200)
 
+  // `position` is the end of the journal, and a segment's `start` is its beginning, both in bytes. A segment's `index`
+  // is the log index up to which to compact, so that this segment becomes the oldest.
   const { segments, position } = journal
   const indexes = segments.inUse.map(({ index }) => index)
   expect(new Set(indexes).size).toBeGreaterThan(2)
+
+  // For each segment, set the limit to exactly the size of the journal from that segment on.
   expect(segments.inUse.map(({ start }) => segments.indexWithin(position - start, position))).toEqual(indexes)
 })

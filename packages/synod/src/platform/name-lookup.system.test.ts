@@ -51,13 +51,14 @@ test('the last known address is used while the name server is silent or failing'
   startLookup('peer')
   queries[0]?.done(null, found('10.0.0.1'))
 
-  // The name server stays silent.
+  // The name server stays silent, so after a short wait the lookup falls back on the last known address.
   const first = startLookup('peer')
   expect(first).toEqual([])
   vi.advanceTimersByTime(1000)
   expect(first).toEqual(['10.0.0.1'])
 
-  // The same query is still in flight, and now fails.
+  // Another lookup joins the query that is still in flight. That query now fails, and the first lookup must not get a
+  // second result.
   const second = startLookup('peer')
   expect(queries).toHaveLength(2)
   queries[1]?.done(timedOut, [])

@@ -159,10 +159,13 @@ test('a directory keeps its group, and is not shared', async () => {
   const alone = await paxos.start('a')
   expect(alone.call(() => 'it runs before the others have met it')).toBe(undefined)
 
+  // A second participant cannot use the same directory.
   await expect(paxos.start('a')).rejects.toMatchObject({ detail: { code: 'locked' } })
 
+  // The directory was created for the group "test".
   await paxos.stop('a')
   await expect(paxos.start('a', { group: 'another' })).rejects.toMatchObject({ halt: { code: 'incompatible' } })
 
+  // An address that other machines could reach is refused too.
   await expect(paxos.start('a', { members: { a: '192.0.2.1:7001' } })).rejects.toThrow('not a loopback address')
 })

@@ -33,12 +33,12 @@ function scheduleEvents(
   times: readonly number[],
 ): (readonly [position: number, at: number])[] {
   const node = world.node('a')
+  // `life` identifies the node's current process. The kind and the detail only label the event in the trace.
   const { life } = node
+  const [kind, detail] = [traced.operation, 0]
   const happened: (readonly [number, number])[] = []
   times.forEach((at, position) =>
-    world.schedule.at(at, () =>
-      world.enter(node, life, traced.operation, 0, () => happened.push([position, world.now])),
-    ),
+    world.schedule.at(at, () => world.enter(node, life, kind, detail, () => happened.push([position, world.now]))),
   )
   return happened
 }
@@ -64,6 +64,8 @@ test('a paused node handles queued events when it resumes, even if the pause was
   const world = idleWorld()
   const node = world.node('a')
   const happened = scheduleEvents(world, [1, 2, 60])
+
+  // Pause the node until 30. At time 20, extend the pause to 50.
   node.stalled = true
   node.busyUntil = 30
   world.schedule.at(20, () => (node.busyUntil = 50))
@@ -97,7 +99,7 @@ test('events queued at a halted node do not block it after a restart', () => {
   scheduleEvents(world, [1])
   world.run(10)
 
-  // A start without a kill before it is how a halted node restarts. The machine itself stays busy until 30.
+  // A node that has halted is restarted without a kill, so this start stands for that. The machine stays busy until 30.
   world.start('a')
   const happened = scheduleEvents(world, [12])
   world.run(100)

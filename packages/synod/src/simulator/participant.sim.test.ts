@@ -32,7 +32,10 @@ interface State {
 type Env = ParticipantEnvironment<Word, Word>
 type Node = ParticipantNode<State>
 
-/** Persists each word that a client gives it, broadcasts it, and repeats the last one on a timer. */
+/**
+ * Persists each word that a client gives it, broadcasts it, and repeats the last one on a timer. The simulator counts a
+ * decision as progress, so a node decides once it has heard anything.
+ */
 class Gossip {
   state: State = { spoken: [], heard: [] }
   readonly env: Env
@@ -71,10 +74,12 @@ class Gossip {
 
   receive({ text }: Word, from: NodeId): void {
     this.state.heard.push([from, text])
-    if (this.state.heard.length === 1) this.env.decide(1, 0, jsonCommand('heard something'))
+    const [index, term] = [1, 0]
+    if (this.state.heard.length === 1) this.env.decide(index, term, jsonCommand('heard something'))
   }
 }
 
+/** Forgets its words at a restart. */
 class Forgetful extends Gossip {
   override restore(): void {
     this.state.spoken = []
@@ -96,6 +101,7 @@ function knowsItsWords(stateOf: (node: Node) => State): (node: Node, nodes: read
 }
 
 const isRemembered = { name: 'what was heard is remembered', watch: () => knowsItsWords(({ state }) => state) }
+// The simulator computes a node's `durable` state by calling `restore` with the records that are synced.
 const isDurable = { name: 'what was heard is durable', watch: () => knowsItsWords(({ durable }) => durable) }
 
 interface Overrides {
@@ -103,6 +109,7 @@ interface Overrides {
   readonly invariants?: readonly Invariant<Node>[]
 }
 
+/** Describes the protocol to the simulator. `pace` is its time scale in ms, and `inputs` draws the clients' calls. */
 function gossip(Protocol: typeof Gossip = Gossip, overrides: Overrides = {}): GossipSubject {
   return describeProtocol({
     name: 'gossip',
@@ -119,6 +126,8 @@ function gossip(Protocol: typeof Gossip = Gossip, overrides: Overrides = {}): Go
  * `ask('a', { say: 'hello' })`, and returns the outcome. `world.run(n)` lets n ms pass.
  */
 function worldOf(subject: GossipSubject, nodes: readonly NodeId[] = ['a', 'b', 'c']) {
+  // The world has the machines, and `play` runs the protocol on them. Each needs the other, but the world calls
+  // `member` only when a node starts.
   const plan: Plan = { ...drawPlan(subject, 1, { without: 'all' }), nodes }
   const world: World<Participant<Gossip, Word, Word>> = new World({
     seed: 1,
@@ -220,6 +229,7 @@ describe('a restarted participant', () => {
     expect(world.node('a').disk.files.size).toBeGreaterThan(3)
     expect(node('a')?.incarnation).toBe(2)
     expect(stateOf('a').spoken).toEqual(words)
+    // Its timer and its links work again, so it has heard its own last word repeated.
     expect(stateOf('a').heard).not.toEqual([])
   })
 
@@ -312,7 +322,7 @@ describe('a described protocol', () => {
 
     const { progress } = simulate(subject, drawPlan(subject, 1, { duration: 1000 }))
 
-    // The default quorum is a majority.
+    // The check of progress removes the faults of only one quorum, its _core_. The default quorum is a majority.
     expect(progress?.core).toHaveLength(3)
   })
 
@@ -340,6 +350,7 @@ describe('a described protocol', () => {
       'one of these runs breaks',
     )
 
+    // Shrinking removes the operations and faults that the violation does not need. `sizeOf` counts those that remain.
     const shrunk = shrink(subject, plan, isRemembered.name)
     expect(shrunk === undefined ? Infinity : sizeOf(shrunk.plan)).toBeLessThanOrEqual(4)
 

@@ -8,13 +8,17 @@ import { silent } from '../replicate/options.ts'
 
 // Goal: a database's file is looked after: it shrinks, its write-ahead log (WAL) is watched, and snapshots replace it.
 //
-// Method: real files. `open(directory)` starts a storage with the tables `t` and `loose`. `run` applies SQL as a command,
-// and `save(store, index)` commits as of that log index. `copy(snapshot, store, index)` installs a snapshot.
-// `files.verify` does one step of background maintenance.
+// Method: real files, with these helpers:
+//
+// - `open(directory, machine?, options?)` starts a storage. The default machine, `first`, has the tables `t` and
+//   `loose`. Opening a database checks its file against the stored checksum, and throws if they differ.
+// - `run` applies SQL as a command, and `save(store, index)` commits as of that log index.
+// - `copy(snapshot, store, index)` installs a snapshot.
+// - `files.verify` does one step of background maintenance.
 
 const mebibyte = 2 ** 20
 const patiently = { timeout: 60_000, interval: 1 }
-/** Inserts a row of `size` MiB. */
+/** Inserts a row of `size` MiB into `t`. In SQLite, `printf('%.5c', 'x')` repeats the character five times. */
 const fill = (store: Store, size: number): unknown =>
   run(store, `INSERT INTO t (at) VALUES (printf('%.${size * mebibyte}c', 'x'))`)
 
@@ -58,8 +62,10 @@ test('a crash while the file shrinks leaves a valid checksum', () => {
   const again = open(directory)
   run(again, 'DELETE FROM t')
   save(again, 2)
+  // A copy of the files of an open database is what a crash would leave.
   cpSync(directory, crashed, { recursive: true })
 
+  // `open` would throw if the checksum were wrong.
   expect(open(crashed).files?.saved()?.index).toBe(2)
 })
 
@@ -78,7 +84,8 @@ test('a warning tells of an outside reader that makes the WAL grow, but not of a
 
   await write(1)
 
-  // While a snapshot is being read, it may be the cause.
+  // An open read transaction keeps the WAL from starting over, and a warning is due at 64 MiB. But a snapshot has the
+  // same effect, so there is no warning while one is open.
   using reader = new DatabaseSync(join(directory, 'state.sqlite'), { readOnly: true })
   reader.exec('BEGIN; SELECT count(*) FROM t')
   const snapshot = store.snapshot()
@@ -100,15 +107,18 @@ test('a warning tells of an outside reader that makes the WAL grow, but not of a
 test('an installation replaces more records than fit in one step', () => {
   const store = open(folder())
   const other = open(folder())
-  // A step handles 500 records. The two sets overlap by half, and every second value in the overlap stays the same.
+  // Beside the user's tables, a storage keeps Synod's own records, which are texts by name. An installation replaces
+  // them, 500 in each step. The two sets here overlap by half, and every second value in the overlap stays the same.
   const records = (from: number): Map<string, string> =>
     new Map(Array.from({ length: 1200 }, (_, i) => [`${from + i}`, i % 2 === 0 ? 'same' : `${from}`]))
-  store.reset(1)
+  const machineVersion = 1
+  store.reset(machineVersion)
   store.files?.save(1, records(0))
 
+  // The snapshot's file contains the first set of records, and the installation must leave exactly the second.
   const progress = { index: 5, records: records(600) }
   const source = store.snapshot()
-  const sink = other.install(1, progress)
+  const sink = other.install(machineVersion, progress)
   for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) sink.write(chunk)
   sink.finish()
 

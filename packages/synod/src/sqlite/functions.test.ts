@@ -5,7 +5,10 @@ import { openDatabase } from './node-sqlite.ts'
 
 // Goal: the replaced date functions use the time of the command, and are evaluated as often as the cluster level says.
 // From level 1 on, a call with constant arguments is evaluated once for a statement, and at level 0 for each row.
-// `open` starts a storage in memory, by default at the newest level, and `run` applies SQL to it as a command.
+// The level is a number that says which release's rules are in force. It rises when an upgrade is finalized.
+//
+// `open(directory?, machine?, options?)` starts a storage, by default in memory, with the machine `first`, and at the
+// newest level. `run` applies SQL to it as a command. `tentatively` commits what its callback has applied.
 
 test.each([`datetime('now', '-1 day')`, 'CURRENT_TIMESTAMP'])(
   'a scan evaluates %s once, also after a migration',

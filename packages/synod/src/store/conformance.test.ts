@@ -94,19 +94,21 @@ const number = (value: Json | undefined): number => Number(value ?? 0)
 const flag = (value: Json | undefined): boolean => value === true
 const id = (value: Json | undefined): bigint => BigInt((value ?? 0) as string)
 
+/** Reads an enum's number, or its name. A missing field is 0. */
 function enumeration(value: Json | undefined, names: readonly string[]): number {
   return typeof value === 'number' ? value : Math.max(0, names.indexOf((value ?? '') as string))
 }
 
-const orders = Object.keys(sortOrders).map((name) => name.toUpperCase())
-const targets = ['KEY', 'VERSION', 'CREATE', 'MOD', 'VALUE']
-const results = ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL']
-const comparedTargets = ['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE']
+// The names of each enum's values, in the order of their numbers.
+const sortOrderNames = Object.keys(sortOrders).map((name) => name.toUpperCase())
+const sortTargetNames = ['KEY', 'VERSION', 'CREATE', 'MOD', 'VALUE']
+const compareResultNames = ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL']
+const compareTargetNames = ['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE']
 
-test("the enum names in the transcripts match the API's enums", () => {
-  expect(targets).toHaveLength(Object.keys(sortTargets).length)
-  expect(results).toHaveLength(Object.keys(compareResults).length)
-  expect(comparedTargets).toHaveLength(Object.keys(compareTargets).length)
+test('there is one name for each value of an enum in the API', () => {
+  expect(sortTargetNames).toHaveLength(Object.keys(sortTargets).length)
+  expect(compareResultNames).toHaveLength(Object.keys(compareResults).length)
+  expect(compareTargetNames).toHaveLength(Object.keys(compareTargets).length)
 })
 
 function rangeOf(request: Fields): RangeRequest {
@@ -116,8 +118,8 @@ function rangeOf(request: Fields): RangeRequest {
     rangeEnd: bytes(request['rangeEnd']),
     limit: number(request['limit']),
     revision: number(request['revision']),
-    sortOrder: enumeration(request['sortOrder'], orders),
-    sortTarget: enumeration(request['sortTarget'], targets),
+    sortOrder: enumeration(request['sortOrder'], sortOrderNames),
+    sortTarget: enumeration(request['sortTarget'], sortTargetNames),
     serializable: flag(request['serializable']),
     keysOnly: flag(request['keysOnly']),
     countOnly: flag(request['countOnly']),
@@ -138,8 +140,8 @@ function operandOf(compare: Fields): CompareOperand | undefined {
 
 function compareOf(compare: Fields): Compare {
   return {
-    result: enumeration(compare['result'], results),
-    target: enumeration(compare['target'], comparedTargets),
+    result: enumeration(compare['result'], compareResultNames),
+    target: enumeration(compare['target'], compareTargetNames),
     key: bytes(compare['key']),
     rangeEnd: bytes(compare['rangeEnd']),
     operand: operandOf(compare),
@@ -235,6 +237,7 @@ const responseNames = {
   txn: 'responseTxn',
 }
 
+/** One response within a transaction. Its header has only the revision, and that of a nested transaction is empty. */
 function responseOf(result: ResponseOp): Fields {
   const name = responseNames[result.type]
   const header = result.type === 'txn' ? {} : message({ revision: result.revision })
@@ -261,6 +264,7 @@ class Server {
     const encoded = out.control.slice(0, out.length)
     expectDecoded(encoded, operation)
 
+    // A command in the log is a list of operations, each with its length in front. This one has a single operation.
     const command = new Writer()
     command.bytes(encoded)
     const applied: OperationResult[] = []
@@ -318,23 +322,25 @@ class Server {
   }
 
   private grant(wanted: bigint, ttl: number): Fields {
-    // Like etcd, choose an ID if the client gave none, and raise the TTL to the minimum.
-    const chosen = wanted === 0n ? 7_587_883_112_005_661_441n : wanted
+    // Like etcd, choose an ID if the client gave none, and raise the TTL to the minimum of two seconds.
+    const arbitraryId = 7_587_883_112_005_661_441n
+    const chosen = wanted === 0n ? arbitraryId : wanted
     const result = checkLeaseGrant(ttl) ?? this.apply({ type: 'leaseGrant', id: chosen, ttlSeconds: Math.max(ttl, 2) })
-    return result.type === 'leaseGrant' ? this.header({ ID: result.id, TTL: result.ttlSeconds }) : this.respond(result)
+    if (result.type !== 'leaseGrant') return this.respond(result)
+    return this.withHeader({ ID: result.id, TTL: result.ttlSeconds })
   }
 
   private leases(): Fields {
     const byExpiry = [...this.store.leases.values()].toSorted((a, b) => a.ttlSeconds - b.ttlSeconds)
-    return this.header({ leases: byExpiry.map((lease) => message({ ID: lease.id })) })
+    return this.withHeader({ leases: byExpiry.map((lease) => message({ ID: lease.id })) })
   }
 
   private timeToLive(leaseId: bigint, keys: boolean): Fields {
     const lease = this.store.leases.get(leaseId)
-    if (lease === undefined) return this.header({ ID: leaseId, TTL: -1 })
+    if (lease === undefined) return this.withHeader({ ID: leaseId, TTL: -1 })
 
     const attached = keys ? lease.sortedKeys().map((key) => Buffer.from(key.text, 'latin1').toString('base64')) : []
-    return this.header({ ID: leaseId, TTL: lease.ttlSeconds, grantedTTL: lease.ttlSeconds, keys: attached })
+    return this.withHeader({ ID: leaseId, TTL: lease.ttlSeconds, grantedTTL: lease.ttlSeconds, keys: attached })
   }
 
   private respond(result: OperationResult | RangeResult): Fields {
@@ -343,10 +349,11 @@ class Server {
     const isKeyResult =
       result.type === 'range' || result.type === 'put' || result.type === 'deleteRange' || result.type === 'txn'
     expectSame(result.revision, this.store.revision, 'the revision of an answer is the one after it')
-    return this.header(isKeyResult ? resultFields(result) : {})
+    return this.withHeader(isKeyResult ? resultFields(result) : {})
   }
 
-  private header(fields: Record<string, unknown>): Fields {
+  /** A response with these fields. A store has no IDs and no term, so the header has the transcripts' placeholders. */
+  private withHeader(fields: Record<string, unknown>): Fields {
     const header = {
       clusterId: '$cluster',
       memberId: '$member1',
@@ -386,7 +393,9 @@ function expectPlaceholder(actual: Json | undefined, placeholder: string, where:
   }
 }
 
-/** Where Synod deliberately differs from etcd, keyed by the note on the transcript's line. */
+const invalidArgument = 3
+
+/** The errors with which Synod deliberately differs from etcd, keyed by the note on the transcript's line. */
 const deviations: Readonly<Record<string, string>> = {
   'an unknown sort order': 'etcdserver: invalid sort option',
   'an unknown result': 'etcdserver: invalid compare result',
@@ -407,7 +416,7 @@ function expectResponses(file: string, name: string): void {
 
     calls++
     const deviation = deviations[line.note ?? '']
-    const wanted = deviation === undefined ? line.response : { error: { code: 3, message: deviation } }
+    const wanted = deviation === undefined ? line.response : { error: { code: invalidArgument, message: deviation } }
     expectSame(actual as Json, wanted, where)
   }
 

@@ -12,6 +12,7 @@ import { canUse } from '../../../../scripts/programs.ts'
 const run = promisify(execFile)
 const folder = mkdtempSync(join(tmpdir(), 'synod-nghttp2-'))
 const body = join(folder, 'body')
+/** Makes nghttp or h2load send the file `body` as a gRPC request. */
 const grpcFlags = ['-H', 'content-type: application/grpc', '-H', 'te: trailers', '-d', body]
 
 let server: GrpcServer | undefined
@@ -41,6 +42,8 @@ afterAll(async () => {
 /** nghttp and h2load are part of nghttp2-client, which CI installs. */
 const hasNghttp = canUse('nghttp')
 
+// The flags of nghttp: `-v` prints every frame, `-n` discards the response's body, and `--no-dep` sends no priorities.
+// nghttp uses Huffman codes in headers without being asked.
 test.runIf(hasNghttp)(
   'nghttp receives headers, message and trailers when it uses Huffman codes, CONTINUATION and padding',
   async () => {
@@ -48,10 +51,12 @@ test.runIf(hasNghttp)(
     expect(stdout).toMatch(/:status: 200/)
     expect(stdout).toMatch(/grpc-status: 0/)
 
+    // `-b` adds this many bytes of padding to a frame.
     const padded = await run('nghttp', ['-v', '-n', '--no-dep', '-b', '100', ...grpcFlags, `${url}/t.T/Echo`])
     expect(padded.stdout).toMatch(/grpc-status: 0/)
 
-    // These 32 KiB of headers are read to the end, so that the connection survives, and then refused.
+    // `--continuation` sends 32 KiB of headers, which need CONTINUATION frames. The server must read them to the end,
+    // refuse the call with status 8 (RESOURCE_EXHAUSTED), and not end the connection with an error (GOAWAY).
     const continued = await run('nghttp', ['-v', '-n', '--no-dep', '--continuation', ...grpcFlags, `${url}/t.T/Echo`])
     expect(continued.stdout).toMatch(/grpc-status: 8/)
     expect(continued.stdout).toMatch(/the header list is larger than 16384 bytes/)
@@ -64,8 +69,11 @@ test.runIf(hasNghttp)(
 test.runIf(hasNghttp)(
   'nghttp with the smallest windows, frames and table receives a complete large response',
   async () => {
+    // The windows of the stream (`-w`) and the connection (`-W`) have 2^10 - 1 bytes. `-s` prints statistics.
     const small = ['-w', '10', '-W', '10', '--header-table-size=0', '-s']
     const { stdout } = await run('nghttp', ['-n', '--no-dep', ...small, ...grpcFlags, `${url}/t.T/Large`])
+
+    // The statistics give the response's size, either in KiB or in bytes.
     expect(stdout).toMatch(/\b(976K|1000005)\b.*\/t\.T\/Large/)
   },
 )
@@ -73,6 +81,7 @@ test.runIf(hasNghttp)(
 test.runIf(hasNghttp)(
   'every h2load request succeeds with many streams, many connections, and more than may be open at once',
   async () => {
+    // The server counts the calls of each method by their status. Echo is the first method, and status 0 is OK.
     const okResponses = (): number => server?.counters.methods[0]?.handled[0] ?? 0
     const before = okResponses()
 

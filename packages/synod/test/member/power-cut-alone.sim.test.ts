@@ -5,7 +5,8 @@ import { playPowerCut, type PowerCut } from '../fixtures/member/power-cut.ts'
 
 // Goal: a cluster's only member, which no peer can repair, recovers every acknowledged write whenever its power fails.
 // Method: a script of puts spans several snapshots and segments, including a reused segment file. It is run once for
-// each operation that changes the disk, with a power cut right after that operation.
+// each operation that changes the disk, with a power cut right after that operation. `playPowerCut` does one such run,
+// restarts the member, and returns the violations that it then finds, such as a lost put.
 
 const snapshots = { ...defaultMemberOptions.snapshots, ...smallMemberOptions.snapshots }
 const script = {
@@ -22,12 +23,12 @@ const script = {
 /** Number of disk operations in and right after a startup. */
 const operationsOfAStart = 12
 /**
- * A range near the end of the script that includes two snapshots and the reuse of a segment file. Both numbers count
- * disk operations backwards from the end.
+ * Near its end, the script has a busy stretch with two snapshots and the reuse of a segment file. These numbers say how
+ * many disk operations before the end of the script that stretch begins and ends.
  */
-const busyOperations = { from: 50, to: 16 }
+const busyStretch = { beginsBeforeEnd: 50, endsBeforeEnd: 16 }
 
-/** Whether unsynced names and bytes survive the power cut. With undefined, that is chosen at random for each. */
+/** Whether unsynced file names and file contents survive the power cut. With undefined, that is chosen at random. */
 const unsyncedOutcomes = [
   undefined,
   { names: 'kept', bytes: 'lost' },
@@ -35,6 +36,7 @@ const unsyncedOutcomes = [
   { names: 'lost', bytes: 'lost' },
 ] as const
 
+// Each row has the engine, the kind of snapshots, and the option `whole`, which turns off incremental snapshots.
 describe.each([
   ['raft', 'whole snapshots', true],
   ['raft', 'increments', false],
@@ -42,8 +44,8 @@ describe.each([
 ] as const)('a single %s member with %s', (engine, _, whole) => {
   const uncut = playPowerCut({ ...script, engine, whole, cut: undefined })
   const operations = uncut.operations['a'] ?? 0
-  const play = (cut: Omit<PowerCut, 'seed' | 'puts' | 'engine'>): object => {
-    const { violations, happened } = playPowerCut({ ...script, engine, whole, ...cut })
+  const play = (faults: Omit<PowerCut, 'seed' | 'puts' | 'engine'>): object => {
+    const { violations, happened } = playPowerCut({ ...script, engine, whole, ...faults })
     return { violations, happened }
   }
   // `happened` shows that the script reached the cut.
@@ -51,11 +53,13 @@ describe.each([
 
   test('the script without a cut acknowledges every put', () => {
     expect(uncut).toMatchObject({ violations: [], acknowledged: script.puts, unknown: 0 })
-    expect(operations).toBeGreaterThan(busyOperations.from)
+    expect(operations).toBeGreaterThan(busyStretch.beginsBeforeEnd)
   })
 
-  // Data read at startup may be only in the page cache, so startup must not delete what an older disk state needs.
-  for (let kill = operations - busyOperations.from; kill < operations - busyOperations.to; kill++)
+  // When only the process crashes, its unsynced writes stay in the page cache, and the next start reads them like any
+  // others. Suppose that this start deleted older files because of those writes. A power cut would then lose both.
+  // `kill` is the number of the disk operation after which the process crashes.
+  for (let kill = operations - busyStretch.beginsBeforeEnd; kill < operations - busyStretch.endsBeforeEnd; kill++)
     test(`survives a power cut after any operation of a start that follows a process crash at operation ${kill}`, () => {
       for (let after = kill + 1; after <= kill + operationsOfAStart; after++) {
         const outcome = play({ kill, cut: { node: 'a', after }, disk: { unsynced: { names: 'kept', bytes: 'lost' } } })

@@ -4,7 +4,8 @@ import { defaultMemberOptions } from '../../src/member/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a snapshot takes small steps, but does not fall behind the journal.
-// Method: the leader's state machine has an endless snapshot, whose pieces are counted. All times are virtual.
+// Method: the leader's state machine has an endless snapshot, whose pieces are counted. The options make a snapshot
+// begin after 10 entries, and take one piece in each step. All times are virtual.
 //
 // The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
 // the leader. `present(id)` returns a running member.

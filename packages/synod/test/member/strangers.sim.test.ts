@@ -7,9 +7,16 @@ import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: a member accepts any process that connects, since its own membership may be stale, but a non-member cannot harm
 // it. Method: handshakes and refusals from such processes, with values that no member would send.
 //
-// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
-// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
-// whether `until` became true.
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to, at?)` appends a range of them, by
+// default at the leader, and throws if one is not acknowledged. `change(id, change)` requests a membership change.
+// `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+//
+// `present(id)` returns a running member, and the tests play its network. `greeted` hands the member a handshake, whose
+// `contact` is a JSON text with the sender's addresses. `refused(from, refusal)` tells the member that the process
+// `from` has refused the member's own handshake.
+
+/** A valid contact without any address. */
+const emptyContact = '{"v":1}'
 
 /** Returns a's response to a handshake, by default from the unknown process x. Undefined means that it is accepted. */
 function greet(cluster: Cluster, hello: Partial<Hello>): Refusal | undefined | 'no answer' {
@@ -35,6 +42,10 @@ function started(): Cluster {
   return cluster
 }
 
+function expectAServesWrites(cluster: Cluster): void {
+  cluster.puts(4, 5, () => 'a')
+}
+
 /** Returns the size of a's file `peers`, in which it records the disk IDs of its peers. */
 function peersFileSize(cluster: Cluster): number {
   return cluster.node('a').disk.files.get('peers')?.bytes.length ?? 0
@@ -49,11 +60,13 @@ describe('a non-member', () => {
       cluster.present('a').refused('x', { code, message: 'you are not wanted' })
       cluster.run(5_000)
       expect(cluster.node('a').halted).toBe(undefined)
+
+      // The refusal must have no effect after a restart either.
       cluster.kill('a')
       cluster.start('a')
       cluster.run(1_000)
     }
-    cluster.puts(4, 5, () => 'a')
+    expectAServesWrites(cluster)
 
     cluster.present('a').refused('b', { code: 'removed', message: 'you were removed' })
     expect(cluster.run(5_000, () => cluster.node('a').halted !== undefined)).toBe(true)
@@ -83,7 +96,7 @@ describe('a non-member', () => {
       }),
       { numRuns: 200 },
     )
-    cluster.puts(4, 5, () => 'a')
+    expectAServesWrites(cluster)
   })
 
   it.each(['constructor', '__proto__', 'toString'])(
@@ -92,7 +105,7 @@ describe('a non-member', () => {
       const cluster = started()
 
       expect(greet(cluster, { from })).toMatchObject({ code: 'unknown-member' })
-      const change = { type: 'addLearner', id: from, contact: '{"v":1}' } as const
+      const change = { type: 'addLearner', id: from, contact: emptyContact } as const
       expect(cluster.change('a', change)).toMatchObject({ name: 'Rejected', detail: { code: 'malformed' } })
     },
   )
@@ -105,7 +118,7 @@ describe('a non-member', () => {
     for (let i = 0; i < 300; i++) greet(cluster, { from: `x${i}`, diskId: `disk-${i}` })
 
     expect(peersFileSize(cluster)).toBe(before)
-    cluster.puts(4, 5, () => 'a')
+    expectAServesWrites(cluster)
   })
 
   it('that becomes a member is bound to the disk ID from its handshake', () => {
@@ -113,7 +126,7 @@ describe('a non-member', () => {
     greet(cluster, { from: 'd', diskId: 'disk-d' })
     const before = peersFileSize(cluster)
 
-    expect(cluster.change('a', { type: 'addLearner', id: 'd', contact: '{"v":1}' })).toHaveProperty('index')
+    expect(cluster.change('a', { type: 'addLearner', id: 'd', contact: emptyContact })).toHaveProperty('index')
     cluster.run(1_000)
 
     expect(peersFileSize(cluster)).toBeGreaterThan(before)

@@ -9,7 +9,7 @@ import { storeRecorder } from './recorder.ts'
 
 type History = Parameters<HistoryJudge>[0]
 
-/** A lens that shows nothing. It has only the methods that a recording calls. */
+/** A lens tells the playground how to show a protocol. This one shows nothing, and has only what a recording calls. */
 const emptyLens = {
   look: () => undefined,
   read: () => ({ kind: 'other', text: '', isResponse: false }),

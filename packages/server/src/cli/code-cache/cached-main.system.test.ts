@@ -32,7 +32,8 @@ async function start(folder: string, port: number): Promise<string | undefined> 
   }
 }
 
-// This fails if a member changes one of V8's flags before it has saved the cache.
+// Bytecode is valid only for the V8 flags under which it was produced. So this test also fails if a member changes one
+// of those flags before it has saved the cache.
 test('a member restarts from the code that it has saved', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(2)

@@ -22,6 +22,7 @@ test('all members deliver the same events, and a watch resumes on another member
       const stream = cluster.member((turn % 3) + 1).client.stream('Watch/Watch')
       stream.send({ createRequest: { key, startRevision: lastRevision + 1 } })
       for (let responses = 0; responses < 4 && received.length < writes; responses++) {
+        // A stream's first response only confirms the watch, and has no events.
         const { events = [] } = Object(await stream.next()) as {
           events?: { kv: { value: string; modRevision: string } }[]
         }

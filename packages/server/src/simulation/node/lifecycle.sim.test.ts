@@ -40,12 +40,12 @@ describe('process.exit', () => {
 
   test('in a listener of a shared emitter affects neither the caller of emit nor the other listeners', async () => {
     await simulateCluster(alone, async (world) => {
-      const fake = new EventEmitter()
+      const shared = new EventEmitter()
       const notified: string[] = []
-      await world.process('a', async () => fake.on('lost', () => process.exit(1)))
-      await world.process('b', async () => fake.on('lost', () => notified.push('b')))
+      await world.process('a', async () => shared.on('lost', () => process.exit(1)))
+      await world.process('b', async () => shared.on('lost', () => notified.push('b')))
 
-      fake.emit('lost')
+      shared.emit('lost')
 
       expect(notified).toEqual(['b'])
     })

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import { readable } from './readable.ts'
 
 // Each pair is a text of the model checker, and how `synod explore` prints it. The model checker encodes values as
-// JSON, except that `<1 255>` is a byte array and `-` is undefined.
+// JSON, except that `<1 255>` is a byte array and `-` is undefined. The printed form also shortens a command to its
+// sequence number, and leaves out how often the search has hit a bound.
 test.each([
   [
     'b receives {"prevLogIndex":1,"term":2,"type":"appendEntries"} from a',

@@ -22,7 +22,8 @@ function emptyRun(protocol: Protocol): Result {
 }
 
 function coverageOf(run: Result): Coverage {
-  const coverage = new Coverage(() => 0)
+  const stoppedClock = (): number => 0
+  const coverage = new Coverage(stoppedClock)
   coverage.add(1, run)
   return coverage
 }
@@ -53,7 +54,7 @@ describe.each(runs)('$name', ({ name, run }) => {
     const info = { protocol: name, first: 1, threads: 2, seconds: 10, interrupted: false }
 
     const parts = [runsText(coverage, info), faultsText(coverage), checksText(coverage, name)]
-    // The command prints two more lines, for which these words stand.
+    // The command also prints an opening line and a verdict, which count toward the 24 lines.
     const lines = `opening line\n${parts.join('\n\n')}\n\nverdict\n${nextStepsText(coverage, name)}`.split('\n')
 
     expect(lines.length).toBeLessThanOrEqual(24)

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { mineAfter } from '../../lab/chains/mined-headers.ts'
 import { blockBytes, sampleCoinbase, sampleTransaction } from '../../../test/fixtures/bitcoin/sample-blocks.ts'
 import { deobfuscate } from './block-file.ts'
@@ -9,18 +10,23 @@ import { mainnet, networks } from './networks.ts'
 import { parseTransaction } from './transaction.ts'
 
 // Goal: every supported file format is detected, and corruption is reported with its location. Method: eight blocks
-// mined for regtest.
+// mined for regtest, which is Bitcoin's network for tests. `blocks[i]` has height i + 1.
+//
+// The files may hold several unconnected pieces of the chain, called `segments`. The reader's `tree` is the main
+// segment, and `waitingBlocks` counts the blocks that are not connected to it.
 
 const regtest = networks.find(({ name }) => name === 'regtest') ?? mainnet
 const now = 2_000_000_000
 const mined = new HeaderTree({ network: regtest, now })
 const blocks = Array.from({ length: 8 }, (_, i) => {
+  // A coinbase must begin with its block's height. The opcode 0x51 stands for 1, 0x52 for 2, and so on.
   const transactions = [sampleCoinbase([0x51 + i]), sampleTransaction(i)]
   const { root } = merkleRoot(transactions.map((transaction) => parseTransaction(transaction).id))
   const header = mineAfter(mined, mined.best, { merkleRoot: root })
   mined.add(header)
   return blockBytes(header, transactions)
 })
+/** A block begins with its header, which has 80 bytes. */
 const headers = blocks.map((block) => block.subarray(0, 80))
 /** The ID of a transaction in the block at height 4. */
 const payment = parseTransaction(sampleTransaction(3)).id
@@ -38,6 +44,11 @@ function read(...files: readonly Uint8Array[]): ChainReader {
   const reader = new ChainReader({ now, transactions: [payment] })
   for (const [i, file] of files.entries()) reader.read(file, `file ${i + 1}`)
   return reader
+}
+
+/** The block `blocks[i]`, as Bitcoin Core stores it. */
+function framedAt(i: number): Uint8Array {
+  return framed(present(blocks[i], 'there are eight blocks'))
 }
 
 /** A file with all eight blocks, as Bitcoin Core stores them. */
@@ -60,10 +71,12 @@ describe('a file is recognized', () => {
   })
 
   test('with empty header slots, which determine the heights', () => {
-    const later = joined(new Uint8Array(80), ...headers.slice(0, 3), new Uint8Array(80 * 2), ...headers.slice(5))
+    // A header file may have one slot of 80 bytes for each height, with zeros where a header is missing. This one lacks
+    // the heights 0, 4 and 5.
+    const withGaps = joined(new Uint8Array(80), ...headers.slice(0, 3), new Uint8Array(80 * 2), ...headers.slice(5))
     const reader = new ChainReader({ now, network: regtest })
 
-    reader.read(later, 'headers')
+    reader.read(withGaps, 'headers')
 
     expect(reader.tree).toMatchObject({ fromGenesis: false, heightsKnown: true, best: { height: 8 } })
     expect(reader.segments.map(({ start, best }) => [start.height, best.height])).toEqual([
@@ -78,6 +91,8 @@ describe('a file is recognized', () => {
   })
 
   test('with reserved space that is not obfuscated, even if obfuscated blocks begin with zeros', () => {
+    // Bitcoin Core obfuscates its files by XOR with a key, but leaves zeros in the space that it has preallocated
+    // (reserved). This key begins like the magic bytes, so an obfuscated block can begin with zeros too.
     const key = Uint8Array.of(0xfa, 0xbf, 0xb5, 1, 0xfa, 0xfa, 0xfa, 0xfa)
     for (const reservedBytes of [0, 3, 5, 64]) {
       const file = joined(...blocks.flatMap((block) => [framed(block), new Uint8Array(reservedBytes)]))
@@ -118,30 +133,33 @@ test('a file from the wrong network is rejected', () => {
 
 describe('blocks may arrive', () => {
   test('in any order, and twice', () => {
-    const order = [0, 7, 3, 2, 5, 1, 6, 4, 2].map((i) => framed(blocks[i] ?? stored))
+    const order = [0, 7, 3, 2, 5, 1, 6, 4, 2].map(framedAt)
     const reader = read(joined(...order.slice(0, 4)), joined(...order.slice(4)))
 
     expect([reader.tree?.best.height, reader.waitingBlocks]).toEqual([8, 0])
     expect(reader.blockOf(payment)?.height).toBe(4)
   })
 
+  // `order` has indexes into `blocks`. `startHeight` is where the resulting segment starts: at the genesis block, or at
+  // the oldest block that was read if the first ones are missing.
   test.each([
-    { order: [7, 6, 5, 4, 3, 2, 1, 0], from: 0 },
-    { order: [4, 0, 7, 3, 2, 5, 1, 6], from: 0 },
-    { order: [5, 7, 3, 3, 2, 6, 4], from: 3 },
-  ])('before their ancestors, in one file or many: $order', ({ order, from }) => {
-    const files = order.map((i) => framed(blocks[i] ?? stored))
+    { order: [7, 6, 5, 4, 3, 2, 1, 0], startHeight: 0 },
+    { order: [4, 0, 7, 3, 2, 5, 1, 6], startHeight: 0 },
+    { order: [5, 7, 3, 3, 2, 6, 4], startHeight: 3 },
+  ])('before their ancestors, in one file or many: $order', ({ order, startHeight }) => {
+    const files = order.map(framedAt)
+    const heightOfFirstRead = (order[0] ?? 0) + 1
 
     for (const parts of [files, [joined(...files)]]) {
-      const reader = new ChainReader({ now, transactions: [payment], height: (order[0] ?? 0) + 1 })
+      const reader = new ChainReader({ now, transactions: [payment], height: heightOfFirstRead })
       for (const part of parts) reader.read(part, 'file')
-      expect(reader.segments).toMatchObject([{ start: { height: from }, best: { height: 8 } }])
+      expect(reader.segments).toMatchObject([{ start: { height: startHeight }, best: { height: 8 } }])
       expect([reader.blockOf(payment)?.height, reader.waitingBlocks]).toEqual([4, 0])
     }
   })
 
   test('before the headers that link them', () => {
-    const reader = read(framed(blocks[3] ?? stored), joined(...headers))
+    const reader = read(framedAt(3), joined(...headers))
     expect([reader.blockOf(payment)?.height, reader.segments.length]).toEqual([4, 1])
   })
 
@@ -153,6 +171,7 @@ describe('blocks may arrive', () => {
 })
 
 describe('corruption is reported with its location', () => {
+  // Change a byte in the last transaction of the last block.
   const changed = stored.slice()
   changed[changed.length - 20] = 0x77
 
@@ -189,6 +208,7 @@ describe('corruption is reported with its location', () => {
 
   test('a coinbase with the wrong height', () => {
     const tree = new HeaderTree({ network: regtest, now })
+    // The first block claims the height 2.
     const coinbase = sampleCoinbase([0x52])
     const header = mineAfter(tree, tree.best, { merkleRoot: parseTransaction(coinbase).id })
     expect(() => read(blockBytes(header, [coinbase]))).toThrow('its coinbase does not begin with its height 1')

@@ -10,12 +10,12 @@ const ourFile = join(import.meta.dirname, '../../../testdata/state-counts/counts
 const publishedFile = join(inject('published')['state-counts'] ?? '', 'state-counts/counts.json')
 
 /**
- * Reads the counts by row ID. It takes the rows that a second program has confirmed (`reproduced`), and any other row
- * whose ID is in `alsoOf`.
+ * Reads the counts by row ID. It skips a row that no second program has confirmed (`reproduced: false`), unless
+ * `wantedAnyway` has that row's ID.
  */
-function figures(file: string, alsoOf: ReadonlyMap<string, unknown> = new Map()): Map<string, unknown> {
+function figures(file: string, wantedAnyway: ReadonlyMap<string, unknown> = new Map()): Map<string, unknown> {
   const rows = JSON.parse(readFileSync(file, 'utf8')) as Published[]
-  const counted = rows.filter(({ id, reproduced }) => reproduced !== false || alsoOf.has(id))
+  const counted = rows.filter(({ id, reproduced }) => reproduced !== false || wantedAnyway.has(id))
   return new Map(counted.map(({ id, distinct, generated, depth }) => [id, { distinct, generated, depth }]))
 }
 

@@ -13,7 +13,7 @@ const streamId = 1
 /** A socket that either consumes its bytes immediately or holds on to them, as the test chooses. */
 class HoldingSocket extends Socket {
   /** Whether the next write is held until `release`. */
-  keeps = false
+  holds = false
   private readonly taken: Buffer[] = []
   private finish: (() => void) | undefined
 
@@ -34,12 +34,12 @@ class HoldingSocket extends Socket {
       this.taken.push(...chunks.map((chunk) => Buffer.from(chunk)))
       done()
     }
-    if (this.keeps) this.finish = finish
+    if (this.holds) this.finish = finish
     else finish()
   }
 
   release(): void {
-    this.keeps = false
+    this.holds = false
     const { finish } = this
     this.finish = undefined
     finish?.()
@@ -51,11 +51,11 @@ class HoldingSocket extends Socket {
 }
 
 /**
- * Each step writes one frame of `length` bytes. `keeps` makes the socket hold what it is given, `flushes` passes the
+ * Each step writes one frame of `length` bytes. `holds` makes the socket hold what it is given, `flushes` passes the
  * output to the socket after the frame, and `releases` then lets the socket finish the write that it holds.
  */
 const randomSteps = fc.array(
-  fc.record({ length: fc.nat({ max: 60_000 }), keeps: fc.boolean(), releases: fc.boolean(), flushes: fc.boolean() }),
+  fc.record({ length: fc.nat({ max: 60_000 }), holds: fc.boolean(), releases: fc.boolean(), flushes: fc.boolean() }),
   { maxLength: 30 },
 )
 
@@ -66,9 +66,9 @@ test('bytes passed to a socket stay unchanged however long it holds them', async
       const output = new Output(socket)
       const expected: Buffer[] = []
 
-      for (const [i, { length, keeps, releases, flushes }] of steps.entries()) {
+      for (const [i, { length, holds, releases, flushes }] of steps.entries()) {
         const payload = Buffer.alloc(length, i)
-        socket.keeps = keeps
+        socket.holds = holds
         output.frame(frameType, noFlags, streamId, length)
         output.bytes(payload, 0, length)
         if (flushes || i === steps.length - 1) output.flush()

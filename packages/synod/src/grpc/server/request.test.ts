@@ -51,7 +51,7 @@ test('a header list parses the same after any other lists', () => {
       const reused = newReader()
       for (const list of sequence) expect(reused.read(list)).toEqual(newReader().read(list))
     }),
-    // Few sequences have two consecutive lists with the same field names.
+    // A result is reused only if two consecutive lists have the same field names. That is rare, so do many runs.
     { numRuns: 1000 },
   )
 })

@@ -80,7 +80,8 @@ interface Answer {
   status: number
   code: number | undefined
   message: string
-  trailers: Record<string, unknown>
+  /** The response's headers and trailers together. */
+  fields: Record<string, unknown>
   body: Buffer
   /** The HTTP/2 error code with which the stream was closed. */
   reset: number | undefined
@@ -127,7 +128,7 @@ function request(
         status: Number(allFields[':status']),
         code: code === undefined ? undefined : Number(code),
         message: [allFields['grpc-message'] ?? ''].flat().join(''),
-        trailers: allFields,
+        fields: allFields,
         body: Buffer.concat(pieces),
         reset: stream.rstCode,
       })
@@ -145,7 +146,7 @@ test('a unary call returns its message and status 0', async () => {
   for (const path of ['/test.Echo/Echo', '/test.Echo/Later', '/test.Echo/Echo']) {
     const answer = await request(client, path, framed(Buffer.from('hello')))
     expect(answer).toMatchObject({ status: 200, code: Code.ok, body: framed(Buffer.from('hello')) })
-    expect(answer.trailers['content-type']).toBe('application/grpc')
+    expect(answer.fields['content-type']).toBe('application/grpc')
   }
 })
 
@@ -167,7 +168,7 @@ test('a failure carries its code, its text and its trailers', async () => {
   const answer = await request(connectTo(port), '/test.Echo/Fail', framed(Buffer.alloc(0)))
 
   expect(answer).toMatchObject({ status: 200, code: failedPrecondition, message: 'm%C3%BC%C3%9Fig 100%25' })
-  expect(answer.trailers['synod-outcome']).toBe('rejected')
+  expect(answer.fields['synod-outcome']).toBe('rejected')
 })
 
 test('an error in a handler is logged and returns code 13, without affecting other calls', async () => {
@@ -265,6 +266,7 @@ test('a message at the limit is accepted, and a larger one is refused with its s
   expect(whole.code).toBe(Code.ok)
   expect(whole.body.equals(framed(Buffer.alloc(limit, 5)))).toBe(true)
 
+  // The size and the error text are those in a recorded transcript of etcd (testdata/etcd-api/limits.jsonl).
   expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(limit + 4104)))).toMatchObject({
     code: Code.resourceExhausted,
     message: 'grpc: received message larger than max (2101256 vs. 2097152)',
@@ -381,6 +383,7 @@ test('a drain completes calls in flight, accepts no new ones, and closes the con
 test('a drain closes the connections after its grace period', async () => {
   const { server, port } = await start()
   const pending = request(connectTo(port), '/test.Echo/Never', framed(Buffer.alloc(0)))
+  // This round trip gives the first call time to arrive.
   await request(connectTo(port), '/test.Echo/Echo', framed(Buffer.alloc(0)))
 
   await server.drain(50)

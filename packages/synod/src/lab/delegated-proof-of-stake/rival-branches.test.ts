@@ -6,7 +6,15 @@ import { ProducerWorld } from './producer-world.ts'
 // Goal: honest producers never make two branches irreversible. Method: partitions, and producers that miss turns, so
 // that branches grow at different speeds.
 //
-// A block is "proposed" once three of the four producers have confirmed it, and irreversible once three know that.
+// Time is divided into numbered slots. Slot 1 is b's turn to make a block, then come c, d, a, and b again. With each
+// block, its producer also _confirms_ the blocks of that branch, but never a height that it has confirmed on another
+// branch. A block becomes final in two stages:
+//
+// 1. It is _proposed_ once three of the four producers have confirmed it.
+// 2. It is _irreversible_, or decided, once three have shown with a later block that they know it to be proposed.
+//
+// A node follows the branch with the highest proposed block, and among those the longest. `world.pass(n)` lets n turns
+// pass in which every producer makes its block.
 
 const four = ['a', 'b', 'c', 'd']
 
@@ -52,10 +60,13 @@ function expectOneChain(world: ProducerWorld): void {
 test('producers do not leave a proposed block for a longer branch', () => {
   const world = new ProducerWorld(four)
 
+  // b, c and d get block 1 proposed, and b and d show that they know it. c is the third to show that, but is cut off by
+  // then. So only c decides the block.
   produce(world, 'bcd', 'bcdb')
   produce(world, 'c', 'c')
   expect(world.nodes.map(({ state }) => state.decided.length)).toEqual([0, 0, 1, 0])
 
+  // a builds a longer branch alone. If b and d switched to it, the three would make it irreversible too.
   produce(world, 'a', 'aaaaa')
   produce(world, 'abd', 'bdabdabda')
 
@@ -66,28 +77,36 @@ test('a producer does not leave a block that it has just proposed, while its dis
   const world = new ProducerWorld(four)
   produce(world, 'bcd', 'bc')
 
-  const slots = [1, 4].map((turns) => {
+  // Returns the slot of the newest block that d has made. A producer sends a block to itself first, and publishes it
+  // once it is durable. That message is not delivered here, as with a slow disk.
+  const takeTurnOfDAfter = (turns: number): number => {
     world.now += turns * turn
-    // The block that d sends to itself is not delivered.
     world.fire('d', 'turn')
     return world.node('d').state.produced.block.slot
-  })
+  }
 
-  expect(slots).toEqual([3, 3])
+  // d's block in slot 3 gets block 1 proposed. In slot 7, d must not make another block on a branch without that one.
+  expect([takeTurnOfDAfter(1), takeTurnOfDAfter(4)]).toEqual([3, 3])
 })
 
 test('producers that have confirmed a higher rival block do not make a lower one irreversible', () => {
   const world = new ProducerWorld(four)
 
+  // The first branch. Only d knows that its block 1 is proposed.
   produce(world, 'bcd', 'bc')
-  // Only d knows that block 1 is proposed.
   produce(world, 'd', 'd')
+
+  // a builds a longer rival, to which b and c switch. Only c knows that block 3 of the rival is proposed.
   produce(world, 'a', 'aaa')
   produce(world, 'abc', 'b')
-  // Only c knows that block 3 of a's branch is proposed.
   produce(world, 'c', 'c')
+
+  // b and a learn from d that block 1 is proposed, and build on the first branch. Three producers have now shown that
+  // they know it. But a and b have confirmed higher blocks of the rival, so they must not count.
   produce(world, 'abd', 'b')
   produce(world, 'a', 'a')
+
+  // c returns with the higher proposed block, and the rival becomes irreversible.
   produce(world, 'bcd', 'bcdbcdbcd')
 
   expectOneChain(world)
@@ -95,9 +114,12 @@ test('producers that have confirmed a higher rival block do not make a lower one
 
 test('a producer resumes if its clock was set back while its block waited for the disk', () => {
   const world = new ProducerWorld(four)
+
+  // Without a, no block is proposed unless b takes part.
   world.crash('a')
   world.pass(8)
 
+  // b makes a block. When that block is durable, it seems to come from the future, so b itself drops it.
   world.now += turn
   world.fire('b', 'turn')
   world.now -= turn / 2
@@ -110,41 +132,56 @@ test('a producer resumes if its clock was set back while its block waited for th
 
 const elected = ['e', 'f', 'g', 'h']
 
-/** Four producers and four candidates. b holds all the stake. With `Infinity`, the earlier election rules apply. */
+/**
+ * Four producers and four candidates. b holds all the stake, so its vote (`elect`) decides who produces. Once an
+ * election has taken effect, the old producers _hand over_ to the new ones.
+ *
+ * The safe election rules apply from the slot `safeElectionsFrom` on. Before that, the rules of earlier releases apply,
+ * under which a handover can come before the election is irreversible.
+ */
 function electionWorld(safeElectionsFrom: number): ProducerWorld {
   const genesis = { ...defaultDelegatedProofOfStakeOptions.genesis, stakes: { b: 1 }, schedule: four }
   return new ProducerWorld([...four, ...elected], { rules: { genesis, producers: 4, safeElectionsFrom } })
 }
 
+// Each row has the rules, their `safeElectionsFrom`, and the turns that complete the handover under those rules.
 test.each([
   ['safe', 0, 'abcabc'],
   ['earlier', Infinity, 'ab'],
-])('%s rules: a longer branch does not bring back producers that have handed over', (_, safeFrom, lastTurns) => {
+])('%s rules: a longer branch does not bring back producers that have handed over', (_, safeFrom, handoverTurns) => {
   const world = electionWorld(safeFrom)
   produce(world, 'a', 'a')
+
+  // The election is proposed. Then d is cut off, and builds a long branch without a handover.
   world.ask('b', (node) => void node.elect(elected))
   produce(world, 'bcd', 'bcd')
   produce(world, 'd', 'dddddddddddd')
 
-  produce(world, 'abc', lastTurns)
+  // The others hand over on a shorter branch, and two of them shut down.
+  produce(world, 'abc', handoverTurns)
   for (const id of ['a', 'b']) world.crash(id)
+
+  // The remaining nodes see both branches. On d's, too few producers are left to decide anything.
   produce(world, 'cdefgh', '')
 
   expectOneChain(world)
 })
 
-/** The election takes effect on one branch, while its voters have already helped a rival to be proposed. */
+/** An election takes effect on one branch, although the old producers have helped a rival branch to be proposed. */
 function electDuringFork(world: ProducerWorld): void {
+  // The first branch has the election. Only d knows that it is proposed.
   produce(world, 'bcd', '')
   world.ask('b', (node) => void node.elect(elected))
   produce(world, 'bcd', 'bc')
   produce(world, 'd', 'd')
 
-  // b withdraws its vote, so the rival branch keeps the old producers.
+  // b withdraws its vote, so the rival branch keeps the old producers. Only c knows that a block of it is proposed.
   world.ask('b', (node) => void node.elect(four))
   produce(world, 'a', 'aaa')
   produce(world, 'abc', 'b')
   produce(world, 'c', 'c')
+
+  // b and a return to the first branch, and show that they know the election to be proposed.
   produce(world, 'abd', 'b')
   produce(world, 'a', 'a')
 
@@ -173,6 +210,9 @@ test('under the earlier rules, the same election makes two branches irreversible
 test('finality resumes if half of the producers have passed the election on another branch', () => {
   const world = electionWorld(0)
   world.ask('b', (node) => void node.elect(elected))
+
+  // b and c build a branch with the election. a and d sign blocks on another branch, up to a greater height than that
+  // of the election, and so cannot confirm that height again.
   produce(world, 'bc', 'bcbcbcbc')
   produce(world, 'ad', 'dada')
 

@@ -13,16 +13,26 @@ import { systemLimits } from './limits.ts'
 import { outcomeText, parseOutcome } from './outcome-text.ts'
 import { SystemState } from './system-state.ts'
 
-// Goal: the rules for keys, clients, timers and events at their boundaries. Method: operations on a machine without a member.
-// The cluster _level_ selects the rules in force. By default it is the newest.
+// Beside the user's data, the replicated state has a _system state_ of four parts:
+//
+// - Idempotency _keys_. A command that repeats a key gets the first outcome, until the key's _retention_ has passed.
+// - The outcomes of _clients'_ calls, by which a retry is recognized.
+// - _Timers_, which are commands scheduled for later. A timer is pending until it fires, failed if its command has
+//   thrown, and waiting while some member's code lacks its command.
+// - The _events_ that commands emit for subscribers.
+//
+// Goal: each part follows its rules, also at its limits. Method: apply log operations directly to a machine, without a
+// member. The cluster _level_ is a number that says which release's rules are in force. By default it is the newest.
 
-/** Tells the test's machine what to do. Its state is a text, to which `add` is appended, and is also the result. */
+/** Tells the test's machine what to do. Its state is a text. A command appends `add`, and returns the new text. */
 interface Command {
   readonly add?: string
+  /** A timer's name, time and command. */
   readonly schedule?: readonly [string, number, Command]
   readonly cancel?: string
   readonly emit?: string
   readonly fails?: true
+  /** Requests an _effect_, which is an action outside the cluster. Each effect gets a numeric ID. */
   readonly effect?: string
 }
 
@@ -41,19 +51,25 @@ const definition = versioned({
   },
 })
 
-/** A machine at version 1 with an open session. Idempotency keys are retained for 100 ms. */
+/** A machine that is ready for commands. Idempotency keys are retained for 100 ms. */
 class TestMachine {
   readonly machine: ReplicatedMachine
   private index = 0
 
   constructor(parts: Partial<MachineParts> = {}, level = newestLevel) {
     this.machine = standaloneMachine(definition, parts)
+
+    // Do what a new cluster does: raise its level, switch to version 1 of the machine, and open the session in which
+    // member a numbers its commands.
     if (level > 0) this.perform({ type: 'raise', level })
     this.perform({ type: 'upgrade', version: 1, time: 0, kind: 'plain' })
     this.perform({ type: 'open', member: 'a', opening: 1 })
+
+    // From level 2 on, the cluster has one retention for all keys. Before that, each key brings its own.
     if (this.machine.state.rules.sharedKeyRetention) this.retain(100, 0)
   }
 
+  /** At `time`, sets the retention of all keys. */
   retain(retention: number, time: number): void {
     this.perform({ type: 'retainKeys', retention, time })
   }
@@ -78,13 +94,14 @@ class TestMachine {
     return outcome
   }
 
-  /** Only level 1 can encode the commands that are not strict. */
+  /** The level whose encoding is used. `commandWith` builds commands in an older form, which only level 1 encodes. */
   private levelFor({ type }: Operation): number {
     return type === 'command' ? 1 : Math.max(1, this.machine.state.level)
   }
 
   /** Returns the result, the error's message, or the code of any other outcome. */
   run(command: Command, fields: Partial<CommandOperation> = {}): unknown {
+    // Each command has a new sequence number, so the session never takes it for a retry.
     const numbers = { session: 1, sequence: this.index, lowest: this.index, time: 0 }
     const outcome = this.perform(commandWith({ text: JSON.stringify(command), ...numbers, ...fields }))
 
@@ -107,17 +124,38 @@ class TestMachine {
   }
 }
 
+/** Reads a snapshot of the machine, or the given source such as a backup, to its end. */
+function bytesOf({ machine }: TestMachine, source = machine.snapshot()): Uint8Array {
+  const chunks: Uint8Array[] = []
+  for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) chunks.push(chunk)
+  return joinBytes(chunks)
+}
+
+/** Replaces the machine's state with a snapshot or a backup. */
+function install({ machine }: TestMachine, bytes: Uint8Array): void {
+  const sink = machine.install()
+  // An odd size, so that the parts end anywhere within the snapshot's texts.
+  for (let at = 0; at < bytes.length; at += 97) sink.write(bytes.subarray(at, at + 97))
+  sink.finish()
+}
+
 /**
- * The field of a command with an idempotency key, which is proposed at `time`. `fingerprint` stands for the proposer's
- * hash of the command.
+ * Pass the result to `run` to give the command an idempotency key, and propose it at `time`. `fingerprint` stands for
+ * the proposer's hash of the command.
  */
 const key = (name: string, time = 0, fingerprint = 0) => ({ key: { name, fingerprint, time, retention: 100 } })
+
 /**
- * The field of a client's call, with the client's number for it. `since` is the count of commands that the client saw
- * before it first sent the call, and `lowest` is the oldest call that it still waits for.
+ * Pass the result to `run` to make the command call number `sequence` of the client `id`. `since` is how many commands
+ * the cluster had applied, as far as the client knew, when it first sent the call. `lowest` is the oldest call that the
+ * client still waits for.
  */
 const call = (id: string, sequence: number, since: number, lowest = 1) => ({ client: { id, sequence, lowest, since } })
+
+/** A machine with lower limits. Those whose names end in `Length` count characters. */
 const limited = (limits: object) => new TestMachine({ limits: { ...systemLimits, ...limits } })
+
+/** The setting of a machine that is replicated by PBFT, whose members may lie. */
 const byzantine = { options: { directory: undefined, isByzantine: true, checksum: crc32 } }
 
 test.each([{}, byzantine])(
@@ -129,10 +167,15 @@ test.each([{}, byzantine])(
     expect(subject.run({ add: 'a' }, key('k'))).toBe('a')
     expect(subject.run({ add: 'b' }, key('other', 99))).toBe('ab')
 
-    // Just before the retention ends, each key has its first outcome.
+    // Just before the retention ends, the same command gets its first outcome, even with white space around its text.
     expect(subject.run({}, { ...key('k', 99), text: ' {"add":"a"}\t' })).toBe('a')
-    // Another command is refused. Under PBFT that holds even if it has the same fingerprint, which a member could copy.
-    expect(subject.run({ add: 'b' }, key('k', 99, parts === byzantine ? 0 : 1))).toBe('key-reused')
+
+    // Another command is refused. Normally its fingerprint gives it away. Under PBFT a lying member could copy the
+    // first fingerprint, so the command must be refused even then.
+    const fingerprint = parts === byzantine ? 0 : 1
+    expect(subject.run({ add: 'b' }, key('k', 99, fingerprint))).toBe('key-reused')
+
+    // A rejection is kept too. If the command ran again, its message would have the state "ab".
     expect(subject.run({ fails: true }, key('bad', 99))).toBe('failed after ""')
 
     // After the retention, the command runs again, and the expired key "bad" is removed.
@@ -142,6 +185,7 @@ test.each([{}, byzantine])(
 )
 
 test('a full table of keys refuses new ones, and a large result is not applied twice', () => {
+  // One key fills the table.
   const subject = limited({ keysLength: 1 })
   const large = { add: 'x'.repeat(20_000) }
 
@@ -153,11 +197,13 @@ test('a full table of keys refuses new ones, and a large result is not applied t
 })
 
 test('a lower retention frees a full table at once, and keeps the keys that are younger', () => {
+  // Two keys fill the table.
   const subject = limited({ keysLength: 25 })
   subject.run({ add: 'a' }, key('old', 0))
   subject.run({ add: 'b' }, key('young', 40))
   expect(subject.run({ add: 'c' }, key('new', 50))).toBe('too-many-keys')
 
+  // At time 50, lower the retention to 20. The old key has then expired, and the young one expires at 60.
   subject.retain(20, 50)
 
   expect(subject.run({ add: 'c' }, key('new', 50))).toBe('abc')
@@ -170,7 +216,8 @@ test('a key from level 1 expires as it was stored, or one retention after the cl
   subject.run({ add: 'a' }, key('early', 0))
   subject.run({ add: 'b' }, key('late', 80))
 
-  // The keys were stored to expire at 100 and 180. The shared retention ends both at 90 + 20 at the latest.
+  // At level 1, the keys were stored to expire at 100 and 180. At time 90, the cluster sets a retention of 20 for all
+  // keys. The early key still expires at 100, and the late one now at 90 + 20.
   subject.perform({ type: 'raise', level: 2 })
   subject.retain(20, 90)
 
@@ -194,14 +241,15 @@ test('a call of a client is applied once, even after its outcome was dropped or 
   expect(add('a', { sequence: 2, since: 2, lowest: 2 })).toBe('aa')
   expect(add('a', { sequence: 1 })).toBe('expired')
 
-  // Client b evicts client a.
+  // There is room for one client, so b evicts a. The machine no longer knows whether a's call 2 was applied.
   expect(add('b', { sequence: 1 })).toBe('aab')
   expect(add('a', { sequence: 2, since: 2 })).toBe('expired')
 
-  // A call that was first sent after the evicted ones is applied. The old call stays refused, as is one from the
-  // future.
+  // A call that was first sent after all of the evicted client's commands cannot be a retry, and is applied.
   expect(add('a', { sequence: 3, since: 3 })).toBe('aaba')
+  // Client a is known again, but its old call stays refused.
   expect(add('a', { sequence: 2, since: 2 })).toBe('expired')
+  // So is a call that claims to have seen more commands than there have been.
   expect(add('a', { sequence: 4, since: 99 })).toBe('expired')
 })
 
@@ -247,6 +295,8 @@ function failTimers(subject: TestMachine, names: string): TestMachine {
 test('a failed timer is kept until it is retried, dropped, replaced or cancelled', () => {
   const subject = failTimers(new TestMachine(), 'abcde')
 
+  // Retrying makes a pending again. Then b is replaced, c is cancelled, and d is dropped. Dropping does not affect a,
+  // because it is pending by then.
   const retried = subject.perform({ type: 'retryTimers', names: ['a', 'unknown'] })
   subject.run({ schedule: ['b', 9, {}], cancel: 'c' })
   subject.perform({ type: 'dropTimers', names: ['a', 'd'] })
@@ -259,6 +309,7 @@ test('at level 1, a failed timer is deleted', () => {
   expect(failTimers(new TestMachine({}, 1), 'a').timers).toEqual({ pending: [], waiting: [], failed: [] })
 })
 
+// Either limit has room for two of the three failed timers.
 test.each([{ failedTimers: 2 }, { failedTimersLength: 30 }])(
   'the oldest failure is dropped at the limit %o',
   (limit) => {
@@ -270,6 +321,7 @@ test('a timer does not fire in another version than the leader has checked', () 
   const subject = new TestMachine()
   subject.run({ schedule: ['t', 1, {}] })
 
+  // The timer is due, but the leader has checked it for version 0, and the machine has version 1.
   subject.perform({ type: 'fireInVersion', version: 0, time: 1, isAmongDialects: false })
 
   expect(subject.timers).toMatchObject({ pending: ['t'] })
@@ -277,36 +329,44 @@ test('a timer does not fire in another version than the leader has checked', () 
 
 test('failed and waiting timers are in digests, snapshots and backups', () => {
   const subject = failTimers(new TestMachine(), 'f')
+
+  // These two timers have commands of the form [name, input]. The command of w is named "gone", whereas p has that word
+  // only as its input. They go straight into the table, whose rows also have a field `unchecked`.
   const { timers } = subject.machine.state.system
   timers.schedule({ name: 'w', time: 1, value: encodeValue(['gone', 5n], 'command'), unchecked: '' })
   timers.schedule({ name: 'p', time: 1, value: '["kept","gone"]', unchecked: '' })
-  const sums = [subject.sum]
+  const sumAtFirst = subject.sum
 
-  // Timer w has the command "gone", and must wait. Timer p only has that word as its input.
+  // Make the timers with the command "gone" wait, and restore a backup of that state on another machine.
   subject.perform({ type: 'suspendTimers', command: 'gone' })
-  sums.push(subject.sum)
+  const sumWithWaitingTimer = subject.sum
   const copy = new TestMachine()
   install(copy, bytesOf(subject, subject.machine.backup()))
-  subject.perform({ type: 'dropTimers', names: ['f'] })
-  sums.push(subject.sum)
 
-  expect(new Set(sums).size).toBe(3)
-  expect(copy.sum).toBe(sums[1])
+  subject.perform({ type: 'dropTimers', names: ['f'] })
+  const sumWithoutFailedTimer = subject.sum
+
+  expect(new Set([sumAtFirst, sumWithWaitingTimer, sumWithoutFailedTimer]).size).toBe(3)
+  expect(copy.sum).toBe(sumWithWaitingTimer)
   expect(copy.timers).toEqual({ pending: ['p'], waiting: ['w'], failed: ['f'] })
 })
 
 test('effect IDs jump once in each lineage, and the records have the effects on both sides', () => {
-  // A lineage is the cluster's history since a restore. Entering one makes the IDs jump to 1000 times the time.
+  // A restore from a backup loses the newest effects, whose IDs must not be used again. So each restore begins a new
+  // _lineage_, and the first operation that names the lineage makes the IDs jump to 1000 times its time.
   const subject = new TestMachine()
   const enter = (lineage: string, time: number) => subject.perform({ type: 'inputs', time, seed: '', lineage })
   subject.run({ effect: 'pending' })
 
   enter('restored', 2e12)
   subject.run({ effect: 'first' })
+
+  // The IDs do not jump again for the same lineage, even after the state was reloaded from a snapshot.
   install(subject, bytesOf(subject))
   enter('restored', 3e12)
   subject.run({ effect: 'second' })
 
+  // A storage with its own files saves each pending effect as a record with the name `effect:ID`.
   const records = [...new HeadRecords().changes(subject.machine.state).keys()]
   expect(records.filter((name) => name.startsWith('effect:'))).toEqual(
     [1, 2e15 + 1, 2e15 + 2].map((id) => `effect:${id}`),
@@ -335,6 +395,7 @@ test('an event is rejected at level 0', () => {
 })
 
 test('a full table of timers refuses a new one, but lets a timer be replaced', () => {
+  // One timer fills the table.
   const subject = limited({ timersLength: 1, commandLength: 100 })
 
   expect(subject.run(setTimer)).toBe('')
@@ -343,6 +404,7 @@ test('a full table of timers refuses a new one, but lets a timer be replaced', (
 })
 
 test('an invalid time, an invalid name or too much data rejects the command', () => {
+  // `commandLength` limits the timers and events that one command may request.
   const subject = limited({ timersLength: 1, commandLength: 100 })
 
   expect(subject.run({ schedule: ['t', NaN, {}] })).toContain('must be a valid Date')
@@ -357,8 +419,10 @@ test('a context cannot be used after its command has returned', () => {
 })
 
 test('a position is refused once its events are dropped, and in another history', () => {
-  // The first machine keeps only its newest events. The other shares the first eight events, has three more at other
-  // times, and lacks the twelfth.
+  // A _position_ identifies an event by its count, and by a hash of all events so far and their times.
+  //
+  // `small` emits twelve events, but has room only for the newest six. `diverged` keeps all of its events. Its first
+  // eight are the same, the next three have other times, and it lacks the twelfth.
   const small = limited({ eventsLength: 3000 })
   const diverged = new TestMachine()
   const positions = Array.from({ length: 12 }, (_, i) => {
@@ -367,13 +431,16 @@ test('a position is refused once its events are dropped, and in another history'
     return small.machine.state.position
   })
 
-  /** For each position, returns that of the next event, or why there is none. */
+  /** Asks a machine for the event after each of `positions`. Returns that event's position, or why it is refused. */
   const nextPositions = ({ machine }: TestMachine) =>
     positions
       .map((position) => machine.state.system.events.after(position))
       .map((events) => (typeof events === 'string' ? events : events[0]?.position))
 
+  // Events 2 to 6 are gone, 7 to 12 are kept, and nothing follows the last.
   expect(nextPositions(small)).toEqual([...positions.slice(0, 5).fill('expired'), ...positions.slice(6), undefined])
+
+  // The other machine continues within the shared events, and refuses the four positions beyond them.
   expect(nextPositions(diverged).slice(0, 7)).toEqual(positions.slice(1, 8))
   expect(nextPositions(diverged).slice(8)).toEqual(['foreign', 'foreign', 'foreign', 'ahead'])
 })
@@ -399,19 +466,6 @@ test('the digest covers keys, clients, timers and events', () => {
   expect(new Set(sums).size).toBe(runs.length)
 })
 
-function bytesOf({ machine }: TestMachine, source = machine.snapshot()): Uint8Array {
-  const chunks: Uint8Array[] = []
-  for (let chunk = source.next(); chunk !== undefined; chunk = source.next()) chunks.push(chunk)
-  return joinBytes(chunks)
-}
-
-function install({ machine }: TestMachine, bytes: Uint8Array): void {
-  const sink = machine.install()
-  // An odd size, so that the parts end anywhere within the snapshot's texts.
-  for (let at = 0; at < bytes.length; at += 97) sink.write(bytes.subarray(at, at + 97))
-  sink.finish()
-}
-
 test('a state that is reloaded from snapshots or records stays identical to one that is not', () => {
   const limits = { clients: 3, eventsLength: 2000 }
   const steady = limited(limits)
@@ -419,10 +473,11 @@ test('a state that is reloaded from snapshots or records stays identical to one 
   const fromRecords = limited(limits)
   const subjects = [steady, fromSnapshots, fromRecords]
 
-  // The third machine tracks its unsaved pages, as with a storage that has its own files.
+  // The system state consists of short texts, called pages. A storage with its own files saves each changed page as a
+  // record. The test plays such a storage for the third machine, and `isSaved` turns on the tracking of changes.
   const { state } = fromRecords.machine
   const options = { ...state.system.options, isSaved: true }
-  // The head has the retention, and the records here are only the pages.
+  // The retention is not in any page, so it is carried over by hand.
   const { retention } = state.system.keys
   const clearSystem = (): void => {
     state.system = new SystemState(options)
@@ -435,13 +490,15 @@ test('a state that is reloaded from snapshots or records stays identical to one 
     state.system.takeUnsaved(records)
     clearSystem()
 
+    // Leave out the deleted pages, whose text is undefined. The reversal shows that the order does not matter.
     const saved = new Map<string, string>()
     for (const [name, text] of [...records].toReversed()) if (text !== undefined) saved.set(name, text)
     const steps = state.system.loadRecords(saved)
     while (steps.next().done !== true);
   }
 
-  // Each round uses a key, a client and a timer, and timers emit events.
+  // Each round uses a new key, one of four clients, and one of 13 timers. A timer emits an event when it fires. So keys
+  // expire, clients are evicted, and old events are dropped.
   for (let i = 1; i <= 100; i++) {
     const command = { schedule: [`t${i % 13}`, i + 5, { emit: 'é'.repeat(400) }] } as const
     for (const subject of subjects) {
@@ -469,6 +526,7 @@ test('a backup omits the results of clients, and refuses their retries', () => {
   const subject = new TestMachine()
   subject.run({ add: 'a' }, call('c', 1, 0))
 
+  // A backup has no sessions, so the member must open another one, which gets the number 2.
   install(subject, bytesOf(subject, subject.machine.backup()))
   subject.perform({ type: 'open', member: 'a', opening: 1 })
 
@@ -476,6 +534,7 @@ test('a backup omits the results of clients, and refuses their retries', () => {
 })
 
 test('an outcome that cannot be encoded is stored without an error', () => {
+  // The result has a getter that throws, and the error lacks a message.
   const answer = Object.defineProperty({}, 'x', { enumerable: true, get: () => JSON.parse('') })
   const outcomes = [
     { type: 'answer', answer },

@@ -5,6 +5,7 @@ import { initialState, type BenOrState } from './state.ts'
 // Goal: each invariant detects its violation. Method: constructed states that violate it, and states that do not. A
 // node's own votes are in `said`, one entry per round, and those that it has received are in `heard`.
 
+/** A node that has never restarted. `durable` is what its disk holds, which by default is all of `state`. */
 function node(id: string, state: Partial<BenOrState>, durable: Partial<BenOrState> = state): BenOrNode {
   return { id, incarnation: 1, state: { ...initialState(), ...state }, durable: { ...initialState(), ...durable } }
 }
@@ -28,6 +29,7 @@ test('at most one value is proposed per round', () => {
 })
 
 test('a decision locks its value', () => {
+  // After a decision in round 1, every node must report the decided value in all later rounds.
   const name = 'a decision locks its value'
   const decided = node('a', { decided: { type: 'decided', round: 1, value: 1 } })
   const keepsZero = node('b', { said: [{ report: 0 }, { report: 0 }] })

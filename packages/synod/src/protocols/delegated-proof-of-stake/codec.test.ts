@@ -63,6 +63,7 @@ test('messages and records survive a round trip', () => {
 })
 
 test('an unknown type code is malformed', () => {
+  // A record begins with the number of its type. No type of record has one of these.
   for (const number of [0, 7, 200])
     expect(() => delegatedProofOfStakeCodec.readRecord(new Reader(Uint8Array.of(number)))).toThrow(Malformed)
 })

@@ -9,7 +9,8 @@ import { commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-mem
 // another one.
 //
 // Each node is a separate `OneMember`, whose peers the test plays. `accept(from, round, valuesBySlot)`,
-// `prepare(from, round)` and `promise(from, reportedBySlot)` deliver their messages to it.
+// `prepare(from, round)` and `promise(from, reportedBySlot)` deliver their messages to it. The invariant named P2c is
+// Lamport's rule that once a value is chosen, every later ballot proposes that value.
 
 /** A node with this member's state, all of which is durable. */
 function nodeOf(id: string, { state, options: { alpha } }: OneMember): MultiPaxosNode {
@@ -43,6 +44,7 @@ function afterNewLeader(value: Value): MultiPaxosNode[] {
   const b = acceptorOf(value)
   const c = acceptorOf(value)
 
+  // a has seen b's round 1, so it campaigns with a higher one. b's promise reports both slots.
   const a = new OneMember()
   a.prepare('b', 1)
   a.campaign()
@@ -52,7 +54,8 @@ function afterNewLeader(value: Value): MultiPaxosNode[] {
   })
   a.settle()
 
-  // b promises the new ballot, so that the leader's promises are on the disks of a quorum.
+  // b promises the new ballot, so that the leader's promises are on the disks of a quorum. b would ignore a candidate
+  // until its `lease` timer has fired.
   b.timeout('lease')
   b.prepare('a', a.state.promised.round)
   return [nodeOf('b', b), nodeOf('c', c), nodeOf('a', a)]
@@ -60,6 +63,7 @@ function afterNewLeader(value: Value): MultiPaxosNode[] {
 
 /** What the invariants report if b and c have accepted `change`, but the next leader proposes `value` in that slot. */
 function violationIfLeaderProposes(value: Value): string | undefined {
+  // Combine two histories: b and c come from one, and the leader from the other.
   const acceptors = afterNewLeader(change).slice(0, 2)
   const leader = afterNewLeader(value).slice(2)
   return violationIn([...acceptors, ...leader])

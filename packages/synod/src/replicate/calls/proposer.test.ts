@@ -8,8 +8,12 @@ import type { Applied } from '../local-member.ts'
 import { Signals } from '../signals.ts'
 import { Proposer } from './proposer.ts'
 
-// Checks what the proposer retries, with which sequence number, and what the caller sees (pitfalls G1 and G2). Its member
-// responds to each operation with the next item of a script.
+// The proposer gets commands into the log so that each is applied at most once. It first opens a _session_, and then
+// numbers its commands within it, so that the members recognize a retry. A failure is either `Rejected`, which promises
+// that the command was not applied, or `Unknown`, which promises nothing.
+//
+// Goal: check what the proposer retries, with which number, and what the caller sees (pitfalls G1 and G2). Method: a
+// fake member responds to each operation with the next item of a script. These are the items:
 
 const opened = (session: number): Applied => ({ outcome: undefined, session })
 /** A command that is applied without an outcome has found its session expired. */
@@ -51,6 +55,7 @@ function scriptedProposer(...responses: (Applied | Failure)[]): {
   }
   const member = { ...host, ...calls, status: { membership } as EngineStatus, alarm: new ManualTime().alarm }
 
+  // The other parts are stubs that never hold up a command.
   const parts = {
     member,
     machine: { rules: rulesAt(0), version: 0, isSupported: true },
@@ -91,6 +96,7 @@ test('a session is opened only once the member knows how often it was started', 
   incarnation.mockReturnValueOnce(0)
   const { proposer, submitted } = scriptedProposer(opened(1), answered(7))
 
+  // The test calls `advance` for a first try, which finds the incarnation 0. The proposer's own alarm tries again.
   const result = proposer.propose('x')
   proposer.advance()
 
@@ -120,6 +126,8 @@ test('a command is retried until the timeout while there is no leader', async ()
 })
 
 test('a command that times out behind others in flight is rejected, and never sent', async () => {
+  // The proposer sends at most this many commands at once. Sending them advances the clock far beyond the timeout of
+  // the one that is left waiting.
   const inFlightMax = 5000
   const { proposer, submitted } = scriptedProposer(opened(1), ...Array.from({ length: inFlightMax }, () => answered(1)))
 

@@ -8,6 +8,10 @@ import { lockDirectory } from './directory-lock.ts'
 
 // Checks that only one process at a time can lock a data directory. Child processes compete for real locks, and mocks
 // stand in for the runtimes and systems that lock in other ways.
+//
+// Node.js has no call that locks a file, so there are substitutes. SQLite can lock the file `.lock`. On Linux, the
+// `flock` program can lock the file `.lock-owner`, which also has the owner's PID for error messages. A process takes
+// both locks if it can.
 
 let directory: string
 let children: ChildProcess[]
@@ -117,7 +121,7 @@ test('a foreign file with the name of the lock is left alone and reported', asyn
   expect(fs.readFileSync(join(directory, '.lock'), 'utf8')).toContain('no lock')
 })
 
-test('only the owner can access the lock file', async () => {
+test('other users cannot access the lock files', async () => {
   const lock = await lockDirectory(directory)
 
   const groupAndOthers = 0o077
@@ -126,7 +130,7 @@ test('only the owner can access the lock file', async () => {
   lock.release()
 })
 
-test('a directory that cannot be written is refused with its name', async () => {
+test('a directory that does not exist is refused with its name', async () => {
   await expect(lockDirectory(join(directory, 'missing'))).rejects.toThrow(join(directory, 'missing'))
 })
 
@@ -164,11 +168,11 @@ function withoutFlock(): void {
 }
 
 describe.runIf(process.platform === 'linux')('on Linux', () => {
-  /** For each kind of lock, the mocks that leave only that kind available. */
-  const runtimes = { both: () => {}, flock: withoutSqlite, SQLite: withoutFlock }
   const kinds = ['both', 'flock', 'SQLite'] as const
-  const lockWith = async (kind: keyof typeof runtimes): ReturnType<typeof lockDirectory> => {
-    runtimes[kind]()
+  /** For each kind of lock, a function that hides the other kind. */
+  const leaveOnly = { both: () => {}, flock: withoutSqlite, SQLite: withoutFlock }
+  const lockWith = async (kind: keyof typeof leaveOnly): ReturnType<typeof lockDirectory> => {
+    leaveOnly[kind]()
     return lockDirectory(directory).finally(() => vi.restoreAllMocks())
   }
 
@@ -187,7 +191,8 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
   test.each(['both', 'flock'] as const)(
     'after a crash on Node.js 20, locking with %s needs no cleanup',
     async (kind) => {
-      // Leave the file as a holder that was killed would leave it.
+      // A process with only `flock` writes a notice into `.lock`, so that SQLite cannot use the file. Releasing the
+      // lock removes the notice. Put it back, as a process that was killed would have left it.
       const lock = await lockWith('flock')
       const leftover = fs.readFileSync(join(directory, '.lock'))
       lock.release()

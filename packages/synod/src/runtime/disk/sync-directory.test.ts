@@ -7,7 +7,7 @@ import { syncDirectory, syncDirectoryAsync } from './sync-directory.ts'
 
 afterEach(() => void vi.restoreAllMocks())
 
-/** Makes every sync fail, on a system that is not Windows unless `platform` says so. */
+/** Makes every sync fail with this error code, and pretends that the process runs on `platform`. */
 async function failSyncs(code: string, platform: NodeJS.Platform = 'linux'): Promise<void> {
   const error = Object.assign(new Error(`${code}: fsync`), { code })
   // Node.js does not export the class of file handles, so any open file serves to reach its prototype.

@@ -73,7 +73,7 @@ describe('a machine’s clock', () => {
   })
 
   test('never fires early because of rounding', () => {
-    // The skew, the rate and the interval are all inexact as floats. Each alarm sets the next, for 1000 ms.
+    // The skew, the rate and the interval are all inexact as floats. Each alarm sets the next, until world time 1000.
     const schedule = new Schedule()
     const early: number[] = []
     let due = 0

@@ -34,7 +34,8 @@ test('decoding ahead stops at a malformed operation', () => {
 test('long commands on a large store give the same results as their individual operations', () => {
   // A step deletes at most this many keys, so a range deletion pauses its command.
   const keysPerStep = 5
-  const machine = new ReplicatedStore(undefined, keysPerStep)
+  const defaultChecksum = undefined
+  const machine = new ReplicatedStore(defaultChecksum, keysPerStep)
   const reference = new Store()
 
   for (let index = 1; index <= 60; index++) {

@@ -12,7 +12,8 @@ import {
 import type { RangeRequest, RangeResult, TxnRequest } from '../index.ts'
 
 // Goal: the cost of a page of results does not grow with the keys that are not on it. Method: in a large store, count
-// the keys that a range visits, instead of measuring time.
+// the keys that a range visits, instead of measuring time. The store's tree holds every key that has any history, even
+// a deleted one, so a range may visit keys that do not exist at the revision that it reads.
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const total = 50_000
@@ -32,6 +33,7 @@ function filled(): Store {
   return store
 }
 
+/** All names begin with "key", so they sort before "kez". */
 const everything = rangeOf(bytes('key'), { rangeEnd: bytes('kez'), keysOnly: true })
 
 /** Returns the result, and how many keys were visited. */
@@ -66,11 +68,13 @@ test('reading one key and the total count visits about two keys, now and at a pa
   remove(store, name(total - 100), 'kez')
   put(store, name(total - 50))
 
+  // The second key is visited to learn whether there are `more`. The count is higher by 500 - 100 + 1.
   expect(page(store, { limit: 1 })).toMatchObject({ count: total + 401, more: true, visited: 2 })
-  // One key that was added later lies between the two.
+  // At the past revision, the scan also passes over one of the added keys, which lies between the first two.
   expect(page(store, { limit: 1, revision })).toMatchObject({ count: total, more: true, visited: 3 })
   expect(page(store, { countOnly: true, revision })).toMatchObject({ count: total, visited: 0 })
 
+  // A page of ten keys from the last thousand.
   const rest = { key: bytes(name(total - 1000)), limit: 10 }
   expect(page(store, { ...rest, revision })).toMatchObject({ count: 1000, visited: 11 })
   expect(page(store, rest)).toMatchObject({ count: 901, visited: 11 })
@@ -80,6 +84,8 @@ test('keys are counted one by one if there have been more changes than keys', ()
   const store = new Store()
   for (let i = 0; i < 50; i++) put(store, name(i))
   const { revision } = store
+
+  // Write the even keys up to 98 many times, which adds 25 keys. Then delete the first 30, which leaves 45.
   for (let round = 0; round < 50; round++) for (let i = 0; i < 50; i++) put(store, name(2 * i))
   remove(store, name(0), name(30))
 
@@ -92,11 +98,12 @@ test('a transaction that reads too many keys is rejected before it changes anyth
   const store = filled()
   const { revision } = store
   const all = { ...everything, keysOnly: true }
-  const put = putOf(bytes('a'), bytes('v'))
+  const write = putOf(bytes('a'), bytes('v'))
+  /** A transaction that writes, and then reads the ranges. One range is in a nested transaction, which counts too. */
   const txn = (ranges: readonly RangeRequest[]): TxnRequest => ({
     type: 'txn',
     compare: [],
-    success: [put, ...ranges.slice(1), { type: 'txn', compare: [], success: ranges.slice(0, 1), failure: [] }],
+    success: [write, ...ranges.slice(1), { type: 'txn', compare: [], success: ranges.slice(0, 1), failure: [] }],
     failure: [],
   })
   const times = (count: number, range: RangeRequest): RangeRequest[] => Array.from({ length: count }, () => range)
@@ -126,11 +133,13 @@ test('a write compares many keys in steps, and needs its bytes only when it begi
   }
   const written = putOf(bytes('a'), bytes('b'))
 
-  let result = store.begin({ type: 'txn', compare: [compare], success: [written], failure: [] }, 2000)
+  // `begin` and `proceed` each take one step of limited size, and return undefined until the operation is complete.
+  const keysPerStep = 2000
+  let result = store.begin({ type: 'txn', compare: [compare], success: [written], failure: [] }, keysPerStep)
   // Overwrite the request's bytes, as the reuse of a command's buffer would.
   for (const view of [compare.key, compare.rangeEnd, operand.bytes, written.key, written.value]) view.fill(1)
   let steps = 0
-  for (; result === undefined; steps++) result = store.proceed(2000)
+  for (; result === undefined; steps++) result = store.proceed(keysPerStep)
 
   expect(steps).toBeGreaterThan(5)
   expect(result).toMatchObject({ succeeded: true, revision: revision + 1 })
@@ -143,17 +152,18 @@ test('a read in progress delays only the compactions that follow its start', () 
     for (let i = 0; i < 3; i++) put(store, 'a')
     store.apply({ type: 'compact', revision: store.revision, physical: false })
   }
+  /** Frees all compacted changes that it may. Returns whether some had to stay, and how many the store's log has. */
   const reclaim = (): { isBlocked: boolean; changes: number } => {
     const isBlocked = store.reclaim(Infinity)
     return { isBlocked, changes: store.log.count }
   }
 
-  // A read holds the log. The compaction after its start frees nothing.
+  // A read calls `hold` to keep the revisions that are readable at its start. So a later compaction frees nothing.
   const releaseFirst = store.log.hold(store.compacted)
   writeAndCompact()
   expect(reclaim()).toEqual({ isBlocked: true, changes: 3 })
 
-  // A second read starts before the first ends, but does not delay that compaction.
+  // A second read starts before the first ends, but does not delay that compaction. Only the newest value is left.
   store.log.hold(store.compacted)
   releaseFirst()
   expect(reclaim()).toEqual({ isBlocked: false, changes: 1 })

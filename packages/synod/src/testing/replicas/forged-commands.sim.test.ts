@@ -13,8 +13,13 @@ import type { SimulatedReplicas } from './simulated-replicas.ts'
 // was not. Method: callers use the correct members a, b and c, and lose some responses. The faulty member d knows each
 // call in advance. Before and between its attempts, d proposes commands in the name of its client, key or session.
 //
-// A client numbers its calls with `sequence`. `lowest` is the oldest call that it still waits for, and `since` is the
-// count of commands that it saw before the call. Members keep each client's outcomes in a record, which can be evicted.
+// A call comes either from a client, which may send it through any member, or from a member itself. A client numbers
+// its calls with `sequence`. `lowest` is the oldest call that it still waits for, and `since` is the count of commands
+// that it saw before the call. The members keep the clients' outcomes in a table, which here has room for one client.
+// A member numbers its own calls in the same way, within its _session_. Any call may also have an idempotency key.
+//
+// `cluster.choose(n)` draws a random number below n. A failure is either `Rejected`, which promises that the command
+// was not applied, or `Unknown`, which promises nothing.
 
 /**
  * The state lists the applied commands, and a command's result is that list. d uses the commands `close` and `open`:
@@ -38,7 +43,10 @@ interface CallRecord {
   readonly command: string
   readonly client: ClientCall | undefined
   readonly key: string | undefined
-  /** How often d may have had the command applied as a call of its own, which nothing can prevent. */
+  /**
+   * d can send the same command as a new call of its own, and nothing can prevent that. This counts how often d may
+   * have had the command applied in that way.
+   */
   copies: number
   response?: unknown
 }
@@ -51,6 +59,7 @@ function pick<Item>(cluster: Cluster, items: readonly Item[]): Item {
   return items[cluster.choose(items.length)] as Item
 }
 
+/** Proposes a command at a member, under the given client's call and key. Returns the result or the failure. */
 async function attempt(replica: Replica, command: string, { client, key }: Partial<CallRecord>): Promise<unknown> {
   return replica.proposer.propose(command, { client, key }).catch(asResponse)
 }
@@ -79,13 +88,14 @@ async function callAsClient(cluster: Cluster, record: CallRecord, client: Client
   }
 }
 
-/** A member repeats its own call itself. */
+/** Makes a call at a correct member, after d has struck. There is no loop, because a member does its own retries. */
 async function callAsMember(cluster: Cluster, record: CallRecord): Promise<unknown> {
   const member = pick(cluster, correct)
   await forgeForMember(cluster, record, member)
   return attempt(replicaOf(cluster, member), record.command, record)
 }
 
+/** What `connect` reports for a final failure. `isInDoubt` says that an earlier attempt may have been applied. */
 function asSeenByCaller(failure: Failure, isInDoubt: boolean): Failure {
   return finalFailure({ intent: { type: 'command' }, isInDoubt } as Call, failure)
 }
@@ -95,16 +105,18 @@ async function forgeForClient(cluster: Cluster, record: CallRecord, client: Clie
   const faulty = replicaOf(cluster, 'd')
   const { command, key } = record
 
-  // An exact copy is the call itself.
+  // In half of the cases, d first sends the call unchanged. That is only another attempt, and does not count as a copy.
   if (cluster.choose(2) === 0) await attempt(faulty, command, record)
 
   switch (pick(cluster, ['nothing', 'replace', 'raise lowest', 'evict', 'record a rejection'] as const)) {
     case 'nothing':
       return
     case 'replace':
+      // Send another command under the call's number.
       await attempt(faulty, 'forged', { client })
       return
     case 'raise lowest': {
+      // Claim that the client no longer waits for the call, so that its outcome is dropped.
       const next = client.sequence + 1
       await attempt(faulty, 'forged', { client: { ...client, sequence: next, lowest: next } })
       return
@@ -112,7 +124,8 @@ async function forgeForClient(cluster: Cluster, record: CallRecord, client: Clie
     case 'evict':
       return evict(faulty)
     case 'record a rejection': {
-      // Once the real outcome is evicted, try to store a rejection of the same call in its place.
+      // Once the real outcome is evicted, try to store a rejection of the same call in its place. A recent `since`
+      // makes the call look new, and the closed machine rejects it.
       await evict(faulty)
       await attempt(faulty, 'close', {})
       const since = faulty.machine.state.commands
@@ -123,19 +136,22 @@ async function forgeForClient(cluster: Cluster, record: CallRecord, client: Clie
   }
 }
 
-/** Fills the table of clients, which has room for one. */
+/** Makes a call as a new client, which evicts the real client from the table. */
 async function evict(faulty: Replica): Promise<void> {
   const since = faulty.machine.state.commands
   await attempt(faulty, 'forged', { client: { id: `other-${since}`, sequence: 1, lowest: 1, since } })
 }
 
-/** Proposes another command with the call's key and fingerprint, and then under the member's next number. */
+/** Makes the faulty member's two moves against a call that `member` is about to make. */
 async function forgeForMember(cluster: Cluster, { command, key }: CallRecord, member: string): Promise<void> {
   const { proposer, local, machine: replicated } = replicaOf(cluster, 'd')
 
+  // Use the call's key for another command. A key recognizes its command by a fingerprint, and `unvalidated` makes the
+  // proposer send the fingerprint of the real command.
   if (key !== undefined)
     await proposer.propose('forged', { key, unvalidated: encodeValue(command, 'command') }).catch(asResponse)
 
+  // Submit another command in the member's session, under the sequence number that the member will use next.
   const session = replicated.state.sessions.write().findLast((entry) => entry.member === member)
   if (session === undefined) return
 
@@ -162,7 +178,7 @@ async function scenario(cluster: Cluster, calls: number): Promise<unknown[]> {
   const records: CallRecord[] = []
   for (let number = 1; number <= calls; number++) {
     const since = replicaOf(cluster, 'a').machine.state.commands
-    // The odd numbers are left for d, so that one forged `lowest` does not end the client's later calls too.
+    // The client uses only even numbers. The move 'raise lowest' uses the next odd one, and so affects only this call.
     const sequence = 2 * number
     const client = cluster.choose(4) > 0 ? { id: 'client', sequence, lowest: sequence, since } : undefined
     const key = cluster.choose(3) === 0 ? `key ${number}` : undefined

@@ -7,6 +7,8 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // Goal: a snapshot that a crash left half written does not prevent a restart (redisraft#654, #43). Method: a single
 // member, which no peer could repair, takes its first snapshot. Each run cuts the power after a different disk
 // operation, starting at the snapshot's first byte. Until it is complete, a snapshot is in the file `snapshot-aside`.
+
+/** Enough writes for the member to take a snapshot. */
 const puts = 60
 
 interface Outcome {

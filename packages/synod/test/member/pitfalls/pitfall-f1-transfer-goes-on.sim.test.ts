@@ -13,31 +13,32 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 test('a repeatedly interrupted transfer never restarts from the beginning', () => {
   const cluster = new TallyCluster()
   cluster.startAll()
-  const [away = 'b', here = 'c'] = cluster.followers()
+  const [lagging = 'b', current = 'c'] = cluster.followers()
   // One follower misses so many writes that it needs a snapshot of many chunks.
-  cluster.kill(away)
-  cluster.puts(1, 1500, () => here)
+  cluster.kill(lagging)
+  cluster.puts(1, 1500, () => current)
 
   // `lost` has the offsets of the chunks that were dropped once. `onFrame` returns false to drop a frame.
   const lost = new Set<number>()
   const firstChunkTimes: number[] = []
   cluster.onFrame = (_from, to, frame) => {
-    if (to !== away) return true
+    if (to !== lagging) return true
     const message = readPeerMessage(openFrame(frame, crc32), raftCodec)
     if (message.type !== 'chunk') return true
 
     if (message.offset === 0) firstChunkTimes.push(cluster.now)
-    const isThirdChunk = (message.offset / message.bytes.length) % 3 === 2
+    const chunkNumber = message.offset / message.bytes.length
+    const isThirdChunk = chunkNumber % 3 === 2
     if (!isThirdChunk || lost.has(message.offset)) return true
 
     lost.add(message.offset)
-    cluster.isolate(away)
+    cluster.isolate(lagging)
     cluster.schedule.after(100, () => cluster.heal())
     return false
   }
 
-  cluster.start(away)
-  expect(cluster.run(20_000, () => cluster.logs.includes(`${away} info installed a snapshot`))).toBe(true)
+  cluster.start(lagging)
+  expect(cluster.run(20_000, () => cluster.logs.includes(`${lagging} info installed a snapshot`))).toBe(true)
 
   expect(lost.size).toBeGreaterThan(2)
   expect(firstChunkTimes).toHaveLength(1)

@@ -20,6 +20,7 @@ test.each(['a|b', 'a|bc', 'a|b|c', 'ac|bd', 'ab|cde', 'ae|bcd', 'bd|ace', 'a|c|b
     const cutLinks = new Set(cut.map((pair) => pair.join('>')))
     const discRadius = 27
 
+    // `round` is the ring's default shape.
     const seating = new Seating(members, cutLinks, round, discRadius)
 
     // A wall is a list of corners. `neighbors` pairs them into segments, and also the last with the first, which is

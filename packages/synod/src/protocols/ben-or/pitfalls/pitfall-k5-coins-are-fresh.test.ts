@@ -7,6 +7,9 @@ import { defaultBenOrOptions } from '../options.ts'
 
 // Goal: each node tosses at most one coin per round, only after the votes have arrived, and only if it needs one.
 // Method: an environment that records each toss.
+//
+// In each round, a node sends a report and then a proposal, and here waits for two of each. It tosses a coin if none
+// of the proposals has a value, which happens when the reports differ.
 
 function recordingWorld(tosses: string[]): ManualWorld<BenOr, Message, Durable> {
   const world = new ManualWorld<BenOr, Message, Durable>(
@@ -28,6 +31,7 @@ test('the coin is tossed once, after enough proposals have arrived', () => {
   world.ask('a', (benOr) => benOr.propose(0))
   world.ask('b', (benOr) => benOr.propose(1))
 
+  // The reports differ, but each node has only one proposal so far.
   world.deliverAll(({ message }) => message.type === 'report')
   world.deliverAll(({ from, message }) => from === 'a' && message.type === 'proposal')
   expect(tosses).toEqual([])

@@ -15,13 +15,14 @@ test('only the first vote from a node counts, even if a later one differs', () =
   for (const value of [1, 1, 0] as const)
     world.ask('p1', (benOr) => benOr.receive({ type: 'report', round: 1, value }, 'p2'))
 
+  // Three reports would be enough to go on, if each of them counted.
   expect(world.node('p1').state).toMatchObject({ waitsFor: 'report', heard: [{ report: { p2: 1 } }] })
 })
 
 test('votes for a later round are buffered until that round', () => {
   const world = benOrWorld(3, { f: 1 })
 
-  // The votes arrive in reverse order, before p1 has an input. Round 1 has no proposal, and round 2 decides.
+  // The votes arrive in reverse order, before p1 has an input. Round 1 proposes no value, and round 2 decides 1.
   const earlyVotes = [
     { type: 'proposal', round: 2, value: 1 },
     { type: 'report', round: 2, value: 1 },
@@ -45,11 +46,13 @@ test('a node that is one round behind requests the votes that it missed', () => 
     for (const envelope of world.underWay.filter(({ to }) => to === 'p3')) world.lose(envelope)
   }
 
+  // Only p1 and p2 complete round 1.
   loseMessagesToP3()
   world.deliverAll(({ to, message }) => to !== 'p3' && message.round === 1)
   loseMessagesToP3()
   expect(world.ids.map((id) => world.node(id).state.round)).toEqual([2, 2, 1])
 
+  // When its timer `repeat` fires, p3 asks for the votes of its round with a message of the type `missing`.
   world.fire('p3', 'repeat')
   world.deliverAll(({ to, message }) => to === 'p3' || message.type === 'missing')
 

@@ -10,6 +10,7 @@ import { ballotOf, commandOf, OneMember } from '../../../../test/fixtures/multi-
 // cluster of five, a, b and c have accepted one value in round 1, and d another one in round 2. The candidate a needs
 // only two promises besides its own, so d's value wins exactly if d's promise is among the first two.
 describe('pitfall C2: the highest ballot wins, not the majority', () => {
+  // What an acceptor reports: a value, with the round and the leader (`id`) of the ballot in which it was accepted.
   const frequent = { round: 1, id: 'e', value: commandOf('frequent', 1) }
   const newest = { round: 2, id: 'd', value: commandOf('newest', 2) }
 
@@ -30,6 +31,7 @@ describe('pitfall C2: the highest ballot wins, not the majority', () => {
 
     for (const id of order) member.promise(id, { 1: id === 'd' ? newest : frequent })
 
+    // `commandOf` stores its name as the command's `origin`.
     expect(member.proposed()[1]?.command?.origin).toBe(proposed)
   })
 })

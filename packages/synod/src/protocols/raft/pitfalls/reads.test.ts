@@ -2,9 +2,17 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 import { present } from '../../../core/index.ts'
 
-// A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `run(ms)` lets
-// time pass, and `deliver()` only delivers the messages in `packets`. `read(member, readId)` begins a read. Its outcome
-// appears in `happenings`, as `unreadable`, or as `readable` with the index that must be applied before it is served.
+// A `World` is a simulated cluster, which the tests drive with these methods:
+//
+// - `elect` starts it with the given leader. A new leader appends a no-op, and this first one has index 1.
+// - `run(ms)` lets time pass. `deliver()` only delivers the messages in `packets`, and `reach(condition)` stops doing
+//   so once the condition holds. `fire(member, timer)` makes a timer expire.
+// - `propose(member, n)` proposes the command n.
+// - `read(member, readId)` begins a read, and returns whether the member has accepted it. The outcome appears in
+//   `happenings`, as `unreadable`, or as `readable` with the index that must be applied before the read is served.
+//
+// Before it answers a read, a leader confirms that it still leads with a _round_ of heartbeats. Rounds are numbered,
+// and a follower's response (`appended`) repeats the number.
 
 // Goal: a leader answers no read before an entry of its term is committed (Ongaro §6.4; redisraft#22).
 // Method: a new leader that does not yet know that its predecessor's command is committed is asked at once.
@@ -13,6 +21,7 @@ describe('pitfall D1: no read before the no-op', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
 
+    // a commits a command at index 2. The link from a to c is cut, so only b receives it.
     world.cut.add('a>c')
     world.propose('a', 1)
     world.reach(() => world.state('a').commitIndex >= 2)
@@ -30,6 +39,7 @@ describe('pitfall D1: no read before the no-op', () => {
     expect(world.read('b', 7)).toBe(true)
     expect(world.happenings.filter(({ type }) => type === 'readable')).toEqual([])
 
+    // The read is released once b's own no-op, at index 3, is committed.
     world.deliver()
     expect(world.happenings.filter(({ type }) => type === 'readable')).toEqual([
       { type: 'readable', node: 'b', id: 7, index: 3 },
@@ -38,6 +48,8 @@ describe('pitfall D1: no read before the no-op', () => {
 
   test("responses to heartbeats do not release a read until an entry of the leader's term is committed", () => {
     const world = new World({ members: ['a', 'b', 'c'] })
+
+    // Every member starts with one entry of term 1 on its disk, so the leader's no-op will have index 2.
     for (const member of world.members.values()) {
       member.journal.push({
         type: 'entries',
@@ -59,9 +71,12 @@ describe('pitfall D1: no read before the no-op', () => {
     world.read('a', 1)
     world.fire('a', 'heartbeat')
     world.deliver()
+
+    // b has confirmed the round, which would otherwise be enough.
     expect(world.state('a').progress['b']).toMatchObject({ round: world.state('a').round })
     expect(world.happenings.filter(({ type }) => type === 'readable')).toEqual([])
 
+    // In time, the leader sends its no-op again.
     world.run(500)
     expect(world.happenings.filter(({ type }) => type === 'readable')).toEqual([
       { type: 'readable', node: 'a', id: 1, index: 2 },
@@ -69,9 +84,8 @@ describe('pitfall D1: no read before the no-op', () => {
   })
 })
 
-// Goal: only responses to messages that were sent after a read arrived can confirm it (etcd#20418). The leader numbers
-// its heartbeats in rounds for this. Method: the tests replay old responses, depose a leader unnoticed, and reuse a
-// read ID.
+// Goal: only responses to messages that were sent after a read arrived can confirm it (etcd#20418). Method: the tests
+// replay old responses, depose a leader unnoticed, and reuse a read ID.
 describe('pitfall D2: leadership is confirmed after the read arrives', () => {
   const answeredReads = (world: World): unknown[] => world.happenings.filter(({ type }) => type === 'readable')
 
@@ -111,6 +125,7 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
     world.elect('a')
     const heartbeat = { type: 'appendEntries', prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 0 } as const
 
+    // The current term is 1, so the response must have the round 0 in place of 700.
     world.raft('b').receive({ ...heartbeat, term: 0, round: 700 }, 'a')
 
     expect(world.sent('appended').at(-1)).toMatchObject({ from: 'b', term: 1, round: 0 })
@@ -119,6 +134,8 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
   test('a deposed leader never answers a read, and reports it as failed', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.elect('a')
+
+    // b takes over and commits a command, while a is cut off.
     world.partition(['a'], ['b', 'c'])
     world.run(1500)
     world.fire('b', 'election')
@@ -173,6 +190,7 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
 // deposed meanwhile does not answer.
 describe('pitfall D3: a read is pinned and confirmed', () => {
   test('a leader that does not know that it was deposed never answers a read', () => {
+    // Without `checkQuorum`, a leader that is cut off does not step down by itself.
     const world = new World({ members: ['a', 'b', 'c'], raft: { checkQuorum: false } })
     world.elect('a')
     world.propose('a', 1)

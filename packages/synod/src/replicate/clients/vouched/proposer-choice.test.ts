@@ -38,12 +38,16 @@ test('a primary that keeps being late is avoided for longer, until it has been p
 })
 
 test('a proposer that answers first has not failed, but one that responds with an error has', () => {
+  // A `Poll` asks every member for the outcome of a batch. It sends each question through a `Panel`, together with an
+  // `Asker` that takes the response. This panel only collects the askers, so that the test can respond.
   const askers: Asker[] = []
   const ask: Panel['ask'] = (_link, _question, _proposes, asker) => askers.push(asker)
   const poll = new Poll(questionOf('commands', 'batch'), { ask } as Panel, () => undefined)
   const everyMemberProposes = (): boolean => true
-  poll.ask(links, everyMemberProposes, 0)
+  const now = 0
+  poll.ask(links, everyMemberProposes, now)
 
+  // a answers, b responds with an error, and c and d are still silent.
   const [askerOfA, askerOfB] = askers
   askerOfA?.answered({ key: 'key of a', cluster: 'c1', fields: [''] })
   askerOfB?.failed(new Rejected('it is stopping', { code: 'stopping' }))
