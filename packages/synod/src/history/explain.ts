@@ -189,12 +189,12 @@ function findStarts<Operation, Result, State>(
     const later = prefix.filter(({ invoked }) => invoked > time)
     starts = current.all.map((configuration) => {
       // These unknown calls have taken effect in it, by their index in `prefix`. The others may still do so later.
-      const { used } = configuration
+      const { placedUnknown } = configuration
       const value = search.stateOf(configuration)
       // For a nondeterministic model, the checker tracks single states, but `model` expects a list of possible states.
       const state = (model.nondeterministic === undefined ? value : [value]) as State
       const unusedUnknown = prefix.filter(
-        ({ outcome, invoked }, i) => outcome !== 'ok' && invoked <= time && !used.includes(i),
+        ({ outcome, invoked }, i) => outcome !== 'ok' && invoked <= time && !placedUnknown.includes(i),
       )
       return { state, text: textOf(state, model), calls: [...unusedUnknown, ...later] }
     })
