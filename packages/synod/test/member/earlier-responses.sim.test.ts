@@ -134,7 +134,7 @@ test('read IDs use up the epoch, so that a long run never reaches those of the n
   // its reads, so set that count such that the next read reaches this point.
   const reservingId = (epoch + 0.75) * 2 ** 32
   const firstId = member.core.sequences.requestId(0)
-  Object.assign(member.reads, { requests: reservingId - firstId - 1 })
+  Object.assign(member.reads, { usedIdCount: reservingId - firstId - 1 })
 
   cluster.read(id)
 
