@@ -16,7 +16,7 @@ import {
 } from './plan/draw-faults.ts'
 import { drawStrikes, strikesWithout, type DrawnStrikes } from './plan/draw-strikes.ts'
 import { between, chance, Draws, exponential, pick, shuffled, within, type Duration } from './plan/draws.ts'
-import { lastingFaultTypes, type type FaultType, type LastingFault, type Slowdown } from './plan/faults.ts'
+import { lastingFaultTypes, type FaultType, type LastingFault, type Slowdown } from './plan/faults.ts'
 import type { AdminOperation, ClientOperation, Plan } from './plan/plan.ts'
 import { frailNodesOf } from './plan/strikes.ts'
 import type { Subject } from './subject.ts'
