@@ -213,7 +213,7 @@ test('a snapshot in which a key refers to a missing lease is rejected', () => {
   store.apply({ type: 'leaseGrant', id: 1n, ttlSeconds: 60 })
   store.apply(put('k', 'v', 1n))
   // Simulate a bug that writes bad data with valid checksums.
-  Reflect.set(store.leases, 'granted', [])
+  Reflect.set(store.leases, 'inGrantOrder', [])
 
   expect(() => restore(drain(new StoreSnapshot(store)))).toThrow('1 keys refer to a lease that does not exist')
 })
