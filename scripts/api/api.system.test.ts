@@ -67,6 +67,17 @@ describe('the API check', () => {
     expect(staleReports(read())).toEqual(stale)
   })
 
+  test.each(['/** @internal */', '/**\n     * For our own packages.\n     *\n     * @internal\n     */'])(
+    'leaves out the types behind a member with the comment %j',
+    (comment) => {
+      write('dist/counter.d.ts', counter.replace('/** Adds one. */', comment))
+
+      writeReports(read())
+
+      expect(readFileSync(join(folder, 'api-report/index.txt'), 'utf8')).not.toContain('interface Limits')
+    },
+  )
+
   test('fails for the report of an entry point that was removed', () => {
     write('api-report/gone.txt', '')
 

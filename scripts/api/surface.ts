@@ -131,11 +131,17 @@ class SurfaceReader {
 function identifiersIn(node: Node): Node[] {
   if (isIdentifier(node)) return [node]
   // The types behind an internal member are not part of the API.
-  if (/^\s*\/\*\* @internal/.test(node.getFullText())) return []
+  if (isInternalMember(node)) return []
 
   const found: Node[] = []
   node.forEachChild((child) => void found.push(...identifiersIn(child)))
   return found
+}
+
+function isInternalMember(node: Node): boolean {
+  const isTopLevel = node.parent?.kind === SyntaxKind.SourceFile
+  const leadingComment = /^\s*\/\*\*[^]*?\*\//.exec(node.getFullText())?.[0] ?? ''
+  return !isTopLevel && leadingComment.includes('@internal')
 }
 
 function sourceOf(statement: Node): string {
