@@ -37,7 +37,7 @@ test('a real member saves incremental snapshots, and recovers everything after a
 
     await node.restart()
     // A count of 0 is left out of the response.
-    expect(await client.call('KV/Range', { ...everything, countOnly: true })).not.toHaveProperty('count')
+    expect(await client.call('KV/Range', { ...everything, countOnly: true })).toEqual({ header: expect.anything() })
   } finally {
     client.close()
     await node.stop()

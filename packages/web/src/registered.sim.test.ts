@@ -30,5 +30,6 @@ test('each lens has the name of a subject or a model, by which the page finds it
   const named = [...ownSubjects.map(({ subject }) => subject), ...ownModels, explorableFlp]
   const files = globSync('lenses/*.ts', { cwd: import.meta.dirname })
 
+  expect(files).toContain('lenses/raft.ts')
   expect(named.map(({ name }) => `lenses/${name}.ts`)).toEqual(expect.arrayContaining(files))
 })

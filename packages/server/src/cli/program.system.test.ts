@@ -313,18 +313,22 @@ describe('one member', () => {
   })
 
   test('a signal stops it at any time, including during startup', async () => {
-    // The log lines after which the signal is sent.
-    const moments = [/./, /formatted/, /serves clients on/]
+    // The signal is sent after this log line. During startup, it may kill the process, which then has no exit code.
+    // A member that serves clients must stop gracefully.
+    const moments = [
+      { line: /./, exitCodes: [0, null] },
+      { line: /formatted/, exitCodes: [0, null] },
+      { line: /serves clients on/, exitCodes: [0] },
+    ]
     await Promise.all(
-      moments.map(async (moment) => {
+      moments.map(async ({ line, exitCodes }) => {
         using folder = temporaryFolder()
         const port = await freePorts(1)
         const addresses = ['--listen-client-urls', 'http://127.0.0.1:0', '--initial-advertise-peer-urls']
         const server = synod(['start', '--data-dir', folder.path, ...addresses, `http://127.0.0.1:${port}`])
-        await server.said(moment)
+        await server.said(line)
         server.signal('SIGTERM')
-        // The code is null if the signal came before the process had a handler for it.
-        expect([0, null]).toContain((await server.ended()).code)
+        expect(exitCodes).toContain((await server.ended()).code)
       }),
     )
   })

@@ -1,6 +1,7 @@
 import { Agent, request } from 'node:http'
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
+import { setImmediate as nextTick } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { Rejected, Unknown } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
@@ -293,7 +294,7 @@ describe('limits', () => {
   })
 })
 
-test('a gateway call that its client abandons gets no response, and is counted as cancelled', async () => {
+test('a gateway call that its client abandons is counted as cancelled, and not again when it fails', async () => {
   const node = await startedNode()
   node.replica.failure = noLeader
 
@@ -310,9 +311,13 @@ test('a gateway call that its client abandons gets no response, and is counted a
   const cancelled = 1
   await expect.poll(() => node.web.gateway.called[0]?.handled[cancelled]).toBe(1)
 
-  // The put goes on, and will fail for lack of a leader when its client is already gone.
+  // The put goes on, and fails in the next tick for lack of a leader, when its client is already gone.
   submit(...held)
+  await nextTick()
+
   expect(node.web.gateway.called).toMatchObject([{ path: '/etcdserverpb.KV/Put', started: 1 }])
+  const endedCalls = node.web.gateway.called[0]?.handled.reduce((sum, count) => sum + count)
+  expect(endedCalls).toBe(1)
 })
 
 test('hashkv reports -1 as the compacted revision before the first compaction', async () => {

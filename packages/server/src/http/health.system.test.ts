@@ -167,7 +167,11 @@ describe('a separate metrics port', () => {
     const { port } = await node.web.listen('127.0.0.1', 0)
     const browser = { accept: 'text/html,application/xhtml+xml' }
 
-    expect((await askHttp(port, 'GET', '/', '', browser)).text).not.toContain('/v3/')
+    // A metrics port has neither the console nor the JSON API.
+    const welcome = await askHttp(port, 'GET', '/', '', browser)
+    expect(welcome).toMatchObject({ status: 200, text: expect.stringContaining('This is Synod') })
+    expect(welcome.text).not.toContain('/v3/')
+
     const toConsole = { status: 302, headers: { location: '/console/' } }
     expect(await askHttp(node.port, 'GET', '/', '', browser)).toMatchObject(toConsole)
     expect(await askHttp(node.port, 'GET', '/')).toMatchObject({ status: 404, text: '404 page not found\n' })

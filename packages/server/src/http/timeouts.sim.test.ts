@@ -17,9 +17,9 @@ test('a connection is reused, and pipelined requests get their responses in orde
     const { text, closed } = await say(node.port, ask('/readyz').repeat(20) + ask('/nope') + ask('/livez'))
 
     expect(closed).toBe(false)
-    // The 20 requests for /readyz and the one for /livez succeed. The 404 for /nope must come before the last of those.
-    expect(text.match(/HTTP\/1\.1 200/g)).toHaveLength(21)
-    expect(text.lastIndexOf('404')).toBeLessThan(text.lastIndexOf('200 OK'))
+    const statuses = text.match(/(?<=HTTP\/1\.1 )\d{3}/g)
+    const readyzStatuses = Array.from({ length: 20 }, () => '200')
+    expect(statuses).toEqual([...readyzStatuses, '404', '200'])
   }))
 
 test('a request that waits for a lock is not mistaken for a stalled client', () =>

@@ -79,5 +79,5 @@ test('while CORRUPT is active, writes fail, reads work, and no lease expires', (
     expect(await client.call('KV/Txn', { success: [{ requestRange: { key } }] })).toMatchObject({ succeeded: true })
     expect(await client.call('Maintenance/Status', {})).toMatchObject({ errors: ['memberID:5 alarm:CORRUPT '] })
     // Listing the alarms of another type finds none.
-    expect(await client.call('Maintenance/Alarm', { alarm: 'NOSPACE' })).not.toHaveProperty('alarms')
+    expect(await client.call('Maintenance/Alarm', { alarm: 'NOSPACE' })).toEqual({ header: expect.anything() })
   }))

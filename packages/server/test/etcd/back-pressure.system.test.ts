@@ -1,9 +1,10 @@
 import { setImmediate as nextTick } from 'node:timers/promises'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { connect } from 'synod/internal/grpc'
 import type { GrpcChannel } from 'synod/internal/grpc'
 import { putOf, rangeOf, sortOrders } from 'synod/internal/store'
 import { ProtoWriter, writeRange, writeTxn, writeWatchCreate } from 'synod/internal/wire'
+import { StoreDatabase } from '../../src/snapshots/store-database.ts'
 import type { OneNode } from '../fixtures/one-node.ts'
 import { startedNode } from '../fixtures/started-node.ts'
 
@@ -110,12 +111,23 @@ test('snapshot downloads beyond the limit wait for their turn', async () => {
   const node = await startedNode()
   const channel = channelTo(node)
 
-  // A member serves four at a time.
+  // Each download that is being served has its own database. None gets beyond preparing it for now.
+  const prepare = vi.spyOn(StoreDatabase.prototype, 'prepare').mockReturnValue(false)
+  onTestFinished(() => prepare.mockRestore())
+
   const all = Array.from({ length: 10 }, async () => {
     return new Promise((ended) => {
       channel.stream('/etcdserverpb.Maintenance/Snapshot', { message: () => {}, ended }).send(Buffer.of())
     })
   })
+
+  // Once a later read has its response, all ten have arrived. The member serves four at a time.
+  await channel.unary('/etcdserverpb.KV/Range', range)
+  await nextTick()
+  const openDatabases = new Set(prepare.mock.contexts)
+  expect(openDatabases.size).toBe(4)
+
+  prepare.mockRestore()
 
   // Each call ends without an error: `ended` receives undefined.
   expect(await Promise.all(all)).toEqual(Array.from({ length: 10 }))

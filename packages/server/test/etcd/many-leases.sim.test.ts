@@ -73,9 +73,9 @@ test('20,000 leases expire, even if the leader changes midway, while puts and re
     const useUntilFewerThan = async (keys: number): Promise<void> => {
       while ((await keysLeft(cluster, successor, expiring)) >= keys) {
         expect(await cluster.ask(successor, 'KV/Put', { key: btoa('other') })).toHaveProperty('header')
-        const { TTL = 0 } = await cluster.ask(successor, 'Lease/LeaseTimeToLive', { ID: lastId })
-        // The TTL is -1 once the lease has expired. An absent one means 0.
-        expect(Number(TTL)).toBeGreaterThanOrEqual(-1)
+        // The query succeeds whether or not the lease has expired yet.
+        const timeToLive = await cluster.ask(successor, 'Lease/LeaseTimeToLive', { ID: lastId })
+        expect(timeToLive).toMatchObject({ ID: String(lastId) })
         await sleep(50)
       }
     }

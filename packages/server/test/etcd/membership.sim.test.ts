@@ -167,6 +167,10 @@ describe('an added member', () => {
       await cluster.ask(1, 'Cluster/MemberAdd', { peerURLs: [learner.peerUrl], isLearner: true })
       await cluster.join(learner)
 
+      // This is ample time to catch up, after which a member that was added as a voter would vote.
+      await sleep(3000)
+      expect(await isVoter(cluster, learner)).toBe(false)
+
       const id = String(learner.id)
       await cluster.until(async () => 'members' in (await cluster.ask(1, 'Cluster/MemberPromote', { ID: id })))
       expect(await isVoter(cluster, learner)).toBe(true)

@@ -9,7 +9,8 @@ import { freePorts } from '../fixtures/ports.ts'
 import { temporaryFolder } from '../fixtures/processes.ts'
 
 // Goal: `replicate` members connect over TLS with certificates from `synod certificates create`, and one that presents
-// another member's certificate is refused. Method: a cluster of three, whose third member is the impostor.
+// another member's certificate causes a warning. Method: a cluster of three, whose third member is the impostor.
+// `peers.system.test.ts` checks that such a peer is refused.
 
 const authority = new TestAuthority()
 
@@ -18,7 +19,7 @@ function certificateOf(member: string): ReplicateTls {
   return { cert: certificate, key, ca: authority.pem }
 }
 
-test('members connect over TLS, and refuse one that presents the certificate of another', async () => {
+test('members connect over TLS, and warn of one that presents the certificate of another', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-replicate-'))
   const first = await freePorts(3)
   const members = { a: `127.0.0.1:${first}`, b: `127.0.0.1:${first + 1}`, c: `127.0.0.1:${first + 2}` }

@@ -21,9 +21,10 @@ test('a value that is opened for editing and not changed keeps its bytes', () =>
     fc.property(texts, (text) => {
       const form = editable(text)
 
-      // A text area would turn CR into LF, so the form must not show one. A value without a form passes both checks.
-      expect(form?.text ?? '').not.toContain('\r')
-      expect(form?.restore(form.text) ?? text).toBe(text)
+      // A text area would turn CR into LF. So a value with a CR may have no form, and no form may show one.
+      if (form === undefined && text.includes('\r')) return
+      expect(form?.restore(form.text)).toBe(text)
+      expect(form?.text).not.toContain('\r')
     }),
   )
 })

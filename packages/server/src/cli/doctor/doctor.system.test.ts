@@ -338,9 +338,14 @@ test('a member that denies the request is reported as running', async () => {
   for (const words of ['user add web:pw', 'user add root:pw', 'user grant-role root root', 'auth enable'])
     await runHere([...words.split(' '), '--endpoints', url])
 
-  // The first user lacks the permission, and the second has a wrong password.
-  for (const user of ['web:pw', 'root:wrong']) {
+  // The first user has no role, but may still ask for the member's status. The second has a wrong password.
+  const cases = [
+    { user: 'web:pw', found: 'responded in' },
+    { user: 'root:wrong', found: 'the member is running, but refused the request' },
+  ]
+  for (const { user, found } of cases) {
     const { checks } = await runDoctor(['--endpoints', url, '--user', user])
+    expect(findingFor(checks, 'endpoint').found).toContain(found)
     expect(JSON.stringify(checks)).not.toMatch(/no response|no member responds|no leader/)
   }
 })

@@ -346,8 +346,18 @@ test('neither the log nor the state contains a password or a token', async () =>
   await client.call('Auth/UserAdd', { name: 'u', password: 'a secret word' })
   const { root } = await enableAuth()
 
+  // A snapshot has the whole state, with names as plain text.
+  const snapshot = node.replica.machine.snapshot()
+  const pieces: Buffer[] = []
+  for (let piece = snapshot.next(); piece !== undefined; piece = snapshot.next()) pieces.push(Buffer.from(piece))
+  snapshot.close()
+  const state = Buffer.concat(pieces)
+
+  const hasSecret = (bytes: Buffer): boolean => bytes.includes('a secret word') || bytes.includes(root)
+  expect(state.includes('alice')).toBe(true)
+  expect(hasSecret(state)).toBe(false)
   expect(submitted.length).toBeGreaterThan(5)
-  expect(submitted.filter((entry) => entry.includes('a secret word') || entry.includes(root))).toEqual([])
+  expect(submitted.filter(hasSecret)).toEqual([])
 })
 
 // The tests below use `Access` without a server, except where they call `client`.

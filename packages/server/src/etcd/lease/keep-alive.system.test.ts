@@ -50,7 +50,8 @@ test('pitfall G5: an unconfirmed leader renews no lease', async () => {
 
 test('a malformed message ends only its own stream', async () => {
   const node = await startedNode()
-  const { client } = await opened(node.port)
+  const { client, stream: otherStream } = await opened(node.port)
+  await client.call('Lease/LeaseGrant', { ID: '1', TTL: 60 })
 
   // The tag of field 1, without its value.
   const truncatedRequest = Uint8Array.of(0x08)
@@ -60,4 +61,8 @@ test('a malformed message ends only its own stream', async () => {
     error: { code: grpcCodes.internal, message: expect.stringContaining('error unmarshalling') },
   })
   expect(node.complaints).toEqual([])
+
+  // The stream that was already open on the same connection still renews.
+  otherStream.send({ ID: '1' })
+  expect(await otherStream.next()).toMatchObject({ ID: '1', TTL: '60' })
 })

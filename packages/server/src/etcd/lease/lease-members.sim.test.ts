@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { simulateMembers } from '../../../test/fixtures/simulated-cluster.ts'
 
@@ -48,11 +49,14 @@ test("every member reports a lease's remaining time as the leader tracks it", ()
     await cluster.ask(1, 'Lease/LeaseGrant', { ID: '4711', TTL: '100' })
     await cluster.ask(1, 'KV/Put', { key: 'YQ==', lease: '4711' })
 
+    // Five of the lease's 100 seconds pass, in simulated time.
+    await sleep(5000)
+
     for (const member of [1, 2, 3]) {
       const answer = await cluster.ask(member, 'Lease/LeaseTimeToLive', { ID: '4711', keys: true })
       expect(answer).toMatchObject({ ID: '4711', grantedTTL: '100', keys: ['YQ=='] })
       expect(Number(answer['TTL'])).toBeGreaterThan(90)
-      expect(Number(answer['TTL'])).toBeLessThanOrEqual(100)
+      expect(Number(answer['TTL'])).toBeLessThanOrEqual(95)
 
       // An unknown lease has a TTL of -1.
       expect(await cluster.ask(member, 'Lease/LeaseTimeToLive', { ID: '999' })).toMatchObject({ ID: '999', TTL: '-1' })
