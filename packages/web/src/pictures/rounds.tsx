@@ -41,8 +41,6 @@ export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, part } = props
   const { members } = record
   const relays = record.messages.filter((message): message is Relay => message.sent <= at && 'said' in message)
-  // Of the protocols with this picture, only the generals' oral messages have no signatures.
-  const isSigned = record.plan?.protocol !== 'byzantine-generals'
 
   const isRoomy = width > 760 && height > 130 * members.length
   const cardWidth = isRoomy ? 92 : 58
@@ -102,18 +100,27 @@ export function Picture(props: PictureProps): JSX.Element {
           }),
         )}
       </svg>
-      <p class="key">
-        <span>
-          <i class="faulty-key" /> traitor (thick arrows)
-        </span>
-        <span>{isSigned ? '✓a ✓b: signed by a, then by b' : 'a › b: b says that a said so'}</span>
-        {relays.some((relay) => !isValid(record, relay)) && (
-          <span>
-            <s>value</s>: rejected
-          </span>
-        )}
-      </p>
+      <Legend record={record} relays={relays} />
     </div>
+  )
+}
+
+function Legend({ record, relays }: Pick<PictureProps, 'record'> & { readonly relays: readonly Relay[] }): JSX.Element {
+  // Of the protocols with this picture, only the generals' oral messages have no signatures.
+  const isSigned = record.plan?.protocol !== 'byzantine-generals'
+
+  return (
+    <p class="key">
+      <span>
+        <i class="faulty-key" /> traitor (thick arrows)
+      </span>
+      <span>{isSigned ? '✓a ✓b: signed by a, then by b' : 'a › b: b says that a said so'}</span>
+      {relays.some((relay) => !isValid(record, relay)) && (
+        <span>
+          <s>value</s>: rejected
+        </span>
+      )}
+    </p>
   )
 }
 

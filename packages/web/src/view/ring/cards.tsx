@@ -128,7 +128,7 @@ function messageBoxesOf(props: PictureProps, seating: Seating): readonly Box[] {
     if (shape === 'small') return [square(place, 5)]
 
     const trail = [0.2, 0.4, 0.6, 0.8].map((share) => square(between(start, place, share), 6))
-    return [...trail, square(place, 14)]
+    return trail.concat(square(place, 14))
   })
 }
 
