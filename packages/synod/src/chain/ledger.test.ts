@@ -24,7 +24,8 @@ test('pitfall M13: a reward can be spent once it is mature, and only rewards cre
   const state = initialLedger('x', { alice: 10 })
   const ledger = ledgerOf(state)
 
-  // The first reward matures two blocks after its own, at height 3.
+  // The reward of block 1 matures two blocks later, at the end of block 3, after that block's payments. So blocks 1 to
+  // 3 cannot spend it, and block 4 can. A rejected block leaves the height unchanged.
   for (let height = 1; height <= 3; height++) {
     expect(ledger.account('miner').balance).toBe(0)
     expect(ledger.apply(block(pays('miner', 'bob', 5)))).toBe('overspends')

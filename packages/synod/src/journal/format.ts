@@ -19,8 +19,8 @@ import { formatVersions, Malformed, Reader, type Checksum, type Codec, type Writ
 /** The version that this release writes. A head and the records of its segment always have the same version. */
 export const formatVersion: number = formatVersions.highest
 /**
- * Versions are counted from this one in two places: a record's header stores the difference, and a head's checksum uses
- * the difference as its seed.
+ * Two places use a version's difference from this one, so that version 3 becomes 0, and version 4 becomes 1. A record's
+ * header stores that difference. A head stores the full version, and starts its checksum from the difference.
  */
 const baseVersion = 3
 
@@ -207,8 +207,16 @@ export function hasBothHeads(file: Uint8Array, head: SegmentHead, checksum: Chec
  * Whether the file has lost records because its end was cut off. `readEnd` is the offset after the last record that
  * could be read.
  *
- * In a complete file, the last `head.length` bytes are reserved for the copy of the head. If a record reaches into the
- * last `head.length` bytes, the file must therefore once have been longer.
+ * In a complete file, the last `head.length` bytes are reserved for the copy of the head, and no record reaches into
+ * them. If a record does reach into the last `head.length` bytes, the file must once have been longer:
+ *
+ *     complete:   | head | record 1 | record 2 | record 3 | unused | copy of the head |
+ *     cut short:  | head | record 1 | record 2 | rec|
+ *                                |<-- head.length ->|
+ *                                ^ reservedFrom
+ *
+ * Here record 2 is readable and ends after `reservedFrom`. If `reservedFrom` fell within record 3 instead, only the
+ * header of that unreadable record could show the loss.
  */
 export function isCutShort(file: Uint8Array, head: SegmentHead, readEnd: number, checksum: Checksum): boolean {
   const reservedFrom = file.length - head.length

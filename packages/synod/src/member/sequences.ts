@@ -55,8 +55,10 @@ export class Sequences {
   }
 
   /**
-   * Returns an ID for the nth request of a caller that keeps its own count, as reads do. The ID differs from those of
-   * all other runs. It may equal a number from `take`, so the two must not be used for the same purpose.
+   * Returns the ID of this run's nth read request. The caller counts its requests itself, and this method moves that
+   * count into the run's range of numbers, so that a late response to an earlier run matches no current request.
+   *
+   * `take` counts up from `first` too, so an ID may equal a number from `take`. The two must never be compared.
    */
   requestId(n: number): number {
     const id = this.first + n
@@ -77,8 +79,11 @@ export class Sequences {
   }
 
   /**
-   * Whether the number was used neither by this run nor in an earlier epoch. If one of this member's own commands has
-   * such a number, it comes from a run that the data directory has forgotten.
+   * Whether this member, as far as it remembers, cannot have handed out the number. If one of its own commands has such
+   * a number, the command comes from a run that the data directory has forgotten.
+   *
+   *     | earlier epochs | this run's epoch, below `first` | from `first`, below `next` | from `next` on |
+   *     | earlier runs   | foreign                         | this run                   | foreign        |
    */
   isForeign(sequence: number): boolean {
     // A forged command says nothing about the data directory, and must not make it look like an older copy.

@@ -53,11 +53,20 @@ function encoded(y: bigint): string {
   return reversed(y.toString(16).padStart(64, '0'))
 }
 
-// The points of small order, by their y coordinate: 0 (order 4), 1 (order 1), -1 (order 2), the second encodings of 0
-// and 1 beyond the prime, and two points of order 8.
+// A point's _order_ is the smallest n for which n times the point is the neutral point. An order of at most 8 is
+// _small_. The list below has every such point, encoded by its y coordinate.
 const pointOfOrder8 = 'c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a'
 const otherPointOfOrder8 = encoded(prime - BigInt(`0x${reversed(pointOfOrder8)}`))
-const smallOrderPoints = [...[0n, 1n, prime - 1n, prime, prime + 1n].map(encoded), pointOfOrder8, otherPointOfOrder8]
+const smallOrderPoints = [
+  encoded(0n), // Order 4.
+  encoded(1n), // Order 1: the neutral point.
+  encoded(prime - 1n), // Order 2.
+  // Coordinates count modulo the prime, so these two are second encodings of 0 and 1.
+  encoded(prime),
+  encoded(prime + 1n),
+  pointOfOrder8,
+  otherPointOfOrder8,
+]
 
 test.each(smallOrderPoints)('%s is a point of small order, whatever its sign', (point) => {
   const bytes = Buffer.from(point, 'hex')
@@ -72,8 +81,13 @@ test.each(smallOrderPoints)('%s is a point of small order, whatever its sign', (
   expect(hasSmallOrder(bytes)).toBe(false)
 })
 
-// A signature is a point R and a scalar S. With the nonce r = 0, R is the neutral point, and S = k * secret satisfies
-// the equation of RFC 8032. Node.js 22 accepts that signature.
+// In RFC 8032, a signer picks a number r, and the signature has two parts:
+//
+//   R = r * (the curve's base point)
+//   S = r + k * secret, where k is a hash of R, the public key and the statement
+//
+// This test signs by hand with r = 0. R is then the neutral point, which has small order, and S = k * secret. The
+// signature satisfies the standard's equation, and Node.js 22 accepts it, so Synod's own check has to refuse it.
 test('a signature whose R has small order is refused, even if the right key made it', () => {
   const numberOf = (bytes: Buffer): bigint => BigInt(`0x${reversed(bytes.toString('hex'))}`)
 

@@ -11,9 +11,10 @@ const tickMs = 100
  * of different releases run side by side. Some levels are raised when a request needs them. Others are "automatic":
  * this timer raises the cluster to them as soon as every member supports them.
  *
- * Only the leader proposes such a raise. From level 2 on, the leader has to record lease renewals in the log, and it
- * must start doing so as soon as the raise is proposed. It would learn of another member's raise only when its own
- * store applied it, which is too late.
+ * Only the leader proposes such a raise, because of lease renewals. From level 2 on, the leader has to record them in
+ * the log, and it must start doing so as soon as the raise to that level is proposed. The leader knows that moment if
+ * it proposes the raise itself. If another member did, the leader would find out only when its own store applied the
+ * raise, and would have left the renewals in between unrecorded.
  */
 export class AutomaticRaise {
   private readonly member: LocalMember

@@ -90,9 +90,14 @@ test('the proof for block 300025 proves its transactions, but not the depth of t
 
   expect(headerHash(proof.header)).toBe(block)
   expect(proof).toMatchObject({ transactions, proven: matched })
-  // Any size but 64 bytes shows that the transaction is not an inner node. The depth of the tree stays open, because
-  // only a proof that includes the block's first transaction can show it.
-  expect(openQuestions(proof, { id: matched[0]?.id ?? '', size: 250 })).toEqual(['depth'])
+
+  // Bitcoin hashes transactions and the tree's inner nodes alike, so even a valid proof can mislead in two ways.
+  // `openQuestions` lists those that it cannot rule out:
+  // - The "transaction" may be an inner node. Those have 64 bytes, so any other size rules that out.
+  // - The tree may be shallower than claimed (`depth`). Only a proof that includes the block's first transaction rules
+  //   that out, and this proof does not include it.
+  const anySizeBut64 = 250
+  expect(openQuestions(proof, { id: matched[0]?.id ?? '', size: anySizeBut64 })).toEqual(['depth'])
 })
 
 test('the work of the chain is exact at each of 436 checkpoints', () => {
@@ -113,8 +118,10 @@ test('the work of the chain is exact at each of 436 checkpoints', () => {
     const header = bytes.subarray(16)
     expect(header).toHaveLength(headerBytes)
 
+    // The header has a valid proof of work: its hash is at most its target. `hashOfText` parses 64 hexadecimal digits.
     const target = targetOf(readHeader(header).bits) ?? 0n
-    expect(isAtMost(hashOfText(headerHash(header)), hashOfText(target.toString(16).padStart(64, '0')))).toBe(true)
+    const targetDigits = target.toString(16).padStart(64, '0')
+    expect(isAtMost(hashOfText(headerHash(header)), hashOfText(targetDigits))).toBe(true)
 
     const blocksBetween = BigInt(height - previous.height - 1)
     const computed = previous.work + blocksBetween * previous.workPerBlock + workOf(target)

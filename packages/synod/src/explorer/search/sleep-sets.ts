@@ -17,6 +17,9 @@ type Events = readonly number[]
 /** Takes the place of the set of woken events in a state's first visit, which tries all events that do not sleep. */
 const firstVisit = -1
 
+/** Why a search has stopped following events. A `limit` is `maxStates`, or the caller's request to stop. */
+type Cutoff = 'memory' | 'limit'
+
 /** Options for `searchWithSleepSets`. */
 export type SleepOptions = Pick<SearchOptions, 'maxStates' | 'seed'> & { readonly stop?: 'violation' | 'never' }
 
@@ -54,15 +57,16 @@ class SleepSearch {
   private readonly parents = new Numbers()
   /** The stack of states that wait for a visit. */
   private readonly pending = new Pending()
-  /** Stores each distinct set of events once, under an ID. */
+  /** Stores each distinct set of events once. `idOf` gives a set's ID, and `sets.value` gives the set back. */
   private readonly sets = new Interner<Events>()
   /** For each state, the ID of the set of events that have slept there on every path so far. */
   private readonly sleepSetIds = new Numbers()
   /**
-   * Grows and shrinks with `pending`, by two set IDs for each visit: first the sleeping events, and then the woken
-   * ones, or `firstVisit`.
+   * `pending` can hold only a state and its index. These two stacks hold the rest of each visit, and grow and shrink
+   * with it (`queueVisit`): the ID of the sleeping events, and the ID of the woken events or else `firstVisit`.
    */
-  private readonly visitSets: number[] = []
+  private readonly pendingSleepingIds: number[] = []
+  private readonly pendingWokenIds: number[] = []
   /** For the report: how often a state was reached, whether it was new or not. */
   private generated = 0
   /** For the report: the number of states without a successor. */
@@ -80,17 +84,17 @@ class SleepSearch {
    *
    * - A state violates a property, and `stop` is `violation`. The loop ends at once (`foundStopState`).
    * - Memory runs out, `maxStates` is exceeded, or the caller stops the search. The states on the stack are then still
-   *   checked, but no longer expanded (`mayExpand`).
+   *   checked, but no longer expanded (`cutoff`).
    */
   *run(stop: 'violation' | 'never', maxStates: number): Searching {
     const { space, known, pending, parents } = this
     // Collects the properties that some state has decided: an invariant by violating it, or a goal by reaching it.
     const decided = new Decided(space)
-    const emptySetId = this.sets.number([])
+    const emptySetId = this.idOf([])
 
     // Initial states have the parent -1, and no sleeping events.
-    let hasMemory = withinMemory(() => space.starts((state) => this.reach(state, -1, emptySetId)))
-    let mayExpand = hasMemory
+    const startsFit = withinMemory(() => space.starts((state) => this.reach(state, -1, emptySetId)))
+    let cutoff: Cutoff | undefined = startsFit ? undefined : 'memory'
     let foundStopState = false
     let unexpanded = 0
     let state = new Int32Array(space.width)
@@ -99,23 +103,24 @@ class SleepSearch {
       // `state` is a buffer, into which `pop` copies the state. States get wider as the search discovers more messages.
       if (state.length < space.width) state = new Int32Array(space.width)
       const index = pending.pop(state)
-      const wokenId = this.visitSets.pop() ?? firstVisit
-      const sleeping = this.sets.value(this.visitSets.pop() ?? emptySetId)
+      const wokenId = this.pendingWokenIds.pop() ?? firstVisit
+      const sleeping = this.sets.value(this.pendingSleepingIds.pop() ?? emptySetId)
       const isFirstVisit = wokenId === firstVisit
 
       foundStopState = isFirstVisit && decided.examine(state, index, stop)
-      mayExpand &&= known.size <= maxStates
-      if (mayExpand && !foundStopState) {
+      if (known.size > maxStates) cutoff ??= 'limit'
+
+      if (cutoff !== undefined) {
+        if (isFirstVisit) unexpanded++
+      } else if (!foundStopState) {
         const woken = isFirstVisit ? undefined : this.sets.value(wokenId)
-        hasMemory = withinMemory(() => this.expand(state, index, sleeping, woken))
-        mayExpand = hasMemory
-      } else if (!mayExpand && isFirstVisit) {
-        unexpanded++
+        const successorsFit = withinMemory(() => this.expand(state, index, sleeping, woken))
+        if (!successorsFit) cutoff = 'memory'
       }
 
       if (taken % statesPerProgress === 0) {
         const reply = yield { states: known.size, depth: 0 }
-        if (reply === false) mayExpand = false
+        if (reply === false) cutoff ??= 'limit'
       }
     }
 
@@ -128,10 +133,10 @@ class SleepSearch {
       // A depth-first search has no levels to count.
       depth: 0,
       ends: this.ends,
-      outOfMemory: !hasMemory,
-      complete: mayExpand && !foundStopState,
+      outOfMemory: cutoff === 'memory',
+      complete: cutoff === undefined && !foundStopState,
       // If memory ran out, one more state is unfinished: the one that was being expanded, which has left the stack.
-      pending: unexpanded + pending.size + (hasMemory ? 0 : 1),
+      pending: unexpanded + pending.size + (cutoff === 'memory' ? 1 : 0),
       findings,
       unproven: unchecked(space).unproven,
       bytes: known.bytes,
@@ -156,7 +161,7 @@ class SleepSearch {
         if (lastEvent >= 0) tried.push(lastEvent)
         lastEvent = event
         const commuting = [...sleeping, ...tried].filter((other) => this.independence.commute(other, event, state))
-        successorSleepSetId = this.sets.number(commuting.toSorted((a, b) => a - b))
+        successorSleepSetId = this.idOf(commuting.toSorted((a, b) => a - b))
       }
       this.reach(next, index, successorSleepSetId)
     })
@@ -178,8 +183,7 @@ class SleepSearch {
 
     this.parents.push(parent)
     this.sleepSetIds.push(sleepingId)
-    this.pending.push(state, added)
-    this.visitSets.push(sleepingId, firstVisit)
+    this.queueVisit(state, added, sleepingId, firstVisit)
   }
 
   /** Queues a known state for another visit if an event that has slept there so far does not sleep on this path. */
@@ -189,9 +193,19 @@ class SleepSearch {
     const woken = sleptBefore.filter((event) => !sleepsNow.includes(event))
     if (woken.length === 0) return
 
-    const stillAsleep = this.sets.number(sleptBefore.filter((event) => sleepsNow.includes(event)))
-    this.sleepSetIds.set(index, stillAsleep)
+    const stillAsleepId = this.idOf(sleptBefore.filter((event) => sleepsNow.includes(event)))
+    this.sleepSetIds.set(index, stillAsleepId)
+    this.queueVisit(state, index, stillAsleepId, this.idOf(woken))
+  }
+
+  private queueVisit(state: Int32Array, index: number, sleepingId: number, wokenId: number): void {
     this.pending.push(state, index)
-    this.visitSets.push(stillAsleep, this.sets.number(woken))
+    this.pendingSleepingIds.push(sleepingId)
+    this.pendingWokenIds.push(wokenId)
+  }
+
+  /** Returns the ID of a set of events, which is assigned on first use. */
+  private idOf(events: Events): number {
+    return this.sets.number(events)
   }
 }

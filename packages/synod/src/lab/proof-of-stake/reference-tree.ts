@@ -76,7 +76,7 @@ export class ReferenceTree {
   }
 
   /** The block's branch as it would be in a later epoch, if no further block were added. */
-  branchIn(epoch: number, state: ProofOfStakeState, id: BlockId): ReferenceBranch {
+  branchAsOfEpoch(epoch: number, state: ProofOfStakeState, id: BlockId): ReferenceBranch {
     const branch = this.branchOf(state, id)
     if (typeof branch === 'string') throw new Error(`block ${id} is invalid: ${branch}`)
     return referenceIn(epoch, branch, this.options)
@@ -87,10 +87,10 @@ export class ReferenceTree {
    * later justified checkpoint than `branchOf`. Two epochs after the block, all votes in its branch have been counted,
    * so there is no need to advance further.
    */
-  countedBranch(state: ProofOfStakeState, id: BlockId): ReferenceBranch {
+  branchAsOfNow(state: ProofOfStakeState, id: BlockId): ReferenceBranch {
     const { slotsPerEpoch } = this.options
     const slot = Math.min(state.slot, entryIn(state, id).block.slot + 2 * slotsPerEpoch)
-    return this.branchIn(Math.floor(slot / slotsPerEpoch), state, id)
+    return this.branchAsOfEpoch(Math.floor(slot / slotsPerEpoch), state, id)
   }
 
   /**
@@ -134,7 +134,7 @@ export class ReferenceTree {
     state: ProofOfStakeState,
     tips: readonly BlockId[],
   ): { justified: Checkpoint; viableTips: BlockId[] } {
-    const justifiedBy = (tip: BlockId): Checkpoint => justifiedOf(this.countedBranch(state, tip))
+    const justifiedBy = (tip: BlockId): Checkpoint => justifiedOf(this.branchAsOfNow(state, tip))
     const ranked = tips.map(justifiedBy).toSorted((a, b) => a.epoch - b.epoch || (a.root < b.root ? -1 : 1))
     const justified = present(ranked.at(-1), 'a tree has a tip')
 

@@ -9,6 +9,10 @@
 //   votes      the votes that it has received, by validator
 //   latest     each validator's newest vote, as the fork choice counts it
 //   proofs     its evidence that a validator has cast conflicting votes, and can be "slashed"
+//
+// A block's _branch_ is the stakes and checkpoints that result from the chain up to that block. The reference computes
+// it as of the block itself (`branchOf`), or as of a later time (`branchAsOfEpoch`, `branchAsOfNow`). These can differ
+// without any further block, because votes are counted only when an epoch ends.
 
 import type { BlockId } from '../../chain/index.ts'
 import type { Invariant, NodeId } from '../../core/index.ts'
@@ -181,8 +185,8 @@ function checkHead(state: ProofOfStakeState, reference: ReferenceTree): string |
 }
 
 /**
- * A node must have decided every block that the votes on its own chain finalize. And whatever it has decided must be
- * finalized by the votes on some branch that it knows.
+ * A node must have decided every block that the votes on its own chain finalize. Conversely, its last decided block
+ * must be finalized by the votes on the branch of some open block, which need not be the head.
  */
 function finalityRule(reference: ReferenceTree): Rule {
   // The decided blocks for which such a branch has been found. The search is not repeated for them.
@@ -191,7 +195,7 @@ function finalityRule(reference: ReferenceTree): Rule {
   return (state) => {
     if (!isTakingPart(state)) return undefined
     const heightFinalizedBy = (id: BlockId): number => {
-      const branch = reference.countedBranch(state, id)
+      const branch = reference.branchAsOfNow(state, id)
       return entryIn(state, checkpointOf(branch, branch.finalized).root).height
     }
 
@@ -200,6 +204,7 @@ function finalityRule(reference: ReferenceTree): Rule {
     if (decided.length < finalizedHeight)
       return `has decided ${decided.length} blocks, although its head finalizes ${finalizedHeight}`
 
+    // Votes for a block are carried by later blocks. Those are not decided yet, so only the open blocks are searched.
     const last = decided.at(-1)
     if (last === undefined || verifiedFinal.has(last)) return undefined
     const isSupported = state.open.some((id) => id in state.tree.entries && heightFinalizedBy(id) >= decided.length)
@@ -220,11 +225,13 @@ function checkKnownVotes({ votes, latest, proofs }: ProofOfStakeState): string |
     if (recent.some((one) => recent.some((other) => contradict(one, other))))
       return `has conflicting votes by ${validator}, but no evidence`
 
-    // The fork choice must count the newest of these votes, unless it knows one of a later epoch.
     const newest = recent.at(-1)
+    if (newest === undefined) continue
+
+    // The fork choice must count the newest of these votes, unless it counts one of a later epoch.
     const counted = latest[validator]
-    if (newest === undefined || (counted?.targetEpoch ?? -1) > newest.target.epoch) continue
-    if (counted?.root !== newest.head) return `does not count the latest vote by ${validator}`
+    const countsLaterVote = counted !== undefined && counted.targetEpoch > newest.target.epoch
+    if (!countsLaterVote && counted?.root !== newest.head) return `does not count the latest vote by ${validator}`
   }
   return undefined
 }
@@ -234,7 +241,7 @@ function checkOwnVote({ state, options }: ProofOfStake, vote: Vote, reference: R
   if (!isTakingPart(state)) return 'voted before it had the trusted checkpoint'
 
   const epoch = Math.floor(state.slot / options.slotsPerEpoch)
-  const branch = reference.branchIn(epoch, state, headOf(state))
+  const branch = reference.branchAsOfEpoch(epoch, state, headOf(state))
   const actual = `${textOf(vote.source)} to ${textOf(vote.target)} with head ${vote.head}`
   const expected = `${textOf(justifiedOf(branch))} to ${textOf(checkpointOf(branch, epoch))} with head ${branch.last}`
   return actual === expected ? undefined : `voted from ${actual}, instead of from ${expected}`

@@ -104,8 +104,9 @@ const baseSubject: Subject<Miner, Node> = chainSubject({
   make: (env, nodes, options: ProofOfWorkOptions, settings, signatures) => {
     const hashRate = hashRateOf(settings, nodes)
     const mining: Mines = virtualMining(env, { power: hashRate, date: () => env.date() })
-    // `mining` comes with a stub for `adopt`, through which a miner reports each change of its chain. The checks need
-    // those reports, so the environment's own `adopt` must stay in place.
+    // A miner reports each change of its chain by calling `adopt` on its environment, and the checks need those
+    // reports. `overlay` below lays the mining methods over `env`, and `mining` has an `adopt` that does nothing. So
+    // put the environment's own `adopt` back.
     const miningMethods = { ...mining, adopt: env.adopt.bind(env) }
 
     const isForger = liarsOf(settings).includes(env.self)
@@ -122,10 +123,11 @@ const baseSubject: Subject<Miner, Node> = chainSubject({
   invariants: (options, forgers) => [...minerChecks(options, forgers), ...proofOfWorkInvariants(options)],
   liars: liarsOf,
   situations: coverageGoals,
-  // To show progress, this height must pass that of the longest chain at the end of the faults. By default, only
-  // decided blocks count. Here every block but the newest does, so the chain has to grow by only two blocks.
+  // When the faults end, the simulator notes the length of the longest chain, say 10. A run has made progress once
+  // the miners' `settledHeight` exceeds that. Here a block counts as settled as soon as one block follows it, so the
+  // chains must grow to 12. The default would wait until block 11 has all its confirmations.
   settledHeight: ({ applied: chain }) => chain.length - 1,
-  // The typical duration of a fault, in block intervals.
+  // The simulator scales the durations of faults by a unit of time, the _pace_. Here the pace is one block interval.
   blocksAtPace: 1,
   // Each miner's clock is this fraction of a block interval ahead of the previous miner's. That makes 3 seconds, and
   // real miners' clocks also differ by seconds.

@@ -29,7 +29,7 @@ export interface SpeculationParts {
   readonly state: MachineState
   /** The leader's clock. */
   readonly time: number
-  /** The rules under which the commands run. */
+  /** The flags that the storage obeys while it runs a new command, such as how strictly it checks the command. */
   readonly rules: CommandRules
   /** Returns a stamp that no other run has. */
   readonly nextStamp: () => number
@@ -65,13 +65,15 @@ export class Speculation {
 
   /**
    * Repeats the writes of a run that is proposed but not yet applied, so that later commands see them. Returns false,
-   * and changes nothing, if members will not apply it: it was made on another state, or its writes fail.
+   * and changes nothing, if members will not apply it: it was made on another state, or for another `version` of the
+   * user's state machine, or its writes fail.
    */
   follow(run: RunOperation): boolean {
     const { state } = this.parts
     if (run.basis !== this.stamp || run.version !== state.version) return false
 
-    // Members replay every run under the usual rules, so do the same here. The storage reads them from `inForce`.
+    // The storage reads a command's flags from `inForce.command`. Members replay every run with the default flags,
+    // whichever ones its command ran with, so do the same here.
     state.inForce.command = usualCommandRules
     try {
       this.recorder.replay(run.writes, { now: run.time, random: randomOf(run.stamp, run.time) })
@@ -98,16 +100,21 @@ export class Speculation {
 
   /** Runs a timer's command, and returns the run to propose. If `failure` is given, the run only reports that error. */
   runTimer(timer: TimedRow, failure?: Error): RunOperation {
-    const { system, rules } = this.parts.state
+    // The cluster's rules say which features all members support.
+    const { system, rules: clusterRules } = this.parts.state
     const { name, time, value } = timer
 
     // A timer fires once, so the run cancels it. That request comes first, so that the command can set it again.
-    const requests = new Requests(system, rules)
+    const requests = new Requests(system, clusterRules)
     requests.cancel(name)
 
     const stamp = this.parts.nextStamp()
     const changes = failure === undefined ? this.record(stamp, value, requests) : rejection(failure)
-    return this.append({ type: 'timer', name, time, sum: sumOfTimer(timer) }, stamp, changes)
+
+    // The timer may be set again, with the same name and time, before the run is applied. A hash of its command lets
+    // the members tell the two timers apart.
+    const commandHash = sumOfTimer(timer)
+    return this.append({ type: 'timer', name, time, sum: commandHash }, stamp, changes)
   }
 
   /** The time of the commands that run now. */
@@ -120,16 +127,18 @@ export class Speculation {
    * requests that precede the command's own.
    */
   private record(stamp: number, text: string, requests: Requests | undefined): Changes {
-    const { state, rules, thrown } = this.parts
+    const { state, rules: commandFlags, thrown } = this.parts
     const command = decodeValue(text)
 
     // A transaction gives the command its context, and collects the effects, timers and events that it requests. The
     // command has no log index yet.
     const index = 0
+    // A strict transaction allows effects with values beyond JSON, such as a `Map`. Only commands in the log format of
+    // the earliest releases are not strict.
     const isStrict = true
     const transaction = new Transaction(state, index, state.version, this.now, isStrict)
     transaction.requests = requests
-    state.inForce.command = rules
+    state.inForce.command = commandFlags
 
     try {
       const writes = new Writes()
@@ -166,9 +175,12 @@ function changesOf(transaction: Transaction, answer: unknown, writes: Writes): C
   const requested = transaction.requests ?? nothingRequested
 
   // These texts share the log entry with the writes. A timer that is only a name is a cancellation.
-  const texts = [outcome, ...effects, ...requested.events]
-  for (const timer of requested.timers) texts.push(typeof timer === 'string' ? timer : timer.name + timer.value)
-  return { outcome, writes: writes.textBeside(texts), effects, requested }
+  const otherTexts = [outcome, ...effects, ...requested.events]
+  for (const timer of requested.timers) otherTexts.push(typeof timer === 'string' ? timer : timer.name + timer.value)
+
+  // `textBeside` returns only the encoded writes. It takes the other texts to check that everything fits in the entry.
+  const encodedWrites = writes.textBeside(otherTexts)
+  return { outcome, writes: encodedWrites, effects, requested }
 }
 
 /**

@@ -20,10 +20,16 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 //
 // A block becomes irreversible in two stages. It is "proposed" once over two thirds of the producers have confirmed it,
 // and irreversible once as many have shown that they know this. An election yields the `next` schedule, which takes
-// over when the block that elected it is irreversible. That "handover" begins a new `term`, whose number is the height
-// of that block.
+// over when the block that elected it is irreversible. That is a "handover".
 //
-// Slots before `safeElectionsFrom` keep the election rules of earlier releases (`earlier-rules.ts`).
+// Stored chains may also have slots before `safeElectionsFrom`, which keep the election rules of earlier releases.
+// The elections and handovers of those slots are in `earlier-rules.ts`.
+//
+// Two fields record the last handover, and both are 0 before the first one:
+//
+// - `electedAt` is the height of the block that elected the current schedule. Every handover sets it.
+// - `term` ranks competing branches: the higher term wins. A handover sets it to the same height as `electedAt`, except
+//   that a handover under the earlier rules leaves it unchanged.
 
 export function firstBranch({ genesis: { schedule } }: DelegatedProofOfStakeOptions): Branch {
   return { ...firstAgreement, schedule, next: undefined, choices: {}, barred: [] }
@@ -53,7 +59,9 @@ export function branchAfter(
 ): Branch | undefined {
   if (block.slot <= parent.block.slot || producerOf(block.slot, parent) !== block.producer) return undefined
 
-  const office = officeAfter(parent, block)
+  // A schedule that was elected under the earlier rules also takes over under them.
+  const { next } = parent
+  const office = next?.followsEarlierRules === true ? earlierHandover(parent, next, block) : officeAfter(parent, block)
   const choices = choicesAfter(parent.choices, block.choices, options)
   const barred = barredAfter(parent.barred, block.equivocations)
   if (office === undefined || choices === undefined || barred === undefined) return undefined
@@ -63,9 +71,20 @@ export function branchAfter(
   if (office.next !== undefined) return branch
 
   if (block.slot < safeElectionsFrom) return { ...branch, next: earlierElection(parent, branch, options) }
+  return afterElection(parent, branch, options, safeElectionsFrom)
+}
+
+/** Holds an election under the current rules. Returns `branch`, with a `next` schedule if the votes elect one. */
+function afterElection(
+  parent: TreeEntry<Block, Branch>,
+  branch: Branch,
+  options: DelegatedProofOfStakeOptions,
+  safeElectionsFrom: number,
+): Branch {
+  const { choices, barred } = branch
 
   // Counting visits every stakeholder. Skip it if the votes were counted for the parent without electing anyone, and
-  // this block changes nothing. `choicesAfter` and `barredAfter` return the parent's own objects in that case.
+  // the new block changes nothing. `choicesAfter` and `barredAfter` return the parent's own objects in that case.
   const wasCounted = parent.next === undefined && parent.block.slot >= safeElectionsFrom
   if (wasCounted && choices === parent.choices && barred === parent.barred) return branch
 
@@ -74,13 +93,11 @@ export function branchAfter(
 }
 
 /**
- * Counts the block's confirmations, and begins the next schedule if they make its election irreversible. Returns
- * undefined if the block confirms a height twice.
+ * Counts the block's confirmations under the current rules, and begins the next schedule if they make its election
+ * irreversible. Returns undefined if the block confirms a height twice.
  */
 function officeAfter(parent: Branch, block: Block): Office | undefined {
   const { schedule, next, electedAt = 0, term = 0 } = parent
-  if (next?.followsEarlierRules === true) return earlierHandover(parent, next, block)
-
   const agreement = agreementAfter(parent, block, schedule)
   if (agreement === undefined) return undefined
   if (next === undefined || agreement.irreversible < next.height)
@@ -90,11 +107,13 @@ function officeAfter(parent: Branch, block: Block): Office | undefined {
   // that block 10 held the election, and that this block would make block 11 irreversible too. Another branch may hand
   // over without block 11, and the new producers must be free to choose between the two branches. So only block 10
   // counts as irreversible, and the blocks after it start again without confirmations.
+  const blockHeight = agreement.height
+  const electingHeight = next.height
   return {
-    ...freshAgreement(agreement.height, next.height),
+    ...freshAgreement(blockHeight, electingHeight),
     schedule: next.schedule,
-    electedAt: next.height,
-    term: next.height,
+    electedAt: electingHeight,
+    term: electingHeight,
     next: undefined,
   }
 }

@@ -20,8 +20,9 @@ export function awaitElection(paxos: MultiPaxosContext): void {
   const [min, max] = electionDelay(paxos.options, earlyRetriesLeft, roundTrip)
   paxos.env.setTimer('election', min, max)
 
-  // While a large promise is on its way to one candidate, this flag makes the member ignore other candidates. The flag
-  // must not outlast the exchange, so it is cleared here, and `sendPromise` sets it again for as long as it is sending.
+  // A member that is sending a large promise to one candidate ignores all other candidates, and `isSendingPromise`
+  // marks that time. The flag must not stay set if that candidate fails, so every restart of the timer clears it. While
+  // the transfer goes on, `sendPromise` sets it again.
   if (paxos.state.isSendingPromise === true) paxos.state.isSendingPromise = undefined
 }
 
@@ -74,7 +75,8 @@ export function promise(paxos: MultiPaxosContext, ballot: Ballot): void {
   assert(!isLower(ballot, state.promised), 'an acceptor never goes back to a lower ballot')
 
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
-  // A `hard` record holds only the state that every record has: the promise and the decided slot.
+  // A new promise needs a journal record. A record of the type `hard` holds nothing but the `hardState`, which is the
+  // promised ballot and the last decided slot.
   if (!isSame(ballot, state.promised)) record(paxos, { type: 'hard', ...hardState(state), promised: ballot })
 }
 
@@ -88,8 +90,8 @@ export function recognizeLeader(paxos: MultiPaxosContext, ballot: Ballot, leader
   promise(paxos, ballot)
   if (isNew || state.role !== 'follower' || state.leader !== leader) {
     becomeFollower(paxos, leader)
-    // `missed` is the decided slot that the last heartbeat announced, by which the next heartbeat detects lost values.
-    // The new leader has announced none yet.
+    // Each heartbeat announces the leader's last decided slot, which this member keeps in `missed`. If the member has
+    // not decided that slot by the next heartbeat, it has missed a value. The new leader has announced nothing yet.
     state.missed = 0
   }
 

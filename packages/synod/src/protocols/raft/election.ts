@@ -223,8 +223,9 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
     if (state.votedFor === undefined) {
       record(raft, { type: 'hardState', currentTerm: state.currentTerm, votedFor: from })
     }
-    // A member under repair grants a vote only in a recovery election. Its repair needs to know of that vote: the term
-    // of such an election is later than any that the member has forgotten, so it may acknowledge entries again.
+    // A member under repair may have forgotten its latest term, and then acknowledges no entries until it knows that
+    // term again. It gets here only in a recovery election, whose term is later than any forgotten one. So after this
+    // vote it may acknowledge entries, and the flag tells the repair so.
     if (isRepairing(raft)) state.votedInRecovery = true
     awaitVotes(raft)
   }
@@ -253,9 +254,12 @@ function isUpToDate(raft: RaftContext, { lastLogIndex, lastLogTerm }: RequestVot
 /**
  * Whether this member knows that the candidate's removal from the cluster is committed. Such a candidate gets no vote.
  *
- * The rule protects repairs. Suppose that some other member has voted for this candidate, and has then lost its
- * records. Its repair cannot find out about that vote, because it does not ask removed members. With the forgotten vote
- * and ours, the candidate might win an election that the repair knows nothing about (README, "Repair").
+ * The rule protects members under repair (README, "Repair"). Without it, this could happen:
+ *
+ * 1. Member V votes for the removed candidate, and then loses its records, including that vote.
+ * 2. To repair itself, V asks the current members for their terms. It does not ask the removed candidate, so it never
+ *    learns of that election.
+ * 3. We vote for the candidate too. With V's forgotten vote and ours, it may win an election of which V knows nothing.
  */
 function isRemoved({ state }: RaftContext, { lastLogIndex, lastLogTerm }: RequestVote, candidate: NodeId): boolean {
   const namesCandidate = ({ membership }: PlacedMembership): boolean => membersOf(membership).includes(candidate)
@@ -285,8 +289,8 @@ export function onVote(raft: RaftContext, message: Vote, from: NodeId): void {
 
 /** Whether the response is to the election or pre-vote that this member is holding right now. */
 function isForCurrentAttempt({ state }: RaftContext, { preVote, granted, term }: Vote): boolean {
-  // The term cannot be later than the current one here, because such a response has already made this member a
-  // follower.
+  // A vote from an earlier term is stale. `>=` amounts to `===` here: a vote from a later term has already made this
+  // member a follower in that term, before `onVote` was called.
   if (!preVote) return state.role === 'candidate' && term >= state.currentTerm
   if (state.role !== 'preCandidate') return false
 

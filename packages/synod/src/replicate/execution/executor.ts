@@ -1,19 +1,17 @@
 /**
  * With `execution: 'leader'`, only the leader runs commands. The other members apply the commands' writes from the log.
  *
- * - A _job_ is a call or a timer whose command has to be executed.
- * - The command is executed in a _speculation_: a transaction that is rolled back afterwards.
- * - The result is a _run_: an operation for the log, which records the command's writes and its outcome.
- * - A call that has been executed before needs no run. Its operation is a _repeat_, which asks for the stored outcome.
- * - An operation is _in flight_ from when it is proposed until it is applied or fails. It has then _landed_.
+ * The executor takes _jobs_, which are calls and timers whose commands have to be executed. It executes each command in
+ * a _speculation_, a transaction that is rolled back afterwards, and proposes an operation for the log. That operation
+ * is usually a _run_, which records the command's writes and its outcome. For a call that was executed before, it is a
+ * `repeat`, which only asks for the stored outcome. An operation is in flight until it is applied or fails.
  *
- * A run is valid only on the state on which its command ran. So each run has a unique number, its _stamp_, which it
- * leaves on the state, and it names the stamp that it expects to find there. If the state has another stamp when the
- * run is applied, the run is _void_, and has no effect.
- *
- * The executor starts the next command without waiting for the previous run to land, so the runs in flight form a
- * _chain_. If one of them does not take effect, the chain is broken, and all later ones will be void. The executor then
- * waits until all have landed, and starts their jobs again in the same order.
+ * The executor starts the next command without waiting for the previous run to be applied, so the runs in flight form
+ * a chain. Suppose that runs 1, 2 and 3 are in flight, each made on the writes of those before it, and that run 1 is
+ * lost. Runs 2 and 3 must then have no effect either. To ensure that, each run leaves a unique number on the state, its
+ * _stamp_, and names the stamp that it expects to find there. A run that finds another stamp is _void_. After such a
+ * break in the chain, the executor waits until nothing is in flight, and starts the jobs of the void runs again in the
+ * same order.
  *
  * @module
  */
@@ -57,7 +55,7 @@ const bytesInFlightMax = 32 * 2 ** 20
 /** How often to check whether a busy storage has become ready. */
 const busyMs = 2
 
-/** A job whose operation has been proposed. The member calls `applied` or `failed` when the operation lands. */
+/** A job whose operation has been proposed. It _lands_ when the member calls `applied` or `failed`. */
 class Flight implements MachineContext {
   readonly job: Job
   readonly operation: JobOperation
@@ -89,6 +87,7 @@ export class Executor {
   readonly id: number
   private readonly parts: ExecutorParts
   private readonly member: ExecutorParts['member']
+  /** Calls `requestTurn` later, once the member has finished the event that it is handling. */
   private readonly alarm: Alarm
   private waiting = new Queue<Job>()
   /** In the order in which they were proposed. A landed flight stays here until all earlier ones have landed. */
@@ -107,11 +106,11 @@ export class Executor {
     const { member, state, signals, host } = parts
     this.parts = parts
     this.member = member
-    this.alarm = member.alarm(() => this.advance())
+    this.alarm = member.alarm(() => this.requestTurn())
     this.id = firstStampFrom(host.seed())
     this.lastStamp = this.id
 
-    for (const signal of [state.changed, signals.statusChanged, signals.clockChecked]) signal.on(this.wake)
+    for (const signal of [state.changed, signals.statusChanged, signals.clockChecked]) signal.on(this.checkWaitingSoon)
     state.changed.on(() => {
       if (state.name === 'stopped') queueMicrotask(() => this.end())
     })
@@ -122,18 +121,22 @@ export class Executor {
     this.alarm.soon()
   }
 
-  private readonly wake = (): void => {
+  // Deciding when to run. The member works in steps, called ticks, and commands run only at the end of a tick. The
+  // executor then takes a _turn_, in which the waiting jobs share one speculation. A turn comes about in three steps:
+  //
+  // 1. A job arrives, or something changes that may let the waiting jobs run. Either sets the alarm.
+  // 2. The alarm calls `requestTurn`, which sets `isTurnDue` and asks the member for a tick.
+  // 3. At the end of that tick, the member calls `takeTurn`.
+
+  private readonly checkWaitingSoon = (): void => {
     if (this.waiting.length > 0) this.alarm.soon()
   }
 
-  // Deciding when to run. The member works in steps, called ticks. At the end of a tick, the executor may take a
-  // _turn_, in which it starts the waiting jobs. All jobs of a turn share one speculation.
-
   /**
-   * Asks for a turn, or checks again later. The alarm calls this between the member's own events, so anything that may
-   * call into the member is wrapped in `member.enter`, which runs it as such an event.
+   * Asks for a turn, or sets the alarm to check again later. This runs between the member's own events, so anything
+   * that may call into the member is wrapped in `member.enter`, which runs it as such an event.
    */
-  private advance(): void {
+  private requestTurn(): void {
     const { member } = this
     if (this.waiting.length === 0) return
     if (!member.status.leading) return member.enter(() => this.dropWaiting(notLeading()))
@@ -176,21 +179,22 @@ export class Executor {
 
   // Running
 
-  /** Runs waiting jobs, if `advance` has asked for that. The member calls this at the end of each tick. */
+  /** Runs waiting jobs, if `requestTurn` has asked for that. The member calls this at the end of each tick. */
   takeTurn(): void {
     const { machine, clock } = this.parts
     if (!this.isTurnDue) return
     this.isTurnDue = false
 
     if (this.mayRun && machine.canSpeculate) {
-      // If members have SQLite versions that behave differently, the storage rejects commands that depend on that.
+      // Members have different _dialects_ if their libraries, such as two versions of SQLite, behave differently. The
+      // storage then rejects any command whose result depends on the difference.
       const isAmongDialects = hasDialects(this.member.status.membership)
       const rules = { ...usualCommandRules, isAmongDialects }
       machine.speculate({ time: clock.reading, rules, nextStamp: this.nextStamp }, (speculation) =>
         this.startJobs(speculation),
       )
     }
-    this.wake()
+    this.checkWaitingSoon()
   }
 
   private readonly nextStamp = (): number => ++this.lastStamp
@@ -272,7 +276,7 @@ export class Executor {
 
     if (!hasTakenEffect) this.isChainBroken = true
     if (this.flights.length === 0 && this.isChainBroken) this.startNewChain()
-    this.wake()
+    this.checkWaitingSoon()
   }
 
   private startNewChain(): void {

@@ -33,8 +33,8 @@ import {
 //   stop the member.
 
 /**
- * How many of a file's last writes count as not witnessed. It is four because a journal's first four writes after a
- * start prove nothing about the writes before them.
+ * How many of a file's last writes count as not witnessed. A journal makes four writes when it starts, and none of them
+ * is a witness of earlier writes. So a write may be followed by those four and still have no witness.
  */
 const recentWrites = 4
 
@@ -108,13 +108,19 @@ export class VirtualDisk implements Disk {
   /** The types of faults that have affected this disk so far. */
   readonly suffered: Set<FaultName> = new Set()
   /**
-   * The misdirected write that is not witnessed yet, if there is one. `name` is its file, and `saved` becomes true when
-   * that file has been synced. The first write after that sync is the witness, and clears this field.
+   * The misdirected write that is not witnessed yet, if there is one. `name` is its file. The field goes through three
+   * steps:
+   *
+   * 1. `write` misdirects a write, and sets the field with `saved: false`.
+   * 2. `sync` completes for that file, and sets `saved` to true.
+   * 3. The next ordinary write to a file of the same kind, such as any segment of the journal, is the witness. It
+   *    clears the field.
    */
   unwitnessed: { readonly name: string; saved: boolean } | undefined
   /**
-   * Whether a write has failed because of a _missed_ repair: the process had rewritten a bad block, but that write was
-   * misdirected, so the block is still bad. The process is then excused for stopping.
+   * Whether the disk has refused a write because of a _missed_ repair. That happens when a process rewrites a bad
+   * block, the rewrite is misdirected, and the process later writes to the block, which it wrongly believes to be
+   * repaired. The process could not have avoided that error, so the simulator excuses it for stopping.
    */
   hasRefusedMissed = false
   /**
@@ -224,16 +230,22 @@ export class VirtualDisk implements Disk {
   private onWriteInPlace(name: string, inode: Inode, written: Write): DiskError | undefined {
     const result = repairBlocks(inode, written.offset, written.bytes.length)
 
-    // These two results mean that the write covers only a part of a bad block, which a read has noticed before. With
-    // `missed`, the process has also tried to repair that block.
-    if (result === 'noticed' || result === 'missed') {
-      if (result === 'missed') this.hasRefusedMissed = true
-      return new DiskError('io', `write ${name}: input/output error`)
+    switch (result) {
+      case 'ordinary':
+        // The write has touched no block that the process knows to be bad.
+        this.witnessEarlierWrites(name, inode, written)
+        return undefined
+      case 'repaired':
+        // The write has replaced a whole bad block. Such a repair is no evidence of earlier writes.
+        return undefined
+      case 'noticed':
+        // The write covers only a part of a block on which a read has failed before, so it fails too.
+        return writeFailed(name)
+      case 'missed':
+        // As above, but the process has tried to repair the block, with a write that was misdirected.
+        this.hasRefusedMissed = true
+        return writeFailed(name)
     }
-
-    // A write that repairs a known bad block is no evidence of earlier writes. An ordinary write is.
-    if (result === 'ordinary') this.witnessEarlierWrites(name, inode, written)
-    return undefined
   }
 
   /** Records a write as evidence that the earlier writes to this kind of file have completed. */
@@ -523,6 +535,10 @@ function applyChange(names: Map<string, Inode>, change: NameChange): void {
 /** Returns the part of a file's name before the dash, such as `journal` for all of the journal's segments. */
 function kindOf(name: string): string {
   return name.split('-', 1).join()
+}
+
+function writeFailed(name: string): DiskError {
+  return new DiskError('io', `write ${name}: input/output error`)
 }
 
 function noSpace(operation: DiskOperation, name: string): DiskError {

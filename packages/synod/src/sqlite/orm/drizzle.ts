@@ -99,9 +99,9 @@ function handlePendingColumns(session: Session, dialect: RolloutDialect, db: Pic
   const originalPrepare = session.prepareQuery.bind(session)
 
   session.prepareQuery = (query, fields, ...rest) => {
-    // In an outer join, Drizzle decides that a table has no matching row if the table's first column is null. A pending
-    // column may be null in a row that does match. Drizzle applies that test to columns but not to SQL expressions, so
-    // the pending columns are presented to it as expressions.
+    // Suppose that a query has a LEFT JOIN with `profiles`, and that the first column selected from `profiles` is
+    // pending, and reads as null. Drizzle takes a null in that first column to mean that no profile has matched, and
+    // would drop a profile that exists. It skips SQL expressions in that test, so present pending columns as such.
     const adjustedFields = fields && dialect.asExpressions(fields)
     const prepared = originalPrepare<never>(query, adjustedFields, ...rest)
 
@@ -109,8 +109,9 @@ function handlePendingColumns(session: Session, dialect: RolloutDialect, db: Pic
     // `untilSwitch` makes it throw from then on.
     const statement = dialect.untilSwitch(prepared)
 
-    // A command must have the same result on members that still run the old code. So in a command's rows, the pending
-    // columns are made non-enumerable. Only a command's handle has a `transaction` method.
+    // A command must have the same result on members that still run the old code, whose rows lack the pending columns.
+    // If it copied or serialized a whole row, the results would differ. So `hidingPending` makes those columns
+    // non-enumerable in a command's rows. A command's handle is recognized by its `transaction` method.
     const isCommand = 'transaction' in db
     return isCommand ? dialect.hidingPending(statement, fields) : statement
   }

@@ -280,8 +280,13 @@ function rangesOf(permissions: readonly Permission[]): KeyRanges {
 }
 
 /**
- * Returns a string that identifies a range. Without the key's length at the end, the range from "a" to "bc" and the
- * range from "ab" to "c" would both give "abc".
+ * Returns a string by which ranges are compared: the key, the end, and the key's length in decimal. Without the length,
+ * the range from "a" to "bc" and the range from "ab" to "c" would both give "abc".
+ *
+ * Different ranges can still get the same string, because nothing separates the end from the length. A key of 1 byte
+ * with an end that ends in "1" can collide with a key of 11 bytes: the range from "a" to "bcdefghijkz1" and the range
+ * from "abcdefghijk" to "z" both give "abcdefghijkz11". A change to the permission for one of them then replaces or
+ * removes that for the other. Changing this needs a new cluster level, because all members must apply a change alike.
  */
 function rangeIdOf({ key, rangeEnd }: Range): string {
   return `${keyText(key)}${keyText(rangeEnd)}${key.length}`

@@ -78,6 +78,7 @@ export class Transactions {
 
   /** Runs a read-only transaction. Unlike `run`, it does not see the changes of a revision in progress. */
   *read(txn: TxnRequest, moment: Moment, pairBudget: PairBudget, pace: Pace): Steps<TxnResult | StoreError> {
+    // A read is served by this member alone. Unlike a write, it is not _decided_, which means agreed through the log.
     assert(isReadOnly(txn), 'a transaction that is not decided changes nothing')
     const path = yield* this.choose(txn, moment, pace)
     return path.type === 'error' ? path : this.readPath(path, moment, pairBudget)
@@ -86,8 +87,9 @@ export class Transactions {
   /**
    * Reads a range, whose revision the caller has checked.
    *
-   * Reading many pairs would delay the operations that follow. So the budget may offer a `reader`, which reads them
-   * afterward. A request for more than a single key then gets an empty result here, which the reader fills in later.
+   * Reading many pairs at once would delay the operations that follow. To avoid that, the caller can attach a `reader`
+   * to the `PairBudget`. A request for more than a single key is then not read here. This method returns an empty
+   * result as a placeholder, and the reader later completes that result with the pairs.
    */
   range(request: RangeRequest, moment: Moment, pairBudget: PairBudget): RangeResult | StoreError {
     const { store } = this

@@ -1,14 +1,16 @@
 import { describe, expect, test } from 'vitest'
 import { ballotOf, commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
 
-// Each test plays the peers of member a. `campaign()` takes a through the canvass, in which it asks for support, into
-// phase 1. `promise(from, reportedBySlot)`, `prepare(from, round)` and `accept(from, round, valuesBySlot)` deliver
-// messages to a, and `take(type)` removes and returns those that it has sent. a ignores candidates after hearing from a
-// leader, until its `lease` timer fires.
+// Each test runs one real member, whose ID is `a`, and plays its peers `b`, `c` and so on.
+//
+// - `campaign()` takes the member through the canvass, in which it asks for support, into phase 1.
+// - `promise(from, reportedBySlot)`, `prepare(from, round)` and `accept(from, round, valuesBySlot)` deliver messages to
+//   the member, and `take(type)` removes and returns those that it has sent.
+// - After hearing from a leader, the member ignores candidates until its `lease` timer fires.
 
 // Goal: a new leader proposes the reported value with the highest ballot, not the most frequent one (P2c). Method: in a
-// cluster of five, a, b and c have accepted one value in round 1, and d another one in round 2. The candidate a needs
-// only two promises besides its own, so d's value wins exactly if d's promise is among the first two.
+// cluster of five, `a`, `b` and `c` have accepted one value in round 1, and `d` another one in round 2. The candidate
+// `a` needs only two promises besides its own, so the value of `d` wins exactly if its promise is among the first two.
 describe('pitfall C2: the highest ballot wins, not the majority', () => {
   // What an acceptor reports: a value, with the round and the leader (`id`) of the ballot in which it was accepted.
   const frequent = { round: 1, id: 'e', value: commandOf('frequent', 1) }
@@ -21,7 +23,8 @@ describe('pitfall C2: the highest ballot wins, not the majority', () => {
     const member = new OneMember(['a', 'b', 'c', 'd', 'e'])
     member.accept('e', 1, { 1: frequent.value })
 
-    // a wins the canvass, and begins phase 1.
+    // The canvass is played by hand, because `campaign()` supplies only one supporter, and a cluster of five needs two.
+    // The supporters also report their promise for round 2, so that the member begins phase 1 in a higher round.
     member.timeout('lease')
     member.timeout('election')
     const round = member.take('canvass')[0]?.round ?? 0
