@@ -34,9 +34,9 @@ describe.each([
     const checker = new IncrementalChecker(modelOf(history), configurationsMax)
     for (const event of history.events) checker.feed(event)
 
-    // Concurrent appends may need more configurations than the limit allows.
-    const allowed = name.startsWith('appends') ? [verdict, 'unknown'] : [verdict]
-    expect(allowed).toContain(checker.verdict)
+    // The correct history of concurrent appends needs more configurations than the limit allows.
+    const reachesLimit = name === 'appends-right.jsonl'
+    expect(checker.verdict).toBe(reachesLimit ? 'unknown' : verdict)
   })
 })
 

@@ -160,13 +160,20 @@ test.each([1, 7, 100_000])('a snapshot in parts of %i bytes has sessions, effect
 
 // The snapshot lacks its last four bytes, which mark the end.
 test('a truncated snapshot is rejected, and leaves the state unchanged', () => {
-  const log = new Log(adder)
-  const sink = log.machine.install()
+  const source = new Log(adder)
+  source.command(source.open(), 1, 5)
+  const target = new Log(adder)
+  target.command(target.open(), 1, 2)
 
-  sink.write(log.machine.snapshot().next()?.slice(0, -4) ?? new Uint8Array(0))
+  const snapshot = source.machine.snapshot()
+  const bytes: number[] = []
+  for (let piece = snapshot.next(); piece !== undefined; piece = snapshot.next()) bytes.push(...piece)
+
+  const sink = target.machine.install()
+  sink.write(Uint8Array.from(bytes.slice(0, -4)))
 
   expect(() => sink.finish()).toThrow(Malformed)
-  expect(log.state).toBe(0)
+  expect(target.state).toBe(2)
 })
 
 /** A valid _head_, which is the JSON with Synod's own counters at the start of a snapshot. */

@@ -39,6 +39,8 @@ class Scribe implements Host {
   readonly ports: Ports
   readonly next: NodeId
   received = 0
+  /** The sender of each message that has arrived. */
+  readonly senders: NodeId[] = []
   /** Once this is set, `arrived` fails an assertion, and `flush` halts the member right after sending its message. */
   failing = false
 
@@ -48,10 +50,11 @@ class Scribe implements Host {
     ports.links.reconfigure({ [next]: writeContact({ peerUrls: [`http://127.0.0.1:${port}`] }) })
   }
 
-  arrived(_: NodeId, frame: Uint8Array): void {
+  arrived(from: NodeId, frame: Uint8Array): void {
     assert(!this.failing, 'a scribe does not fail')
     const failure = this.ports.disk.write('heard', this.received, frame)
     this.received++
+    this.senders.push(from)
     if (failure !== undefined) {
       this.ports.halt({ code: 'disk', message: failure.message, cause: failure })
       return
@@ -155,7 +158,8 @@ test('a broken invariant halts the member, is reported once, and stops all sendi
   // Nor does a report another halt when c sends again. The new member d then sends b its third message.
   c.scribe.ports.links.send('a', 'urgent', [Uint8Array.of(2)])
   const d = await start('d', 'b', b.member.port)
-  await eventually(() => expect(b.scribe.received).toBe(3))
+  await eventually(() => expect(b.scribe.senders).toContain('d'))
+  expect(b.scribe.senders).toEqual(['a', 'a', 'd'])
   expect(halts).toHaveLength(1)
   expect(d.scribe.received).toBe(0)
 })
@@ -172,7 +176,8 @@ test('a message is not sent if the member halts in the same tick', async () => {
 
   // Only the message of a new member reaches b.
   await start('d', 'b', b.member.port)
-  await eventually(() => expect(b.scribe.received).toBe(2))
+  await eventually(() => expect(b.scribe.senders).toContain('d'))
+  expect(b.scribe.senders).toEqual(['a', 'd'])
 })
 
 test('a failed start releases the directory and the port', async () => {

@@ -105,10 +105,18 @@ const sortTargetNames = ['KEY', 'VERSION', 'CREATE', 'MOD', 'VALUE']
 const compareResultNames = ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL']
 const compareTargetNames = ['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE']
 
-test('there is one name for each value of an enum in the API', () => {
-  expect(sortTargetNames).toHaveLength(Object.keys(sortTargets).length)
-  expect(compareResultNames).toHaveLength(Object.keys(compareResults).length)
-  expect(compareTargetNames).toHaveLength(Object.keys(compareTargets).length)
+/** Lists an enum's names at their numbers, as etcd spells them: `modRevision` is MOD, and `notEqual` is NOT_EQUAL. */
+function namesByNumber(values: Readonly<Record<string, number>>): string[] {
+  const names: string[] = []
+  for (const [name, value] of Object.entries(values))
+    names[value] = name.replace('Revision', '').replace('notEqual', 'not_equal').toUpperCase()
+  return names
+}
+
+test("each value of an enum in the API has the number of etcd's name for it", () => {
+  expect(namesByNumber(sortTargets)).toEqual(sortTargetNames)
+  expect(namesByNumber(compareResults)).toEqual(compareResultNames)
+  expect(namesByNumber(compareTargets)).toEqual(compareTargetNames)
 })
 
 function rangeOf(request: Fields): RangeRequest {

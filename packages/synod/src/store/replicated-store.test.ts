@@ -99,6 +99,8 @@ test('pitfall G9: members that apply the same commands have the same state, whic
   const origin = new ReplicatedStore()
   const follower = new ReplicatedStore()
   let restored = new ReplicatedStore()
+  // Each command reclaims the changes that are compacted, but an open snapshot keeps the follower from doing so.
+  const openSnapshot = follower.snapshot()
 
   for (let index = 1; index <= 300; index++) {
     const compaction: Operation = { type: 'compact', revision: index, physical: false }
@@ -120,6 +122,10 @@ test('pitfall G9: members that apply the same commands have the same state, whic
     expect(hash(follower)).toBe(hash(origin))
     expect(hash(restored)).toBe(hash(origin))
   }
+
+  expect(origin.store.isReclaiming).toBe(false)
+  expect(follower.store.isReclaiming).toBe(true)
+  openSnapshot.close()
 })
 
 test('a malformed decided operation returns an error, and does not affect the state or other operations', () => {

@@ -56,13 +56,11 @@ test.runIf(hasNghttp)(
     expect(padded.stdout).toMatch(/grpc-status: 0/)
 
     // `--continuation` sends 32 KiB of headers, which need CONTINUATION frames. The server must read them to the end,
-    // refuse the call with status 8 (RESOURCE_EXHAUSTED), and not end the connection with an error (GOAWAY).
+    // refuse the call with status 8 (RESOURCE_EXHAUSTED), and not end the connection (GOAWAY).
     const continued = await run('nghttp', ['-v', '-n', '--no-dep', '--continuation', ...grpcFlags, `${url}/t.T/Echo`])
     expect(continued.stdout).toMatch(/grpc-status: 8/)
     expect(continued.stdout).toMatch(/the header list is larger than 16384 bytes/)
-    expect(continued.stdout).not.toMatch(
-      /GOAWAY frame <length=8, flags=0x00, stream_id=0>\s+\(last_stream_id=0, error_code=[1-9]/,
-    )
+    expect(continued.stdout).not.toMatch(/recv GOAWAY frame/)
   },
 )
 

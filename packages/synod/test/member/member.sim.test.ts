@@ -236,7 +236,7 @@ describe('a member', () => {
     expect(alone.now - asked).toBeGreaterThanOrEqual(500)
   })
 
-  it('pitfall F1: a repeatedly interrupted snapshot transfer resumes', () => {
+  it('pitfall F1: a member that needs a snapshot catches up despite repeated interruptions', () => {
     cluster.startAll()
     const [away = 'b', here = 'c'] = cluster.followers()
     cluster.kill(away)

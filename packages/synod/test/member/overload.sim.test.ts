@@ -189,6 +189,7 @@ test('under overload at all members, internal operations stay fast and a large p
   loaded.goodput(loaded.cluster.members, 50, impatient)
 
   expect(internal).toHaveLength(3)
+  expect(failuresIn(internal)).toEqual([])
   expect(Math.max(...internal.map(({ took }) => took))).toBeLessThan(1000)
   expect(large).toMatchObject([{ failure: undefined }])
 })
@@ -203,6 +204,7 @@ test('an internal operation overtakes an import, which is slowed down but not re
 
   expect(imported).toHaveLength(3000)
   expect(failuresIn(imported)).toEqual([])
+  expect(failuresIn(internal)).toEqual([])
   expect(internal[0]?.took).toBeLessThan(1000)
 })
 

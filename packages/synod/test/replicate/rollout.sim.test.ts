@@ -88,12 +88,15 @@ test('a member that diverges during a rollout names the deployment', async () =>
 })
 
 test('a rollout under faults keeps every acknowledged field', async () => {
+  // With some seeds, no job with the new field is acknowledged, so these are counted over all runs.
+  let addedWithNewField = 0
+
   await simulateReplicas({ machine, upgradeFrom: deployed, seeds: 4 }, async (replicas) => {
-    const added: object[] = []
+    const added: (typeof jobs.$inferInsert)[] = []
     const add = async (member: string | undefined, job: typeof jobs.$inferInsert): Promise<void> => {
       try {
         await replicas.replica(member).commands.add(job)
-        added.push(expect.objectContaining(job))
+        added.push(job)
       } catch (error) {
         if (!(error instanceof Rejected || error instanceof Unknown)) throw error
       }
@@ -110,8 +113,12 @@ test('a rollout under faults keeps every acknowledged field', async () => {
     await replicas.heal()
 
     expect(added).not.toEqual([])
-    expect(await replicas.replica().queries.all()).toEqual(expect.arrayContaining(added))
+    const stored = await replicas.replica().queries.all()
+    for (const job of added) expect(stored).toContainEqual(expect.objectContaining(job))
+    addedWithNewField += added.filter(({ priority }) => priority !== undefined).length
   })
+
+  expect(addedWithNewField).toBeGreaterThan(0)
 })
 
 test('before the switch, Drizzle reads a new column as its default, and neither writes nor passes it on', () => {

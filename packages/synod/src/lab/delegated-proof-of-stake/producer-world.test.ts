@@ -36,16 +36,21 @@ test('pitfall N20: a producer that restarts on another branch confirms no height
   // Alone, a builds a branch that loses. After its restart, it produces blocks on the others' branch.
   world.partition(['a'], ['b', 'c', 'd'])
   world.pass(8)
+  const entriesBeforeCrash = { ...world.node('a').state.tree.entries }
   world.crash('a')
   world.heal()
   world.start('a')
   world.pass(16)
 
+  // Each of a's blocks, on either branch, confirms the heights from `confirmsFrom` up to its own.
   const { state } = world.node('a')
-  const confirmedFrom = Object.values(state.tree.entries).flatMap(({ block }) =>
-    block.producer === 'a' ? [block.confirmsFrom] : [],
-  )
-  expect(new Set(confirmedFrom).size).toBe(confirmedFrom.length)
+  const confirmed: number[] = []
+  for (const { block, height } of Object.values({ ...entriesBeforeCrash, ...state.tree.entries })) {
+    if (block.producer !== 'a') continue
+    for (let each = block.confirmsFrom; each <= height; each++) confirmed.push(each)
+  }
+
+  expect(confirmed).toEqual([...new Set(confirmed)])
   expect(state.decided.length).toBeGreaterThan(16)
 })
 

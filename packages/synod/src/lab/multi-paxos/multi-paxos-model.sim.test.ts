@@ -40,15 +40,20 @@ const small: MultiPaxosBounds = {
   lateDisk: false,
 }
 
+/** In these instances, dropping the irrelevant messages saves no state. */
+const withoutSavings: readonly Partial<MultiPaxosBounds>[] = [
+  { ballots: 2, transfers: 1 },
+  { servers: 2, rounds: 2, proposals: 1 },
+]
+
 /** Each instance covers a different part of the protocol. */
 const instances: readonly Partial<MultiPaxosBounds>[] = [
-  { ballots: 2, transfers: 1 },
+  ...withoutSavings,
   { canvass: true },
   { servers: 2, ballots: 2, elections: 2, rounds: 1, canvass: true, checkQuorum: true },
   { elections: 2, crashes: 1 },
   { crashes: 1, lateDisk: true },
   { duplicates: 1 },
-  { servers: 2, rounds: 2, proposals: 1 },
   { servers: 2, ballots: 2, elections: 2, rounds: 1, crashes: 1, lateDisk: true },
 ]
 
@@ -62,7 +67,8 @@ describe('an exhaustive search', () => {
     expect(pruned.findings.map(({ property }) => property)).toEqual(
       expect.arrayContaining(['a leader', 'a slot is decided']),
     )
-    expect(pruned.states).toBeLessThanOrEqual(full.states)
+    const statesMax = withoutSavings.includes(bounds) ? full.states : full.states - 1
+    expect(pruned.states).toBeLessThanOrEqual(statesMax)
   })
 
   test('reaches a second ballot that proposes the value of the first again', () => {

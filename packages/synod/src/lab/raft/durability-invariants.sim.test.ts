@@ -95,14 +95,21 @@ test("a fault on another member's disk does not excuse a halt", () => {
 })
 
 test('a member may halt on a bad block that an earlier write should have repaired', () => {
+  let hasSyncFailed = false
   const refuse = (disk: VirtualDisk): void => {
     // Suppose that b has rewritten a bad block, but the disk put that write in the wrong place. This flag tells the
     // simulator that a later write has failed on the block, which is still bad. That excuses the halt below.
     disk.hasRefusedMissed = true
-    disk.sync = (_, done) => done(new DiskError('io', 'it is gone'))
+    disk.sync = (_, done) => {
+      hasSyncFailed = true
+      done(new DiskError('io', 'it is gone'))
+    }
   }
 
-  expect(run([crash], refuse).violation?.invariant).not.toBe('no halt without a cause')
+  const { violation } = run([crash], refuse)
+
+  expect(hasSyncFailed).toBe(true)
+  expect(violation).toBeUndefined()
 })
 
 test('faults never destroy a synced write together with all evidence of it', () => {

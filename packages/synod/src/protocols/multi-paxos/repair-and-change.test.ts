@@ -53,9 +53,10 @@ test('a membership change builds on the one that has just been decided', () => {
   // Every membership from slot 3 on has e, both among the adopted ones and in the log. The first two precede e.
   for (const placed of member.state.memberships.slice(2)) expect(membersOf(placed.membership)).toContain('e')
   const fromSlot3 = member.state.log.filter((accepted) => accepted !== undefined).slice(2)
-  for (const { value } of fromSlot3) {
-    if (value.membership !== undefined) expect(membersOf(value.membership)).toContain('e')
-  }
+  expect(fromSlot3.flatMap(({ value }) => value.membership ?? [])).toMatchObject([
+    { voters: ['a', 'b', 'c'], learners: ['d', 'e'] },
+    { voters: ['a', 'b', 'c', 'd'], learners: ['e'] },
+  ])
 })
 
 // After a loss, the slots before the snapshot may not hold the decided values, so they must stay dropped after a

@@ -34,13 +34,16 @@ test('pitfall I17: a lagging replica serves a read only after executing what the
 })
 
 test('a replica with too few responses does not serve a read', () => {
-  const world = aheadOfD()
+  // Here d does not lag, so only the missing responses can hold up its read.
+  const world = pbftWorld('abcd')
 
   world.ask('d', (pbft) => pbft.read(1))
   const unreachable = new Set(['a', 'b'])
   world.deliverAll(({ from, to }) => !unreachable.has(from) && !unreachable.has(to))
-
   expect(world.answered).toEqual([])
+
+  world.deliverAll()
+  expect(world.answered).toEqual([{ by: 'd', id: 1, index: 0 }])
 })
 
 test("an invented sequence number delays a read only until the reader's next request is executed", () => {

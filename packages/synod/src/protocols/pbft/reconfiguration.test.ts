@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { present, sha256, type MembershipChange } from '../../core/index.ts'
+import { membersOf, present, sha256, type MembershipChange } from '../../core/index.ts'
 import { inFlight, loseAll, pbftWorld, propose, tell, type PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 import { firstViewOf } from './configuration.ts'
 import { durablePart, fold, headOf } from './durable.ts'
@@ -171,10 +171,15 @@ test('old consents do not remove or add a member again', () => {
   // A former member is refused as if it still existed.
   expect(world.node('a').change([{ type: 'addVoter', id: 'f', contact: '' }])).toMatchObject({ code: 'exists' })
 
-  // Each executed request makes the replicas look at the consents again. Those of b, c and d are still published.
-  consent(world, 'a', 'something else')
+  // Each executed request makes the replicas look at the consents again. A quorum still consents to the removal.
+  consent(world, 'e', 'something else')
   world.deliverAll()
   expect(world.node('b').state).toMatchObject({ configuration: 1, next: undefined })
+
+  // Nor does a quorum of consents bring f back, since they could be left over from its first addition.
+  consent(world, 'abcd', 'add f')
+  world.deliverAll()
+  expect(membersOf(world.node('b').state.membership)).toEqual(['a', 'b', 'c', 'd', 'e'])
 })
 
 test('a member that missed two changes follows them in order, without help from the removed members', () => {

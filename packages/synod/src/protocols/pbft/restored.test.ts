@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { simpleMembership } from '../../core/index.ts'
-import { inFlight, pbftWorld, propose } from '../../../test/fixtures/pbft/pbft-world.ts'
+import { pbftWorld, propose } from '../../../test/fixtures/pbft/pbft-world.ts'
 import { restoredHead } from './restored.ts'
 import { decidedOf, initialState } from './state.ts'
 
@@ -36,5 +36,7 @@ test('restored replicas agree on later requests, even with a view change before 
   }
   expect(decided()).toEqual([4, 4, 4, 4])
   expect(world.node('d').state.stable.sequence).toBe(4)
-  expect(inFlight(world, 'viewChange')).toEqual([])
+
+  // No replica has asked for a further view.
+  for (const id of world.ids) expect(world.node(id).state).toMatchObject({ view: 1, changing: undefined })
 })

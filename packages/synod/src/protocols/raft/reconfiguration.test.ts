@@ -120,7 +120,7 @@ describe('a change is refused when', () => {
   })
 })
 
-test('a new leader does not count members as unreachable before they could respond', () => {
+test('a new leader accepts a change as soon as the members have responded to its first entry', () => {
   const world = withLeader(['a', 'b', 'c', 'd', 'e'])
 
   // b takes over. The others consider a candidate only once their `lease`, their trust in the old leader, has ended.

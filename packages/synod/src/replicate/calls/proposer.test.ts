@@ -121,8 +121,8 @@ test('a command is retried until the timeout while there is no leader', async ()
 
   await expect(proposer.propose('x')).rejects.toBe(noLeader)
 
-  // Each attempt takes one of the timeout's 10 units of time, so the script's 20 responses are not used up.
-  expect(submitted.length).toBeLessThan(15)
+  // Opening the session takes one of the timeout's 10 units of time, and so does each attempt.
+  expect(numbersOf(submitted)).toEqual(Array.from({ length: 9 }, () => '1/1'))
 })
 
 test('a command that times out behind others in flight is rejected, and never sent', async () => {

@@ -45,6 +45,7 @@ test.each(runs)('over $engine, a command is applied exactly once, with seed $see
     await replicas.heal()
     const list = await replicas.replica().read()
 
+    expect(results.size, 'the acknowledged commands').toBeGreaterThan(0)
     // No number is there twice, every acknowledged one is there, and no rejected one is.
     expect(new Set(list).size).toBe(list.length)
     expect(list).toEqual(expect.arrayContaining([...results.keys()]))

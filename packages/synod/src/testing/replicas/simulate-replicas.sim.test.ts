@@ -27,12 +27,14 @@ async function expectSound(setting: Pick<Setting, 'engine' | 'members' | 'seeds'
           () => answered++,
           (error) => {
             if (error instanceof Unknown) unknown++
+            else if (!(error instanceof Rejected)) throw error
           },
         )
     }
 
     await replicas.heal()
     const hits = await replicas.replica().read((state) => state.hits)
+    expect(answered).toBeGreaterThan(0)
     expect(hits).toBeGreaterThanOrEqual(answered)
     expect(hits).toBeLessThanOrEqual(answered + unknown)
   })
@@ -177,6 +179,7 @@ test('effects are performed by the leader, and none is lost with it', async () =
 
     await replicas.heal()
     while (replicas.replica().metrics().waitingEffects > 0) await replicas.sleep(100)
+    expect(accepted).not.toEqual([])
     expect([...sent.values()]).toEqual(expect.arrayContaining(accepted))
     expect(new Set(sent.values()).size).toBe(sent.size)
   })

@@ -19,12 +19,13 @@ test('a read never returns less than was acknowledged, even after all machines l
 
       // The cluster replicates a list of numbers. `put` returns the number's position, and `read` the whole list.
       expect(cluster.put(writer, value)).toBe(value)
-      const seen = cluster.read(firstReader)
+      const acknowledged = Array.from({ length: value }, (_, i) => i + 1)
+      expect(cluster.read(firstReader), `with seed ${seed}`).toEqual(acknowledged)
 
       for (const id of nodes) cluster.powerCut(id)
       cluster.startAll()
 
-      expect(cluster.read(secondReader), `with seed ${seed}`).toEqual(seen)
+      expect(cluster.read(secondReader), `with seed ${seed}`).toEqual(acknowledged)
     }
   }
 })

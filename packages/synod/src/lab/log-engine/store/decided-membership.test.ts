@@ -37,14 +37,23 @@ describe('the decided membership', () => {
     expect(decided.newest?.voters).toEqual(['a', 'b', 'c', 'd'])
   })
 
-  test('is not affected by restarts, or by a joining member with an empty membership', () => {
+  test('is not affected by restarts', () => {
     const upToDate = state({ committed: 5 }, at(5, 'ab'))
     const restarted = state({ committed: 0 }, at(0, 'abc'))
-    const joining = state({ committed: 9 }, at(0, ''))
 
-    const decided = decidedBy(upToDate, restarted, joining)
+    const decided = decidedBy(upToDate, restarted)
 
     expect(decided.newest?.voters).toEqual(['a', 'b'])
+  })
+
+  test('is not affected by a joining member with an empty membership', () => {
+    // Both memberships have the index 0, so the one that is seen first would stay.
+    const joining = state({ committed: 0 }, at(0, ''))
+    const founding = state({ committed: 0 }, at(0, 'abc'))
+
+    const decided = decidedBy(joining, founding)
+
+    expect(decided.newest?.voters).toEqual(['a', 'b', 'c'])
   })
 })
 
