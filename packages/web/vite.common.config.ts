@@ -27,7 +27,7 @@ const groups = [
   },
   {
     name: 'store',
-    test: /\/(store\/(store-run|member-settings)|checks\/repair-invariants|lenses\/parts\/(damage|state-machine)|limits\/budget|lenses\/parts\/store-text|synced-records|virtual-signatures|recording\/recorder)\.ts$/,
+    test: /\/(store\/(store-run|member-settings|crash-tolerant-store)|checks\/repair-invariants|lenses\/parts\/(damage|state-machine)|limits\/budget|lenses\/parts\/store-text|synced-records|virtual-signatures|recording\/recorder)\.ts$/,
   },
 ]
 
@@ -53,7 +53,6 @@ export default defineConfig({
     emptyOutDir: true,
     modulePreload,
     assetsInlineLimit: 0,
-    cssCodeSplit: false,
     // The page imports the server's check of replay files, but none of the functions beside it that use Node.js.
     rolldownOptions: {
       external: /^node:/,

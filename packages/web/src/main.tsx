@@ -3,6 +3,11 @@
 import { render } from 'preact'
 import { Session, type Work } from './session/session.ts'
 import { App } from './view/app.tsx'
+// Several pictures use these style sheets. Each of the others is loaded with its own picture.
+import './view/comparison.css'
+import './pictures/logs.css'
+import './view/ring.css'
+import './pictures/state.css'
 
 /** Fetches the run that `synod play FILE` serves beside the page. */
 async function fetchServedRun(): Promise<string> {
@@ -10,9 +15,6 @@ async function fetchServedRun(): Promise<string> {
   if (!response.ok) throw new Error('No run is being served. Start one with `synod play FILE`.')
   return response.text()
 }
-
-// Adds each picture's style sheet to the page's.
-import.meta.glob('./pictures/**/*.css', { eager: true })
 
 // The session holds what is open: a lesson (`reading`), a run (`player`), or neither. Whenever the student makes a
 // move, it passes all moves so far (`work`) to this callback. They go into the browser's history entry, so that they

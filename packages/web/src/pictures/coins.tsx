@@ -6,6 +6,7 @@ import { lastLookAt, lookAt, type Recorded } from '../recording/recording.ts'
 import { QuorumRows } from '../view/quorums.tsx'
 import { clamp, hasArrived } from './lanes/lanes.tsx'
 import type { PictureProps } from './picture.ts'
+import './coins.css'
 
 const exchanges = ['report', 'proposal'] as const
 type Exchange = (typeof exchanges)[number]

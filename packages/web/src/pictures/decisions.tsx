@@ -5,6 +5,7 @@ import { lastLookAt, lookAt } from '../recording/recording.ts'
 import { inputAt } from './board/ballots.ts'
 import { Board, Row, Value } from './board/board.tsx'
 import type { PictureProps } from './picture.ts'
+import './decisions.css'
 
 /**
  * The playground's picture of consensus as seen from outside, for the lessons that come before Paxos. It shows each

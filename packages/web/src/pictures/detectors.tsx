@@ -6,6 +6,7 @@ import { lastLookAt, lookAt, type Recorded } from '../recording/recording.ts'
 import { Board, Row, Value } from './board/board.tsx'
 import { History } from './detectors/history.tsx'
 import type { PictureProps } from './picture.ts'
+import './detectors.css'
 
 /** The heartbeat timeline covers this many times the typical latency of a message. */
 const latenciesShown = 30

@@ -12,6 +12,7 @@ import { CopyOnWrite } from './logs/copy-on-write.tsx'
 import { Disks } from './logs/disks.tsx'
 import { MessageFields } from './logs/message-fields.tsx'
 import type { PictureProps } from './picture.ts'
+import './logs/panels.css'
 
 /** The table of logs has one column for each log index, within these limits. */
 const columnsMin = 4

@@ -5,6 +5,7 @@ import { nameOf, paymentText } from '../lenses/parts/blockchain.ts'
 import { Chain } from './blocks/chain.tsx'
 import { chainAt, colored } from './blocks/panel.tsx'
 import type { PictureProps } from './picture.ts'
+import './mining.css'
 
 /** A block with its height. A block's `id` is its hash, and `parent` is the hash of the previous block. */
 type Entry = TreeEntry<Block>

@@ -5,6 +5,7 @@ import { lastLookAt, type Recorded } from '../recording/recording.ts'
 import { ballotsAt, compareBallots, inputAt, type BallotHistory } from './board/ballots.ts'
 import { Board, Row, Value } from './board/board.tsx'
 import type { PictureProps } from './picture.ts'
+import './paxos.css'
 
 /** Only this many of the highest ballots are shown. */
 const ballotsMax = 3

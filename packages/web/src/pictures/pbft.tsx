@@ -9,6 +9,7 @@ import { Arrow, clamp, fitted, hasArrived, Lane, namesWidth } from './lanes/lane
 import { progressAt, type Band, type Progress } from './pbft/bands.ts'
 import { ClientArrow, clientAt, ClientLane } from './pbft/client.tsx'
 import type { PictureProps } from './picture.ts'
+import './pbft.css'
 
 // All sizes are in pixels.
 

@@ -15,6 +15,8 @@ import { Words } from '../view/words.tsx'
 import { Chain } from './blocks/chain.tsx'
 import { chainAt, colored, StakeBar, stakeOf } from './blocks/panel.tsx'
 import type { PictureProps } from './picture.ts'
+import './producers.css'
+import './staking.css'
 
 /** A block, with its height and the state of the chain that ends in it, such as the votes and the schedule. */
 type Entry = TreeEntry<Block, Branch>

@@ -6,6 +6,7 @@ import type { Message } from '../recording/message.ts'
 import { lastLookAt, type Recorded } from '../recording/recording.ts'
 import { Arrow, clamp, fitted, hasArrived, Lane, namesWidth } from './lanes/lanes.tsx'
 import type { PictureProps } from './picture.ts'
+import './rounds.css'
 
 // All sizes are in pixels.
 const titlesHeight = 30

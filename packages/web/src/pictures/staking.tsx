@@ -9,6 +9,7 @@ import { Words } from '../view/words.tsx'
 import { Chain } from './blocks/chain.tsx'
 import { chainAt, percentOf, StakeBar, stakeOf } from './blocks/panel.tsx'
 import type { PictureProps } from './picture.ts'
+import './staking.css'
 
 // Time is divided into slots, each with at most one block, and several slots make an epoch. Each epoch has one block as
 // its checkpoint, whose ID is the checkpoint's `root`. Votes first make a checkpoint justified, and then final.

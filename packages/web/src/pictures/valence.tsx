@@ -7,6 +7,7 @@ import { hueOf } from '../view/hues.ts'
 import { Words } from '../view/words.tsx'
 import { Picture as Paxos } from './paxos.tsx'
 import type { PictureProps } from './picture.ts'
+import './valence.css'
 
 /** In a view's props, `at` is a whole step of the run. */
 interface ViewProps extends PictureProps {

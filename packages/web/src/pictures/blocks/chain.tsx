@@ -9,6 +9,8 @@ import { statusText } from '../../view/status-text.ts'
 import { across, columnMin, down, rowMin, type Geometry } from './geometry.ts'
 import { hasConflict, heightsToShow, layOut, treeAt, type Placed, type Tree } from './tree.ts'
 import type { Picture, PictureProps } from '../picture.ts'
+import './chain.css'
+import './panel.css'
 
 /** On a phone, the pixels taken by the legend and the table's headings. */
 const headingsHeight = 120

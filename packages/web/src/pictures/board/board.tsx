@@ -5,6 +5,7 @@ import { hueOf } from '../../view/hues.ts'
 import { Ring } from '../../view/ring.tsx'
 import type { CardsProps } from '../../view/ring/cards.tsx'
 import type { PictureProps } from '../picture.ts'
+import './board.css'
 
 interface BoardProps extends CardsProps {
   /** The height in pixels that the table needs on a phone. The ring gets the rest. */

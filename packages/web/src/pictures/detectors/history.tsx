@@ -5,6 +5,7 @@ import { phrase, type Phrase } from '../../recording/phrase.ts'
 import { lookAt, type Recorded, type StateSample } from '../../recording/recording.ts'
 import { Words } from '../../view/words.tsx'
 import type { PictureProps } from '../picture.ts'
+import './history.css'
 
 interface Period {
   readonly start: number

@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import type { Message } from '../../recording/message.ts'
 import { lookAt } from '../../recording/recording.ts'
 import type { PictureProps } from '../picture.ts'
+import './lanes.css'
 
 // Parts of the playground's diagrams in which each member is a horizontal line (a lane), and each phase or round is a
 // column. They draw the moment `at` of a recorded run, in which `liars` are the Byzantine members. Sizes are in pixels.
