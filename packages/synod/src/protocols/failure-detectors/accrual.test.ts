@@ -8,7 +8,9 @@ import { RecordingEnvironment, heartbeat } from '../../../test/fixtures/failure-
 // φ measures how unlikely a process's silence is: if it is alive, a silence this long has probability 10^−φ.
 //
 // Goal: φ matches its closed form however late a heartbeat is, and is defined before the first heartbeat. Method:
-// reference values, and one detector with a manual clock. Codes such as L3 name entries of verify/pitfalls.md.
+// reference values, and one detector with a manual clock.
+//
+// Some tests cover the pitfalls L3, L4 and L5: known mistakes, which verify/pitfalls.md lists.
 
 const { phiNormal: published } = JSON.parse(
   readFileSync(join(import.meta.dirname, '../../../testdata/closed-forms/values.json'), 'utf8'),

@@ -10,7 +10,9 @@ import { RecordingEnvironment, heartbeat } from '../../../test/fixtures/failure-
 // suspected by all of them. Gossip turns the first kind into the second (Chandra and Toueg 1996, figure 3).
 //
 // Goal: the ring, gossip and perfect detectors suspect the right processes. Method: one detector of each kind, whose
-// timers the test fires by name. L1, L2 and L6 are known mistakes, listed in verify/pitfalls.md.
+// timers the test fires by name.
+//
+// Some tests cover the pitfalls L1, L2 and L6: known mistakes, which verify/pitfalls.md lists.
 
 const interval = { intervalMin: 50, intervalMax: 100 }
 const ringOptions = { ...interval, timeout: 200, growth: 70, grace: 10 }
