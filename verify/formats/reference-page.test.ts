@@ -51,11 +51,11 @@ function writtenBy(protocol: string): Numbered {
     const body = new RegExp(`^const ${name} = {([^}]*)} as const$`, 'm').exec(source)?.[1] ?? ''
     return [...body.matchAll(/(\w+): (\d+)/g)].map(([, what, number]) => `${number} ${what}`)
   }
-  const types = table('types')
+  const commonTags = table('tags')
   return {
-    messages: [...table('messages'), ...types],
+    messages: [...table('messageTags'), ...commonTags],
     // Ben-Or persists its responses, but not its requests.
-    records: [...table('records'), ...types],
+    records: [...table('recordTags'), ...commonTags],
   }
 }
 

@@ -2,7 +2,7 @@ import { Malformed, type Codec, type Reader, type Writer } from '../../core/inde
 import type { Bit, Choice, Decided, Durable, Message, Vote } from './messages.ts'
 
 // Messages and records share these tags. They are part of the format, so they are never reused.
-const types = { report: 1, proposal: 2, confirmation: 3, decided: 4, missing: 5 } as const
+const tags = { report: 1, proposal: 2, confirmation: 3, decided: 4, missing: 5 } as const
 /** The byte that stands for the vote `?`. */
 const noValue = 2
 
@@ -23,7 +23,7 @@ export const benOrCodec: Codec<Message, Durable> = {
 }
 
 function write(message: Message, out: Writer): void {
-  out.u8(types[message.type])
+  out.u8(tags[message.type])
   out.u53(message.round)
   if (message.type !== 'missing') out.u8(message.value === '?' ? noValue : message.value)
 }
@@ -34,15 +34,15 @@ function read(input: Reader): Message {
   if (round < 1) throw new Malformed('Ben-Or has no round 0')
 
   switch (tag) {
-    case types.report:
+    case tags.report:
       return vote('report', round, toBit(input.u8()))
-    case types.proposal:
+    case tags.proposal:
       return vote('proposal', round, toChoice(input.u8()))
-    case types.confirmation:
+    case tags.confirmation:
       return vote('confirmation', round, toChoice(input.u8()))
-    case types.decided:
+    case tags.decided:
       return { type: 'decided', round, value: toBit(input.u8()) } satisfies Decided
-    case types.missing:
+    case tags.missing:
       return { type: 'missing', round }
     default:
       throw new Malformed(`unknown Ben-Or message type ${tag}`)
