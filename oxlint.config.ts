@@ -155,6 +155,8 @@ export default defineConfig({
     'typescript/no-explicit-any': 'error',
     'typescript/no-non-null-assertion': 'error',
     'import/no-default-export': 'error',
+    // A style sheet can only be imported for its effect.
+    'import/no-unassigned-import': ['error', { allow: ['**/*.css'] }],
     'no-console': 'error',
     'max-lines-per-function': ['error', { max: 70, skipBlankLines: true, skipComments: true }],
     'unicorn/filename-case': ['error', { case: 'kebabCase' }],
