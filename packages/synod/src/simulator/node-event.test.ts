@@ -35,7 +35,8 @@ function scheduleEvents(
   const node = world.node('a')
   // `life` identifies the node's current process. The kind and the detail only label the event in the trace.
   const { life } = node
-  const [kind, detail] = [traced.operation, 0]
+  const kind = traced.operation
+  const detail = 0
   const happened: (readonly [number, number])[] = []
   times.forEach((at, position) =>
     world.schedule.at(at, () => world.enter(node, life, kind, detail, () => happened.push([position, world.now]))),

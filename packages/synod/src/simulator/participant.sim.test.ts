@@ -74,7 +74,8 @@ class Gossip {
 
   receive({ text }: Word, from: NodeId): void {
     this.state.heard.push([from, text])
-    const [index, term] = [1, 0]
+    const index = 1
+    const term = 0
     if (this.state.heard.length === 1) this.env.decide(index, term, jsonCommand('heard something'))
   }
 }

@@ -36,7 +36,7 @@ export class CachedBundle {
     try {
       this.cachedCode = readCacheFile(cacheFile)
     } catch (error) {
-      // A missing or unusable cache is no error. The files are then compiled from source.
+      // A missing or unusable cache is not an error. The files are then compiled from source.
       this.missReason = String(error)
     }
   }

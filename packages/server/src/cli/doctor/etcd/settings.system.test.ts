@@ -87,7 +87,7 @@ test("etcd's data is not a problem, and the import is printed", async () => {
   const port = await freePorts(2)
   const peer = `http://127.0.0.1:${port + 1}`
 
-  // An empty variable, such as the last one, is no problem either.
+  // An empty variable, such as the last one, is accepted too.
   const { checks } = await runDoctorOn(
     `ETCD_NAME=a\nETCD_DATA_DIR=${directory}\nETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:${port}\n` +
       `ETCD_LISTEN_PEER_URLS=${peer}\nETCD_INITIAL_ADVERTISE_PEER_URLS=${peer}\nETCD_CERT_FILE=\n`,

@@ -107,7 +107,7 @@ export class UnitFile {
 
 /**
  * Judges a line that is not a setting in [Service]. Other sections have settings of their own, which are fine. But it
- * is a mistake if the line is no setting at all (it has no `key`), comes before any section, or clearly belongs in
+ * is a mistake if the line is not a setting (it has no `key`), comes before any section, or clearly belongs in
  * [Service].
  */
 function isMistake(key: string | undefined, section: string): boolean {
