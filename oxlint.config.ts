@@ -110,6 +110,7 @@ const outsiders: OxlintOverride[] = [
     // library's gRPC server in the server's simulator.
     excludeFiles: [
       'packages/client/**/*.test.ts',
+      'packages/client/test/**',
       'packages/server/src/observe/console/console.system.test.ts',
       'packages/server/test/grpc/*.ts',
     ],
