@@ -27,7 +27,7 @@ const groups = [
   },
   {
     name: 'store',
-    test: /\/(store\/(store-run|member-settings|crash-tolerant-store)|checks\/repair-invariants|lenses\/parts\/(damage|state-machine)|limits\/budget|lenses\/parts\/store-text|synced-records|virtual-signatures|recording\/recorder)\.ts$/,
+    test: /\/(store\/(store-run|member-settings|crash-tolerant-store)|checks\/(repair-invariants|forgotten-votes)|lenses\/parts\/(damage|state-machine)|limits\/budget|lenses\/parts\/store-text|synced-records|virtual-signatures|recording\/recorder)\.ts$/,
   },
 ]
 

@@ -20,7 +20,9 @@ import {
   type SignedState,
 } from '../../protocols/byzantine-generals/index.ts'
 import { interactiveConsistency, type Incoming, type SigningEnvironment } from '../../protocols/lock-step/index.ts'
-import { choices, LockStepSpace, subsets, type LockStepModel, type TraitorView } from '../lock-step/lock-step-model.ts'
+import { choices, subsets } from '../lock-step/combinations.ts'
+import { LockStepSpace } from '../lock-step/lock-step-model.ts'
+import type { LockStepModel, TraitorView } from '../lock-step/model-spec.ts'
 import { senderDecidesItsValue } from '../lock-step/sender-validity.ts'
 import { signedValues, type ReadSignatures } from '../lock-step/signed-deliveries.ts'
 import { nodeNames } from '../simulation/node-names.ts'

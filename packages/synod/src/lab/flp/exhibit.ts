@@ -13,7 +13,7 @@
 import { present } from '../../core/index.ts'
 import { flpSpace, termination } from './flp-model.ts'
 import { fairRun, keepBivalent, type FairRun } from './fair-run.ts'
-import { Valences, valenceText, type Configuration } from './valence.ts'
+import { Valences, valenceText } from './valence.ts'
 
 /** An event in the form that the model checker can replay. */
 export interface ToldStep {
@@ -95,70 +95,4 @@ function valencesOf(inputs: string): Valences {
  */
 function describePath({ space }: Valences, events: readonly number[]): ToldStep[] {
   return events.map((event) => ({ event: space.eventText(event), alternative: 0 }))
-}
-
-/**
- * One stage of the never-deciding run, as a tree that can be drawn. The run consists of stages, each of which ends with
- * the event that has waited longest. If that event alone would lead to a univalent configuration, the stage makes a
- * "detour": other events come first.
- */
-export interface ValenceTree {
-  /** The number of events before this stage. */
-  readonly depth: number
-  /** The event that has waited longest, with which the stage ends. */
-  readonly waiting: string
-  readonly steps: readonly TreeStep[]
-}
-
-/** A bivalent configuration within the stage. It has a branch for each possible event, of which the run takes one. */
-export interface TreeStep {
-  readonly branches: readonly { readonly event: string; readonly valence: string; readonly isTaken: boolean }[]
-}
-
-/** The length of the run in which `firstDetour` searches. */
-const detourSearchSteps = 60
-
-/** Returns the first stage of the run that makes a detour. If there is no such stage, the tree has no steps. */
-export function firstDetour(inputs: string): ValenceTree {
-  const valences = valencesOf(inputs)
-  let configuration = valences.initial()
-  const run = fairRun(valences, configuration, detourSearchSteps)
-
-  // Replay the run, one stage at a time. `run.stages` has the position in `run.events` at which each stage ends.
-  let stageStart = 0
-  for (const stageEnd of run.stages) {
-    const stageEvents = run.events.slice(stageStart, stageEnd)
-    const waiting = present(stageEvents.at(-1), 'a stage has an event')
-
-    const hasDetour = stageEvents.length > 1
-    if (hasDetour) {
-      const steps = treeSteps(valences, configuration, stageEvents)
-      return { depth: stageStart, waiting: valences.space.eventText(waiting), steps }
-    }
-
-    configuration = afterEvent(valences, configuration, waiting)
-    stageStart = stageEnd
-  }
-  return { depth: stageStart, waiting: '', steps: [] }
-}
-
-/** Replays the events of a stage, and lists at each step all the events that were possible. */
-function treeSteps(valences: Valences, from: Configuration, stageEvents: readonly number[]): TreeStep[] {
-  const steps: TreeStep[] = []
-  let configuration = from
-
-  for (const taken of stageEvents) {
-    const branches = valences.successors(configuration).map(({ event, after }) => ({
-      event: valences.space.eventText(event),
-      valence: valenceText(valences.of(after)),
-      isTaken: event === taken,
-    }))
-    steps.push({ branches })
-    configuration = afterEvent(valences, configuration, taken)
-  }
-  return steps
-}
-
-function afterEvent(valences: Valences, from: Configuration, event: number): Configuration {
-  return present(valences.apply(from, event), 'each event of the run can happen')
 }

@@ -7,7 +7,8 @@
 // that a suitable schedule comes first. The run applies this lemma again and again.
 
 import { assert, present } from '../../core/index.ts'
-import { isBivalent, isDelivery, type Configuration, type Next, type Valence, type Valences } from './valence.ts'
+import { PendingEvents } from './pending-events.ts'
+import { isBivalent, isDelivery, type Configuration, type Valence, type Valences } from './valence.ts'
 
 /** A way to let `event` happen that keeps the configuration bivalent. */
 export interface BivalentStage {
@@ -100,10 +101,10 @@ export interface FairRun {
 export function fairRun(valences: Valences, from: Configuration, steps: number): FairRun {
   const events: number[] = []
   const stages: number[] = []
-  const waiting = new Waiting()
+  const waiting = new PendingEvents()
   let detours = 0
   let configuration = from
-  waiting.update(valences.successors(configuration), 0)
+  waiting.update(valences.successors(configuration), events.length)
 
   while (events.length < steps) {
     const stage = present(
@@ -123,39 +124,4 @@ export function fairRun(valences: Valences, from: Configuration, steps: number):
   }
 
   return { events, stages, detours, longestWait: waiting.longest }
-}
-
-/** Tracks how long each event has been pending. */
-export class Waiting {
-  /** For each pending event, the step at which it became possible. The map's order is oldest first. */
-  private since = new Map<number, number>()
-  /** The most steps that any delivered message has waited. */
-  longest = 0
-
-  /** Starts tracking the events that have become possible, and forgets those that no longer are. */
-  update(possible: readonly Next[], step: number): void {
-    const pending = new Set(possible.map(({ event }) => event))
-    for (const event of this.since.keys()) if (!pending.has(event)) this.since.delete(event)
-    for (const event of pending) if (!this.since.has(event)) this.since.set(event, step)
-  }
-
-  /**
-   * Stops tracking an event that has happened. It may still be possible afterwards, if its message has a duplicate or
-   * its timer was set again. The next `update` then tracks it as a new event.
-   */
-  happened(event: number, step: number): void {
-    if (isDelivery(event)) this.longest = Math.max(this.longest, step - (this.since.get(event) ?? step))
-    this.since.delete(event)
-  }
-
-  /** For how many steps an event has been pending. */
-  waited(event: number, step: number): number {
-    return step - (this.since.get(event) ?? step)
-  }
-
-  /** Returns the delivery that has waited longest. If no message is in flight, returns the oldest timer. */
-  oldest(): number {
-    const pending = [...this.since.keys()]
-    return present(pending.find(isDelivery) ?? pending[0], 'some event must be enabled')
-  }
 }

@@ -1,7 +1,9 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { present } from '../../core/index.ts'
 import { replay, writeExploration } from '../../explorer/index.ts'
-import { exhibitFlp, firstDetour, type ToldStep } from './exhibit.ts'
+import { exhibitFlp, type ToldStep } from './exhibit.ts'
+import { firstDetour } from './valence-tree.ts'
 import { flpSpace, termination } from './flp-model.ts'
 import { pictureOf } from './picture.ts'
 import { FlpScheduler, type SchedulerChoice } from './scheduler.ts'
@@ -25,7 +27,8 @@ const found = exhibitFlp(participants, steps)
 /** Replays a path, and returns the properties that its last state triggers: a decision, or the lack of one. */
 function propertiesAfter(path: readonly ToldStep[]): string[] {
   const space = flpSpace(found.inputs)
-  const { state, at: failedStep } = replay(space, 0, path)
+  const firstInitialState = 0
+  const { state, at: failedStep } = replay(space, firstInitialState, path)
   if (state === undefined) throw new Error('there is no initial state')
   expect(failedStep).toBe(undefined)
 
@@ -56,8 +59,8 @@ test('Lemma 3: each of the nine pending messages and three timers can lead to a 
 })
 
 test('a replay file with a thousand steps fits into 64 kB', () => {
-  // The messages repeat, with later rounds.
-  const path = Array.from({ length: 1000 }, (_, i) => found.path[i % steps] ?? { event: '', alternative: 0 })
+  // A real run of this length has the same messages with later rounds, so repeating the short run gives its size.
+  const path = Array.from({ length: 1000 }, (_, i) => present(found.path[i % steps], 'the run has this many steps'))
   const bounds = { participants, steps: 1000 }
 
   const text = writeExploration({ model: 'flp', bounds, property: termination, text: '', start: 0, path })
@@ -73,22 +76,29 @@ test('a run in which each message is delivered soon, and no process decides', ()
   expect(propertiesAfter(found.path)).toEqual([termination])
 })
 
-test('the scheduler delivers the oldest message, unless the result would be univalent', () => {
-  const scheduler = new FlpScheduler(flpSpace(found.inputs), found.path.slice(0, 30))
+/** Returns the scheduler's choice after this many steps. `consider` is a generator, which returns it at its end. */
+function choiceAt(scheduler: FlpScheduler, step: number): SchedulerChoice | undefined {
+  const search = scheduler.consider(step)
+  for (;;) {
+    const { done, value } = search.next()
+    if (done === true) return value
+  }
+}
 
-  // `consider` is a generator that searches in small steps, and returns its choice at the end.
-  const choices = Array.from({ length: 30 }, (_, step) => {
-    const search = scheduler.consider(step)
-    for (;;) {
-      const { done, value } = search.next()
-      if (done === true) return value
-    }
-  })
+const univalent = /^[01]-valent$/
+
+test('the scheduler delivers the oldest message, unless the result would be univalent', () => {
+  const path = found.path.slice(0, 30)
+  const scheduler = new FlpScheduler(flpSpace(found.inputs), path)
+
+  const choices = path.map((_, step) => choiceAt(scheduler, step))
 
   // A choice has the `oldest` pending event, the `valence` that this event would lead to, and the `next` event taken.
-  const isDelayed = (choice: SchedulerChoice | undefined): boolean => choice?.next !== choice?.oldest
-  expect(choices.filter(isDelayed)).toHaveLength(3)
-  for (const choice of choices) expect(choice?.valence).toMatch(isDelayed(choice) ? /^[01]-valent$/ : /^bivalent$/)
+  const delayed = choices.filter((choice) => choice?.next !== choice?.oldest)
+  const delivered = choices.filter((choice) => choice?.next === choice?.oldest)
+  expect(delayed).toHaveLength(3)
+  for (const choice of delayed) expect(choice?.valence).toMatch(univalent)
+  for (const choice of delivered) expect(choice?.valence).toBe('bivalent')
 })
 
 test('docs/images/flp.svg shows a stage whose oldest event must be delayed', () => {
@@ -96,11 +106,11 @@ test('docs/images/flp.svg shows a stage whose oldest event must be delayed', () 
 
   // The tree has one step for each configuration of the stage, with a branch for each event that is possible there.
   const oldestFirst = tree.steps[0]?.branches.find(({ event }) => event === tree.waiting)
-  expect(oldestFirst?.valence).toMatch(/^[01]-valent$/)
+  expect(oldestFirst?.valence).toMatch(univalent)
   for (const { branches } of tree.steps)
     expect(branches.find(({ isTaken }) => isTaken)).toMatchObject({ valence: 'bivalent' })
 
   const file = new URL('../../../../../docs/images/flp.svg', import.meta.url)
   if (process.env['UPDATE'] === '1') writeFileSync(file, pictureOf(tree))
-  expect(existsSync(file) && readFileSync(file, 'utf8') === pictureOf(tree)).toBe(true)
+  expect(readFileSync(file, 'utf8'), 'run with UPDATE=1 to redraw the image').toBe(pictureOf(tree))
 })

@@ -2,7 +2,7 @@
 // consensus protocol never decides, by keeping every configuration (state of the system) "bivalent": both 0 and 1 can
 // still be decided from it. From a "0-valent" or "1-valent" configuration, only that one value can.
 
-import type { ValenceTree } from './exhibit.ts'
+import type { ValenceTree } from './valence-tree.ts'
 
 /** The color of a configuration's dot, by its valence. */
 const colors: Readonly<Record<string, string>> = { bivalent: '#8250df', '0-valent': '#0969da', '1-valent': '#bc4c00' }
@@ -81,8 +81,9 @@ function label(x: number, y: number, text: string, isBold = false): string {
  * `b receives accept 1.a 0 from a`: the message's type, its ballot and its value. Other events stay as they are.
  */
 function abbreviate(event: string): string {
-  const [, to = '', json = '', from = ''] = /^(\w+) receives (\{.*\}) from (\w+)$/.exec(event) ?? []
-  if (json === '') return event
+  const delivery = /^(?<to>\w+) receives (?<json>\{.*\}) from (?<from>\w+)$/.exec(event)
+  if (delivery === null) return event
+  const { to, json, from } = delivery.groups as { to: string; json: string; from: string }
 
   // The event's text shows bytes as `<…>`, which is not valid JSON. They are not needed, so replace them with 0.
   const { type, ballot, value } = JSON.parse(json.replaceAll(/"bytes":<[^>]*>/g, '"bytes":0')) as {

@@ -6,7 +6,7 @@
 // An event is a number that stands for the delivery of a message or the firing of a timer. A path is a list of events.
 
 import type { NodeId } from '../../core/index.ts'
-import { Waiting } from './fair-run.ts'
+import { PendingEvents } from './pending-events.ts'
 import type { FlpSpace } from './flp-model.ts'
 import type { ToldStep } from './exhibit.ts'
 import { Valences, valenceText, type Configuration, type Next } from './valence.ts'
@@ -47,7 +47,7 @@ export class FlpScheduler {
   private readonly valences: Valences
   private readonly path: readonly ToldStep[]
   /** Tracks how long each event has been pending. */
-  private readonly waiting = new Waiting()
+  private readonly waiting = new PendingEvents()
   /** The part of the path that has been replayed. `points[n]` is the configuration after n steps. */
   private readonly points: ChoicePoint[] = []
   /** The configuration that the replay has reached. */

@@ -33,13 +33,11 @@ const stepsMax = 60
 export class Valences {
   /** The model's state space, which enumerates events and evaluates the model's properties. */
   readonly space: FlpSpace
-  private readonly nodes: readonly NodeId[]
   /** `space.judge` reports properties as a bit mask. These are the bits of "0 is decided" and of "1 is decided". */
   private readonly decisionBits: readonly [number, number]
 
   constructor(space: FlpSpace) {
     this.space = space
-    this.nodes = space.nodes
     const bit = (name: string): number => 1 << space.properties.findIndex((property) => property.name === name)
     this.decisionBits = [bit(decides['0']), bit(decides['1'])]
   }
@@ -109,7 +107,7 @@ export class Valences {
     // Successive seeds go through all pairs of a favored participant and a crashed one, where undefined means no crash.
     // With a, b and c, seeds 0 to 2 favor each in turn and crash the first other one, seeds 3 to 5 crash the second
     // other one, and seeds 6 to 8 crash none.
-    const { nodes } = this
+    const { nodes } = this.space
     const favored = present(nodes[seed % nodes.length], 'there are participants')
     const crashCandidates = [...nodes.filter((id) => id !== favored), undefined]
     const crashed = crashCandidates[Math.floor(seed / nodes.length) % nodes.length]

@@ -1,14 +1,10 @@
 import { present, type NodeId } from '../../core/index.ts'
 import { ModelSpace, type Model, type ModelState, type Take } from '../../explorer/index.ts'
-import type {
-  FinalProperty,
-  Finished,
-  Incoming,
-  SigningEnvironment,
-  Synchronous,
-  Value,
-} from '../../protocols/lock-step/index.ts'
+import type { Finished, Synchronous } from '../../protocols/lock-step/index.ts'
 import { VirtualSignatures } from '../../simulator/index.ts'
+import { subsets } from './combinations.ts'
+import type { LockStepModel, Sent } from './model-spec.ts'
+import { describeDelivery, describeSends, describeTraitors } from './step-texts.ts'
 
 // A model of any synchronous (lock-step) broadcast algorithm, such as Dolev-Strong or OM(m), for the model checker. It
 // runs the rounds directly, without timers. A "traitor" is a Byzantine node. It has no state and runs no code: the
@@ -18,44 +14,6 @@ import { VirtualSignatures } from '../../simulator/index.ts'
 //
 // 1. All honest nodes send, in a single step. The traitors read everything that is sent.
 // 2. The honest nodes receive, one node per step. A node gets its honest messages, and whatever the traitors add.
-
-/** A message from an honest node. */
-export interface Sent<Message> extends Incoming<Message> {
-  readonly to: NodeId
-}
-
-/** The traitors' knowledge when they choose their messages to a node. */
-export interface TraitorView<Message, Memory> {
-  readonly round: number
-  readonly to: NodeId
-  readonly traitors: readonly NodeId[]
-  /** The honest messages that reach this node in time in this round. */
-  readonly timely: readonly Incoming<Message>[]
-  readonly memory: Memory
-  /** Simulated signatures, with which the traitors can sign. */
-  readonly signatures: VirtualSignatures
-}
-
-/** Describes a synchronous algorithm to the model checker. `Memory` is the traitors' record of all honest messages. */
-export interface LockStepModel<State, Message, Memory> {
-  readonly nodes: readonly NodeId[]
-  readonly sender: NodeId
-  /** Creates the algorithm for one node. */
-  readonly make: (env: SigningEnvironment) => Synchronous<State, Message>
-  /** The sets of traitors to try. */
-  readonly traitors: readonly (readonly NodeId[])[]
-  /** The inputs to try if the sender is honest. */
-  readonly values: readonly Value[]
-  /** The most honest messages of a run that may miss their round, which breaks the assumption of synchrony. */
-  readonly late: number
-  /** Enumerates the message lists that a node may receive in a round. Each includes `timely`. */
-  readonly deliveries: (view: TraitorView<Message, Memory>) => Iterable<readonly Incoming<Message>[]>
-  /** Adds a round's honest messages to the traitors' memory, which is undefined at first. */
-  readonly remember: (memory: Memory | undefined, sent: readonly Sent<Message>[]) => Memory
-  /** The properties that must hold after the last round. */
-  readonly properties: readonly FinalProperty<State>[]
-  readonly describeMessage: (message: Message) => string
-}
 
 /** The part of a run's state that belongs to no node. */
 interface Progress<Message, Memory> {
@@ -154,6 +112,7 @@ function offerDeliveries<State, Message, Memory>(
 ): void {
   const { round, late: lateSoFar, memory } = shared
   const to = nodeAt(spec.nodes, turn)
+  // `present` refuses only undefined, so convert a traitor's null to that.
   const nodeState = present(processes[turn] ?? undefined, 'an honest node has a state')
   const algorithm = present(algorithms[turn], 'each node has an algorithm')
   const traitors = traitorsAmong(spec.nodes, processes)
@@ -244,48 +203,6 @@ function waysToDelay<Message>(
   return subsets(incoming)
     .filter((tooLate) => tooLate.length <= lateMax)
     .map((tooLate) => ({ timely: incoming.filter((message) => !tooLate.includes(message)), tooLate }))
-}
-
-/** All subsets, the empty one first. */
-export function subsets<T>(items: readonly T[]): T[][] {
-  const all: T[][] = [[]]
-  for (const item of items) all.push(...all.map((subset) => subset.concat(item)))
-  return all
-}
-
-/** All ways to choose one item from each list. */
-export function choices<T>(lists: readonly (readonly T[])[]): T[][] {
-  let combinations: T[][] = [[]]
-  for (const list of lists) combinations = combinations.flatMap((chosen) => list.map((item) => chosen.concat([item])))
-  return combinations
-}
-
-type Describes<Message> = Pick<LockStepModel<unknown, Message, unknown>, 'describeMessage'>
-
-function describeTraitors(traitors: readonly NodeId[]): string {
-  return traitors.length === 0 ? 'no traitor' : `traitors: ${traitors.join(', ')}`
-}
-
-/** Lists the receivers of each distinct message together, as in "a sends attack to b, c". */
-function describeSends<Message>({ describeMessage }: Describes<Message>, sent: readonly Sent<Message>[]): string {
-  if (sent.length === 0) return 'no honest node sends anything'
-
-  const receivers = new Map<string, NodeId[]>()
-  for (const { from, to, message } of sent) {
-    const text = `${from} sends ${describeMessage(message)}`
-    receivers.set(text, [...(receivers.get(text) ?? []), to])
-  }
-  return [...receivers].map(([text, to]) => `${text} to ${to.join(', ')}`).join('; ')
-}
-
-function describeDelivery<Message>(
-  { describeMessage }: Describes<Message>,
-  received: readonly Incoming<Message>[],
-  tooLate: readonly Incoming<Message>[],
-): string {
-  const texts = (messages: readonly Incoming<Message>[]): string =>
-    messages.length === 0 ? 'nothing' : messages.map(({ message }) => describeMessage(message)).join(', ')
-  return texts(received) + (tooLate.length === 0 ? '' : `; too late comes ${texts(tooLate)}`)
 }
 
 /** The model's state space, for a search. Its report also tells the user that the model has no timers. */

@@ -7,19 +7,21 @@ import { dolevStrongSubject } from '../dolev-strong/dolev-strong-subject.ts'
 // even without a faulty node (pitfall J12). Method: random simulator runs, and then runs whose delay bound is too
 // small.
 
-/** Runs 20 seeds, and returns the coverage goals that they reach. */
-function reachedGoals<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): ReadonlySet<string> {
-  const situations = new Set<string>()
+/** Runs 20 seeds, expects no violation in any of them, and returns the coverage goals that they reach. */
+function runSeedsWithoutViolation<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
+  const goals = new Set<string>()
   for (let seed = 1; seed <= 20; seed++) {
     const run = simulate(subject, drawPlan(subject, seed, { duration: 5000, load: 5 }))
     expect(run.violation, `seed ${seed}`).toBe(undefined)
-    for (const situation of run.reached) situations.add(situation)
+    for (const goal of run.reached) goals.add(goal)
   }
-  return situations
+  return [...goals]
 }
 
 test('Dolev-Strong: honest nodes agree despite crashes and Byzantine faults', () => {
-  expect([...reachedGoals(dolevStrongSubject)]).toEqual(
+  const goals = runSeedsWithoutViolation(dolevStrongSubject)
+
+  expect(goals).toEqual(
     expect.arrayContaining([
       'the default is decided',
       'a value is extracted in the last of several rounds',
@@ -31,31 +33,39 @@ test('Dolev-Strong: honest nodes agree despite crashes and Byzantine faults', ()
   )
 })
 
-test('SM(m) and OM(m): loyal generals agree, whatever the traitors send', () => {
-  expect([...reachedGoals(signedMessagesSubject)]).toEqual(
-    expect.arrayContaining(['two orders are seen', 'an order arrives in the last round, with m ≥ 2']),
-  )
-  expect(reachedGoals(oralMessagesSubject)).toContain('a lieutenant does not do what the commander told it')
+test('signed messages, SM(m): loyal generals agree, whatever the traitors send', () => {
+  const goals = runSeedsWithoutViolation(signedMessagesSubject)
+
+  expect(goals).toContain('two orders are seen')
+  expect(goals).toContain('an order arrives in the last round, with m ≥ 2')
 })
 
+test('oral messages, OM(m): loyal generals agree, whatever the traitors send', () => {
+  const goals = runSeedsWithoutViolation(oralMessagesSubject)
+
+  expect(goals).toContain('a lieutenant does not do what the commander told it')
+})
+
+const latencyMax = 100
+const sufficientBound = latencyMax + 10
+
 /**
- * No traitor and no crash, although the protocol is set up to tolerate one. Each frame takes between 1 and 100 ms, and
+ * No traitor and no crash, although the protocol is set up to tolerate one. Each frame takes up to `latencyMax`, and
  * the protocol assumes that none takes longer than `delayMax`.
  */
-function faultlessPlan(seed: number, delayMax: number): Plan {
+function faultlessPlan({ seed = 1, delayMax = sufficientBound } = {}): Plan {
   const plan = drawPlan(dolevStrongSubject, seed, { nodes: 4, duration: 5000, load: 5, without: 'all' })
   const settings = { sender: 'a', faults: 1, liars: [], delayMax, driftMax: 0 }
-  return { ...plan, settings, latency: { kind: 'uniform', min: 1, max: 100 } }
+  return { ...plan, settings, latency: { kind: 'uniform', min: 1, max: latencyMax } }
 }
 
 test('exceeding the delay bound violates agreement without any traitor', () => {
-  const violationsWith = (delayMax: number): (string | undefined)[] =>
-    Array.from(
-      { length: 12 },
-      (_, seed) => simulate(dolevStrongSubject, faultlessPlan(seed, delayMax)).violation?.invariant,
-    )
+  const violationsWith = (delayMax: number): (string | undefined)[] => {
+    const plans = Array.from({ length: 12 }, (_, seed) => faultlessPlan({ seed, delayMax }))
+    return plans.map((plan) => simulate(dolevStrongSubject, plan).violation?.invariant)
+  }
 
-  const withinBound = violationsWith(110)
+  const withinBound = violationsWith(sufficientBound)
   const beyondBound = violationsWith(20)
 
   expect(new Set(withinBound)).toEqual(new Set([undefined]))
@@ -66,7 +76,7 @@ test('exceeding the delay bound violates agreement without any traitor', () => {
 test('a node that crashes after its decision reports it again', () => {
   const crash = { type: 'crash', node: 'b', at: 4500, for: 100 } as const
 
-  const { violation, checks } = simulate(dolevStrongSubject, { ...faultlessPlan(1, 110), faults: [crash] })
+  const { violation, checks } = simulate(dolevStrongSubject, { ...faultlessPlan(), faults: [crash] })
 
   expect(violation).toBe(undefined)
   expect(checks?.get('a decision is reported again after a restart')).toBe(true)
@@ -75,13 +85,16 @@ test('a node that crashes after its decision reports it again', () => {
 test('an unknown attack is reported with the known ones', () => {
   const settings = { sender: 'a', faults: 1, liars: ['a'], attack: 'siege' }
 
-  const { violation } = simulate(dolevStrongSubject, { ...faultlessPlan(1, 110), settings })
+  const { violation } = simulate(dolevStrongSubject, { ...faultlessPlan(), settings })
 
   expect(violation?.message).toContain('the attack must be one of random, late reveal, equivocation, forgery')
 })
 
 test('invalid settings are reported as a violation instead of throwing', () => {
-  const { violation } = simulate(dolevStrongSubject, { ...faultlessPlan(1, 110), settings: { sender: 'a', faults: 9 } })
+  // Four nodes cannot tolerate nine faulty ones.
+  const settings = { sender: 'a', faults: 9 }
+
+  const { violation } = simulate(dolevStrongSubject, { ...faultlessPlan(), settings })
 
   expect(violation?.message).toContain('0 ≤ f < n')
 })

@@ -1,24 +1,8 @@
-// Turns the description of a synchronous broadcast algorithm, such as Dolev-Strong, into a "subject": a system that the
-// simulator can test. A run has one broadcast, by the node `settings.sender`, and takes f + 1 rounds. In the settings,
-// f is called `faults`.
-//
-// The guarantees hold only if every message arrives within the delay bound (`delayMax`), and at most f nodes are
-// faulty. A node is faulty if it is Byzantine (one of the `liars`), or if a crash or a pause "interrupts" it during the
-// rounds.
-
-import { type Invariant, type NodeId } from '../../core/index.ts'
+import type { NodeId } from '../../core/index.ts'
+import type { Joined, LockStep, LockStepMessage } from '../../protocols/lock-step/index.ts'
 import {
-  interactiveConsistency,
-  lockStepInvariants,
-  type Joined,
-  type LockStep,
-  type LockStepMessage,
-} from '../../protocols/lock-step/index.ts'
-import {
-  agreement,
   declareCheck,
   describeProtocol,
-  integrity,
   pick,
   type Participant,
   type Plan,
@@ -43,8 +27,15 @@ import { LockStepNodes } from './lock-step-nodes.ts'
 import { LockStepReferee } from './lock-step-referee.ts'
 import { lockStepSituations } from './lock-step-situations.ts'
 import { RoundChecks } from './round-checks.ts'
-import { senderDecidesItsInput } from './sender-validity.ts'
+import { runInvariants } from './run-invariants.ts'
 import { Forgeries } from './traitors.ts'
+
+// Turns the description of a synchronous broadcast algorithm, such as Dolev-Strong, into a "subject": a system that the
+// simulator can test. A run has one broadcast, by the node `settings.sender`.
+//
+// The guarantees hold only if every message arrives within the delay bound (`delayMax`), and few enough nodes are
+// faulty. A node is faulty if it is Byzantine (one of the `liars`), or if a crash or a pause "interrupts" it during the
+// rounds.
 
 /** A sample value for each setting. Tools validate a user's settings against these. */
 export const lockStepDetails: SubjectDetails = {
@@ -105,7 +96,7 @@ function play<State, Message>(
       // The nodes that must make progress after the faults have ended: all honest ones that are running.
       quorum: 'all that work',
       liars: () => settings.liars,
-      invariants: invariantsOf(description, settings, interruptions),
+      invariants: runInvariants(description, settings, interruptions),
       situations: lockStepSituations(description, settings, forgeries),
       // Those nodes have made progress once each of them has decided, or was interrupted.
       settled: (working) => working.every(({ id, decided }) => decided.length > 0 || interruptions.nodes.has(id)),
@@ -135,43 +126,6 @@ function prepareReferees<State, Message>(
 
   return (id) =>
     settings.liars.includes(id) ? [] : [new LockStepReferee(id, nodes, settings, check), decisions.refereeOf(id)]
-}
-
-function invariantsOf<State, Message>(
-  { properties }: LockStepDescription<State, Message>,
-  { sender, liars, faults: f }: LockStepSettings,
-  interruptions: Interruptions,
-): readonly Invariant<Node<State, Message>>[] {
-  const isCorrect = (id: NodeId): boolean => !liars.includes(id) && !interruptions.nodes.has(id)
-
-  // If interruptions bring the number of faulty nodes above f, the guarantees are void and are not checked. A run
-  // without interruptions is always checked, even with more than f liars: a scenario sets that up on purpose, to show
-  // the damage.
-  const isTolerated = (): boolean =>
-    interruptions.nodes.size === 0 || new Set([...liars, ...interruptions.nodes]).size <= f
-
-  // Restricts an invariant to correct nodes and tolerated runs.
-  const whileTolerated = ({ name, watch }: Invariant<Node<State, Message>>): Invariant<Node<State, Message>> => ({
-    name,
-    // A run has really put the invariant to the test once at least two correct nodes have decided.
-    precondition: (_, nodes) =>
-      isTolerated() && nodes.filter(({ id, decided }) => isCorrect(id) && decided.length > 0).length > 1,
-    // Returns the function that checks a node after each event.
-    watch: () => {
-      const check = watch()
-      return (node, nodes) => {
-        // Bring the set of interrupted nodes up to date first, because the next line depends on it.
-        interruptions.observe(node)
-        return isTolerated() && isCorrect(node.id) ? check(node, nodes) : undefined
-      }
-    },
-  })
-
-  // Interactive consistency means that all correct nodes decide the same value, which is the sender's if it is correct.
-  const finalProperties = [...interactiveConsistency(sender), ...properties]
-  const algorithmInvariants = lockStepInvariants<State, Message>(finalProperties, f + 1, isCorrect)
-  const conditional = [...algorithmInvariants, agreement, senderDecidesItsInput(sender)]
-  return [...conditional.map(whileTolerated), integrity]
 }
 
 /**

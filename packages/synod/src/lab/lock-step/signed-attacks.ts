@@ -88,10 +88,8 @@ class SignedTraitors {
     const hidden = anyOf(conspiracy, values)
     const confidant = anyOf(conspiracy, conspiracy.honest)
     const hasDecoy = conspiracy.choose(2) === 0
-    const decoy = anyOf(
-      conspiracy,
-      values.filter((value) => value !== hidden),
-    )
+    const otherValues = values.filter((value) => value !== hidden)
+    const decoy = anyOf(conspiracy, otherValues)
     const sendInvalid = this.forgery()
 
     return (self, round) => {

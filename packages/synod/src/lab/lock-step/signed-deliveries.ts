@@ -14,7 +14,8 @@ import {
   type SignedValue,
   type Value,
 } from '../../protocols/lock-step/index.ts'
-import { choices, subsets, type LockStepModel, type Sent, type TraitorView } from './lock-step-model.ts'
+import { choices, subsets, rotations } from './combinations.ts'
+import type { LockStepModel, Sent, TraitorView } from './model-spec.ts'
 
 /** For each value, the honest nodes' signatures on it that the traitors have seen. */
 export type ReadSignatures = Readonly<Record<Value, readonly SignatureOf[]>>
@@ -128,11 +129,6 @@ function traitorSignatures(
   const unsigned = { value, signatures: [] }
   // `keys.port` gives the functions with which one node signs.
   return traitors.flatMap((self) => countersigned({ self, ...keys.port(self) }, scope, unsigned).signatures)
-}
-
-/** For each item, the list rotated so that it comes first. */
-function rotations<T>(items: readonly T[]): T[][] {
-  return items.map((_, first) => [...items.slice(first), ...items.slice(0, first)])
 }
 
 /**

@@ -43,7 +43,8 @@ const failsOnBacklog: typeof raftSubject = {
   play(plan, stage) {
     const { world } = stage
     const poll = (): void => {
-      if (world.nodes.get('b')?.member?.state.stage.type === 'yielding') stage.violation('no backlog', 'b yields')
+      const isPausingInBacklog = world.nodes.get('b')?.member?.state.stage.type === 'yielding'
+      if (isPausingInBacklog) stage.violation('no backlog', 'b yields')
       world.schedule.after(10, poll)
     }
     poll()
@@ -56,6 +57,7 @@ test('a slow state machine yields with a backlog, and shrinking keeps only that 
   // After its restart, b has all entries to apply at once.
   const faults = [{ type: 'crash', node: 'b', at: 2000, for: 100 }] as const
   const operations = [put(1000, '1'), put(1500, '2')]
+  // Only `slow` is needed for the failure, so shrinking should remove the other two.
   const bottlenecks = [fastLink, slow, { type: 'apply', node: 'a', time: 1 }] as const
   const settings = { member: { segmentBytes: 16 * 1024 } }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { drawPlan, simulate, type Plan } from '../../simulator/index.ts'
+import { drawPlan, simulate, type Outcome, type Plan, type SimulatedNode, type Subject } from '../../simulator/index.ts'
 import { traced } from '../../simulator/trace.ts'
 import { multiPaxosSubject } from '../multi-paxos/index.ts'
 import { pbftSubject } from '../pbft/index.ts'
@@ -16,14 +16,18 @@ const faults: Plan['faults'] = [
   { type: 'flapping', at: 500, for: 2000, every: 170, links },
   { type: 'crash', at: 3000, for: 500, node: 'a' },
 ]
-const keepSteps = { keepSteps: true }
+
+/** Runs the faults, and keeps every step of the trace. */
+function run<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): Outcome {
+  return simulate(subject, { ...drawPlan(subject, 1, options), faults }, { keepSteps: true })
+}
 
 test.each([
-  ['Raft', () => simulate(raftSubject, { ...drawPlan(raftSubject, 1, options), faults }, keepSteps)],
-  ['Multi-Paxos', () => simulate(multiPaxosSubject, { ...drawPlan(multiPaxosSubject, 1, options), faults }, keepSteps)],
-  ['PBFT', () => simulate(pbftSubject, { ...drawPlan(pbftSubject, 1, options), faults }, keepSteps)],
-])('%s violates no invariant when connections close, with or without a crash', (_, run) => {
-  const { violation, fired, trace } = run()
+  ['Raft', () => run(raftSubject)],
+  ['Multi-Paxos', () => run(multiPaxosSubject)],
+  ['PBFT', () => run(pbftSubject)],
+])('%s violates no invariant when connections close, with or without a crash', (_, runEngine) => {
+  const { violation, fired, trace } = runEngine()
 
   expect(violation).toBeUndefined()
   // The resets really happened, and members were told of the closed connections.

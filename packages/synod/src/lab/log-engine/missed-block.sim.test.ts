@@ -47,7 +47,9 @@ function idle(nodes: number): Plan {
 }
 
 test.each(['a', 'b', 'c'])('%s is not required to make progress if its next write will fail', (node) => {
-  const { violation, progress } = simulate(withMissedBlock(node, { block: currentBlock, at: duration }), idle(3))
+  const subject = withMissedBlock(node, { block: currentBlock, at: duration })
+
+  const { violation, progress } = simulate(subject, idle(3))
 
   expect(violation).toBeUndefined()
   expect(progress?.core).toHaveLength(2)
@@ -72,7 +74,9 @@ test('a member is not counted as healthy in an outage if a later write will fail
 test('the timeline shows that a member halted, and why', () => {
   const plan = { ...idle(5), outage: [{ type: 'deaf', role: 'follower' }] } as const
 
-  expect(storyOf(withMissedBlock('b', { block: laterBlock, at: beforeOutage }), plan)).toContainEqual(
-    expect.stringMatching(/b halted: write journal-\d+: input\/output error/),
-  )
+  const subject = withMissedBlock('b', { block: laterBlock, at: beforeOutage })
+
+  const timeline = storyOf(subject, plan)
+
+  expect(timeline).toContainEqual(expect.stringMatching(/b halted: write journal-\d+: input\/output error/))
 })

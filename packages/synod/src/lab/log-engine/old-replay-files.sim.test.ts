@@ -18,7 +18,7 @@ function replay(plan: Plan): Outcome {
 }
 
 test.each(readdirSync(folder))(
-  '%s replays whole with the settings of its release, also after it is saved again',
+  '%s replays to its end with the settings of its release, also after it is saved again',
   (name) => {
     const text = readFileSync(new URL(name, folder), 'utf8')
     const read = readArtefact(text)
@@ -27,7 +27,7 @@ test.each(readdirSync(folder))(
     const outcome = replay(read.plan)
     const outcomeAfterSaving = replay(savedAgain.plan)
 
-    expect(read.plan).toMatchObject(JSON.parse(text).plan)
+    expect(read.plan, 'reading loses no part of the plan').toMatchObject(JSON.parse(text).plan)
     // Watermarks are on by default today, but these files are from before they existed.
     expect(settingsOf(savedAgain.plan)).toMatchObject({ member: { watermarks: false } })
     // `judged` means that the run reached its end and the final checks.

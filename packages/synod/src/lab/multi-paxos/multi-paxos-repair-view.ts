@@ -5,7 +5,7 @@ import {
   type MultiPaxosNode,
   type MultiPaxosState,
 } from '../../protocols/multi-paxos/index.ts'
-import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
+import type { RepairView } from '../log-engine/checks/repair-view.ts'
 
 /**
  * Tells the repair invariants of simulated runs how to read the state of Multi-Paxos. A member needs a repair when its

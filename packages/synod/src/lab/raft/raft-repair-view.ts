@@ -1,5 +1,5 @@
 import { lastPosition, openMemberships, termAt, type RaftState } from '../../protocols/raft/index.ts'
-import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
+import type { RepairView } from '../log-engine/checks/repair-view.ts'
 
 /**
  * Tells the repair invariants of simulated runs how to read Raft's state. A member needs a repair when its disk has

@@ -15,7 +15,8 @@ import {
   type Plan,
   type Subject,
 } from '../../simulator/index.ts'
-import { adminOperationTypes, type EngineAdminOperation } from '../log-engine/store/admin-operations.ts'
+import type { EngineAdminOperation } from '../log-engine/store/admin-operations.ts'
+import { adminOperationTypes } from '../log-engine/store/draw-admin-operations.ts'
 import { raftSubject } from './index.ts'
 import { membershipSituations, raftSituations, removedStopped } from './situations.ts'
 

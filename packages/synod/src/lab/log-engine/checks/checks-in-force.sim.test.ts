@@ -21,7 +21,10 @@ const hasSlowdown = (plan: Plan): boolean => plan.slowdown !== undefined
 const hasExtraClients = (plan: Plan): boolean => settingsOf(plan).watchesAndLocks === true
 const hasAdminOperations = (plan: Plan): boolean => plan.errands.length > 0
 
-/** What a plan needs for the checks that most plans leave out. */
+/**
+ * What a plan needs for the checks that most plans leave out. Two of these are phases at the end of a run: in an
+ * outage, a minority of the members fails for good, and in a slowdown, all disks become slow.
+ */
 const needs: Readonly<Record<string, (plan: Plan) => boolean>> = {
   'a healthy majority makes progress': hasOutage,
   'health is reported truly': hasOutage,
@@ -84,7 +87,7 @@ function neverInForce<Simulated extends SimulatedNode, Node>(subject: Subject<Si
 function rarelyPlanned<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
   const plans = Array.from({ length: seeds }, (_, seed) => shortPlan(subject, seed))
 
-  const plansMin = seeds / 25
+  const plansMin = (seeds * 4) / 100
   return checksOf(subject).filter((name) => plans.filter((plan) => canHelp(plan, name)).length < plansMin)
 }
 

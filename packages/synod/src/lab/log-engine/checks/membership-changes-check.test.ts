@@ -9,36 +9,56 @@ import { MembershipChangesCheck } from './membership-changes-check.ts'
 const add: MembershipChange = { type: 'addVoter', id: 'd', contact: '' }
 const remove: MembershipChange = { type: 'remove', id: 'a' }
 
+interface Case {
+  readonly change: MembershipChange
+  readonly outcome: 'ok' | 'rejected' | 'unknown'
+  readonly members: string
+  readonly verdict?: string
+}
+
 describe('responses to membership changes are checked against the final membership', () => {
-  // The change, its response, the final voters (one letter each), and the violation that is expected, if any.
-  const cases = [
-    [add, 'ok', 'abc', 'd was added, but the members are a, b, c'],
-    [add, 'ok', 'abcd', undefined],
-    [add, 'rejected', 'abcd', 'd was certainly not added, but the members are a, b, c, d'],
-    [add, 'rejected', 'abc', undefined],
-    [add, 'unknown', 'abcd', undefined],
-    [add, 'unknown', 'abc', undefined],
-    [remove, 'ok', 'abc', 'a was removed, but the members are a, b, c'],
-    [remove, 'ok', 'bc', undefined],
-    [remove, 'unknown', 'abc', undefined],
-    [remove, 'rejected', 'abc', undefined],
-    [remove, 'rejected', 'bc', 'a was certainly not removed, but the members are b, c'],
-  ] as const
+  // `members` are the final voters, one letter each. A row without a `verdict` has no contradiction.
+  const cases: readonly Case[] = [
+    { change: add, outcome: 'ok', members: 'abc', verdict: 'd was added, but the members are a, b, c' },
+    { change: add, outcome: 'ok', members: 'abcd' },
+    {
+      change: add,
+      outcome: 'rejected',
+      members: 'abcd',
+      verdict: 'd was certainly not added, but the members are a, b, c, d',
+    },
+    { change: add, outcome: 'rejected', members: 'abc' },
+    { change: add, outcome: 'unknown', members: 'abcd' },
+    { change: add, outcome: 'unknown', members: 'abc' },
+    { change: remove, outcome: 'ok', members: 'abc', verdict: 'a was removed, but the members are a, b, c' },
+    { change: remove, outcome: 'ok', members: 'bc' },
+    { change: remove, outcome: 'unknown', members: 'abc' },
+    { change: remove, outcome: 'rejected', members: 'abc' },
+    {
+      change: remove,
+      outcome: 'rejected',
+      members: 'bc',
+      verdict: 'a was certainly not removed, but the members are b, c',
+    },
+  ]
 
-  test.each(cases)('%o, %s, %s', (change, outcome, members, verdict) => {
-    const check = new MembershipChangesCheck()
+  test.each(cases)(
+    '$change.type is $outcome, and the members are $members',
+    ({ change, outcome, members, verdict }) => {
+      const check = new MembershipChangesCheck()
 
-    check.asked([change])
-    check.answered([change], outcome)
+      check.asked([change])
+      check.answered([change], outcome)
 
-    expect(check.verdict(simpleMembership(members.split('')))).toBe(verdict)
-  })
+      expect(check.verdict(simpleMembership(members.split('')))).toBe(verdict)
+    },
+  )
 
   test.each([
-    ['ok', 'd was added, but the members are a, b, c'],
+    { outcome: 'ok', verdict: 'd was added, but the members are a, b, c' },
     // The node may never have been added.
-    ['unknown', undefined],
-  ] as const)('the removal is rejected after an addition whose outcome is %s', (outcome, verdict) => {
+    { outcome: 'unknown', verdict: undefined },
+  ] as const)('the removal is rejected after an addition whose outcome is $outcome', ({ outcome, verdict }) => {
     const check = new MembershipChangesCheck()
     const removal: MembershipChange = { type: 'remove', id: 'd' }
 

@@ -1,9 +1,10 @@
 import { isJoint, type Index, type Milliseconds, type NodeId } from '../../../core/index.ts'
 import type { Member } from '../../../member/index.ts'
 import { declareCheck, roundTripWithProgress } from '../../../simulator/index.ts'
-import type { Check, Duration, Plan, RunContext, SimulatedNode } from '../../../simulator/index.ts'
+import type { Check, Plan, RunContext, SimulatedNode } from '../../../simulator/index.ts'
+import { clockJumpsAndResetsIn, longestDraw, transfersIn, type Period } from './plan-timing.ts'
 import { checkNames } from './store-checks.ts'
-import { hasFault } from './tolerance-check.ts'
+import { hasFault } from './has-fault.ts'
 
 /** What the check reads of a member. */
 type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'health' | 'leadership'>
@@ -19,18 +20,6 @@ const samplesPerTimeout = 2
 const recoveryTimeouts = 12
 /** A leader that an operator chose by a transfer may stay for this many election timeouts, whatever its priority. */
 const operatorsChoiceTimeouts = 300
-
-/** Returns a time that a draw from this distribution practically never exceeds. */
-function longestDraw(duration: Duration): Milliseconds {
-  if (duration.kind === 'exponential') return duration.min + 10 * duration.mean
-  return duration.max + (duration.kind === 'stragglers' ? duration.straggle : 0)
-}
-
-/** A period that begins `at` a time, and lasts `for` a duration. */
-interface Period {
-  readonly at: Milliseconds
-  readonly for: Milliseconds
-}
 
 /**
  * Members can have leader priorities. A leader hands over to a voter with a higher priority, once that voter has been
@@ -59,7 +48,7 @@ export class PlacementCheck<Simulated extends Checked> {
   private previousLeader: NodeId | undefined
   /** The commit index at the previous sample. */
   private previousCommitIndex: Index = 0
-  /** The voters at the previous sample, as text. It includes each one's `life`, a counter that a restart changes. */
+  /** The voters at the previous sample, from `describeVoters`. */
   private previousVoters = ''
   /** For how many election timeouts the cluster has been calm. */
   private calmTimeouts = 0
@@ -70,20 +59,9 @@ export class PlacementCheck<Simulated extends Checked> {
     this.settlingCheck = declareCheck(context, checkNames.placement)
     this.normalDelayMax = longestDraw(plan.latency) + longestDraw(plan.syncTime)
 
-    // A plan has transfers in two places: among its admin operations (`errands`), and as a step of a scripted sequence
-    // of faults (`strikes`).
-    const requestedTransfers = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => ({ at, for: 0 }))
-    const strikesWithTransfer = (plan.strikes ?? []).filter(({ steps }) =>
-      steps.some(({ type }) => type === 'transfer'),
-    )
-    this.transferTimes = [...requestedTransfers, ...strikesWithTransfer].map(({ at }) => at)
-
-    // A clock's `jump` takes no time. `flapping` resets connections for a while.
-    const jumpsAndResets = plan.faults.flatMap((fault): Period[] => {
-      if (fault.type === 'jump') return [{ at: fault.at, for: 0 }]
-      return fault.type === 'flapping' ? [fault] : []
-    })
-    this.disturbances = [...jumpsAndResets, ...requestedTransfers, ...strikesWithTransfer]
+    const transfers = transfersIn(plan)
+    this.transferTimes = transfers.map(({ at }) => at)
+    this.disturbances = [...clockJumpsAndResetsIn(plan), ...transfers]
   }
 
   /**
@@ -97,11 +75,10 @@ export class PlacementCheck<Simulated extends Checked> {
   /** Samples the cluster now, checks it if it has been calm for long enough, and schedules the next sample. */
   run(): void {
     const { world } = this.context
-    const running = [...world.nodes.values()].flatMap(({ id, member }) => (world.isUp(id) ? (member ?? []) : []))
-    // The member with the highest term, and then the highest commit index (`decided`), knows the voters and the leader.
-    const [newest] = running.toSorted((a, b) => b.status.term - a.status.term || b.status.decided - a.status.decided)
+    const newest = this.bestInformedMember()
 
-    const voters = newest?.status.membership.voters.map((id) => `${id} ${world.node(id).life}`).join() ?? ''
+    // A change of the voters, or a restart of one, ends the calm.
+    const voters = newest === undefined ? '' : this.describeVoters(newest)
     const isCalm = newest !== undefined && voters === this.previousVoters && this.isCalm(newest)
     this.calmTimeouts = isCalm ? this.calmTimeouts + 1 / samplesPerTimeout : 0
     this.previousVoters = voters
@@ -116,6 +93,19 @@ export class PlacementCheck<Simulated extends Checked> {
     this.previousLeader = leader ?? this.previousLeader
 
     world.schedule.after(this.cluster.electionTimeout / samplesPerTimeout, () => this.run())
+  }
+
+  /** The running member with the highest term, and then the highest commit index, knows the voters and the leader. */
+  private bestInformedMember(): Simulated | undefined {
+    const { world } = this.context
+    const machines = [...world.nodes.values()].filter(({ id }) => world.isUp(id))
+    const members = machines.flatMap(({ member }) => member ?? [])
+    return members.toSorted((a, b) => b.status.term - a.status.term || b.status.decided - a.status.decided)[0]
+  }
+
+  /** Lists a member's voters as text, each with its `life`: a counter that a restart changes. */
+  private describeVoters({ status }: Simulated): string {
+    return status.membership.voters.map((id) => `${id} ${this.context.world.node(id).life}`).join()
   }
 
   /** Whether all voters of this member's membership are healthy, caught up and fast enough to avoid elections. */

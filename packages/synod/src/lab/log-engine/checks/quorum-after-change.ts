@@ -75,10 +75,9 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
     this.checkedVoters.add(key)
     if (decided === undefined) return
 
-    const request = this.findRequest(decided, voters)
-
-    // Find the new voters whose fault has lasted since that request. If no request caused the change, none counts.
-    const failed = [...(request?.faults ?? [])].filter(([id, fault]) => voters.includes(id) && fault.lasts())
+    // Find the new voters whose fault has lasted since the request. If no request caused the change, none counts.
+    const faultsAtRequest = this.findRequest(decided, voters)?.faults ?? []
+    const failed = [...faultsAtRequest].filter(([id, fault]) => voters.includes(id) && fault.lasts())
     if (voters.length - failed.length >= this.faultModel.quorum(voters.length)) return
 
     const reasons = failed.map(([id, { text }]) => `${id} ${text}`).join(', and ')

@@ -17,6 +17,7 @@ class Cluster {
   readonly violations: string[] = []
   readonly checks: ReadChecks
   private readonly statuses = new Map<NodeId, Partial<EngineStatus>>()
+  /** The number of the current event. The checks use these numbers as their clock. */
   private event = 0
 
   constructor(voters: readonly NodeId[], faultModel: FaultModel = crashFaults) {
@@ -30,6 +31,7 @@ class Cluster {
     })
   }
 
+  /** Changes a member's status, and lets the checks see it. */
   set(id: NodeId, status: Partial<EngineStatus>): void {
     this.statuses.set(id, status)
     this.checks.observe(id)

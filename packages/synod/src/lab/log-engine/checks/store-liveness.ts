@@ -1,33 +1,20 @@
 import { isJoint, membersOf } from '../../../core/index.ts'
-import type { FaultModel, Membership, Milliseconds, NodeId } from '../../../core/index.ts'
+import type { Membership, Milliseconds, NodeId } from '../../../core/index.ts'
 import type { StoreOperation } from '../../../history/index.ts'
-import { readContact } from '../../../member/index.ts'
-import type { Answer, Plan, Service, World } from '../../../simulator/index.ts'
-import { quorumOfAll, type DecidedMembership, type KnownMemberships } from '../store/decided-membership.ts'
-import type { Reverts } from '../store/reverts.ts'
+import type { Answer, Service, World } from '../../../simulator/index.ts'
 import { storeService } from '../store/store-service.ts'
 import { pace } from '../store/store-workload.ts'
-import type { ObservedEngine, StoreMember, StoreSettings } from '../tested-engine.ts'
+import type { StoreMember, StoreSettings } from '../tested-engine.ts'
 import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
+import { CoreSelection, type MemberKnowledge } from './core-selection.ts'
 
-/** What the run knows about its members. */
-interface Parts {
-  /** The run's plan. `nodes` are its initial members, and `errands` are its admin operations. */
-  readonly plan: Plan
+/** What the check needs from its run. */
+interface Parts extends MemberKnowledge {
   readonly settings: StoreSettings
-  readonly faultModel: FaultModel
   /** The longest round trip with which the cluster must still make progress. */
   readonly roundTripMax: Milliseconds
   /** How many commands the engine can decide with one sync, or Infinity if there is no limit. */
   readonly commandsPerSync: number
-  /** The Byzantine members. */
-  readonly liars: ReadonlySet<NodeId>
-  /** Tracks the newest decided membership. */
-  readonly decidedMembership: DecidedMembership
-  /** Tracks the members whose disk was replaced by an older copy. */
-  readonly reverts: Reverts
-  /** For each member's engine, the memberships in its log (`known`), and a text about its open requests (`asks`). */
-  readonly observed: ReadonlyMap<NodeId, Pick<ObservedEngine<never, never, never>, 'known' | 'asks'>>
   /** The clients that use watches, leases and locks, if the run has them. */
   readonly extraClients: WatchesAndLocks | undefined
   submit(id: NodeId, client: string, operation: StoreOperation, answer: (how: Answer) => void): void
@@ -35,18 +22,18 @@ interface Parts {
 
 /** A generous estimate of a round trip: it is longer than the mean of the slowest network that a run can have. */
 const roundTrip = pace / 20
+const probeRetryDelay = pace / 4
 
 /**
  * Checks that a simulated store makes progress again once a run's faults have ended. The simulator uses it as follows:
  *
- * 1. It asks for a `core`: a minimal set of members that must be able to make progress without the others.
+ * 1. It asks `coreSelection` for a _core_: a minimal set of members that must make progress without the others.
  * 2. It polls `settled`, for a fixed time plus `catchUpTime`. That sends a "probe", which is one write, to each member
  *    of the core, and waits until all have succeeded.
  * 3. If the time runs out, it reports a violation, with the text of `waitsFor` about each member.
  */
 export class StoreLiveness<Message, Durable> {
-  /** The members of the latest core that were under repair when it was chosen. They must finish their repair. */
-  demandedRepairs: readonly NodeId[] = []
+  readonly coreSelection: CoreSelection<Message, Durable>
   private readonly world: World<StoreMember<Message, Durable>>
   private readonly parts: Parts
   private readonly probes = new Map<NodeId, 'pending' | 'ok'>()
@@ -54,73 +41,7 @@ export class StoreLiveness<Message, Durable> {
   constructor(world: World<StoreMember<Message, Durable>>, parts: Parts) {
     this.world = world
     this.parts = parts
-  }
-
-  /**
-   * Chooses the core from these candidates. It has a quorum of the decided membership, and of every membership that may
-   * still take effect. The members under repair are added, because that quorum must be enough to repair them. Returns
-   * undefined if the candidates include no such quorum.
-   */
-  core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
-    const healthy = candidates.filter((id) => this.takesPart(id))
-    if (this.parts.faultModel.isByzantine) return this.byzantineCore(healthy, candidates)
-
-    const { plan, decidedMembership } = this.parts
-    const hasAdminOperations = plan.errands.length > 0
-    const voterSets = hasAdminOperations ? decidedMembership.pendingVoterSets(this.liveMemberships()) : [plan.nodes]
-
-    // `quorumOfAll` prefers the nodes that come first, so rotate the list to give different seeds different cores.
-    const first = healthy.length === 0 ? 0 : plan.seed % healthy.length
-    const quorum = quorumOfAll(rotated(healthy, first), voterSets)
-    if (quorum === undefined) return undefined
-
-    const repairing = this.underRepair(candidates).filter((id) => !this.isIgnoredLearner(id))
-    this.demandedRepairs = repairing
-    return [...quorum, ...repairing].toSorted()
-  }
-
-  /**
-   * Whether this is a learner that nobody will repair. A leader ignores a learner until the membership has the ID of
-   * its disk, and a learner cannot publish that ID early in its repair.
-   */
-  private isIgnoredLearner(id: NodeId): boolean {
-    const { newest } = this.parts.decidedMembership
-    return newest !== undefined && newest.learners.includes(id) && readContact(newest.contacts[id]).disk === undefined
-  }
-
-  /**
-   * Returns the candidates that are under repair. One whose disk has a bad block that it cannot know about
-   * (`hasMissedBlock`) is left out, because it halts when it writes there.
-   */
-  private underRepair(candidates: readonly NodeId[]): NodeId[] {
-    return candidates.filter((id) => {
-      const { member, disk } = this.world.node(id)
-      // An initial member is `joining` until all the others have accepted its disk. Only then does its repair begin.
-      if (member?.phase === 'joining') return false
-
-      return member?.status.repairing === true && !disk.hasMissedBlock
-    })
-  }
-
-  /**
-   * Chooses the core in Byzantine mode. It has a quorum of honest members, and the members under repair. The Byzantine
-   * members are included too, so that they stay connected: the others must make progress despite their attacks.
-   */
-  private byzantineCore(healthy: readonly NodeId[], candidates: readonly NodeId[]): readonly NodeId[] | undefined {
-    const honest = healthy.filter((id) => !this.parts.liars.has(id))
-    const faulty = healthy.filter((id) => this.parts.liars.has(id))
-    const quorumSize = this.parts.faultModel.quorum(this.parts.plan.nodes.length)
-
-    // With more Byzantine members than the protocol tolerates, no honest quorum exists. Such a run keeps all members
-    // connected, to show whether the Byzantine ones can stop the others.
-    if (this.parts.plan.nodes.length - this.parts.liars.size < quorumSize) return healthy
-    if (honest.length < quorumSize) return undefined
-
-    const first = this.parts.plan.seed % honest.length
-    const repairing = this.underRepair(candidates)
-    this.demandedRepairs = repairing
-    const quorum = rotated(honest, first).slice(0, quorumSize)
-    return [...quorum, ...faulty, ...repairing].toSorted()
+    this.coreSelection = new CoreSelection(world, parts)
   }
 
   /** Returns the extra time that the core needs to catch up. No fixed time would be enough for a log of any length. */
@@ -144,33 +65,6 @@ export class StoreLiveness<Message, Durable> {
     const decided = members.map(({ status }) => status.decided)
     const decisionsBehind = Math.max(...decided) - Math.min(...decided)
     return backlog + decisionsBehind * (roundTrip + world.bottlenecks.longestRoundTrip)
-  }
-
-  /**
-   * Whether a member can count toward a quorum: it is running, is not under repair, and its disk is not an older copy.
-   * A member with a bad block that it cannot know about is also excluded, because it halts when it writes there.
-   */
-  takesPart(id: NodeId): boolean {
-    const { member, disk } = this.world.node(id)
-    // The disk is an older copy, whether or not the member has found that out yet.
-    if (this.parts.reverts.isUnnoticed(id) || member?.state.lifecycle.type === 'reverted') return false
-    return member?.phase === 'running' && !member.status.repairing && !disk.hasMissedBlock
-  }
-
-  /**
-   * Whether a node has a valid excuse for not taking part: it is Byzantine, its disk was damaged or replaced, it was
-   * removed, or it is an initial member that has not yet met all the others.
-   */
-  mayBeMissing(id: NodeId): boolean {
-    const { member, halted, disk } = this.world.node(id)
-    return this.parts.liars.has(id) || disk.isDamaged || halted?.code === 'removed' || member?.phase === 'joining'
-  }
-
-  /** The memberships of all nodes that may still send messages, in the core or not. */
-  private liveMemberships(): KnownMemberships[] {
-    return [...this.parts.observed].flatMap(([id, { known }]) =>
-      this.world.node(id).halted === undefined ? [known] : [],
-    )
   }
 
   /**
@@ -219,7 +113,7 @@ export class StoreLiveness<Message, Durable> {
 
     // A member under repair may also find more damage, and halt. The run checks separately that each halt has a cause.
     const hasHaltedInRepair = (id: NodeId): boolean =>
-      this.demandedRepairs.includes(id) && this.world.node(id).halted !== undefined
+      this.coreSelection.demandedRepairs.includes(id) && this.world.node(id).halted !== undefined
     return honest.filter((id) => currentMembers.includes(id) && !hasHaltedInRepair(id))
   }
 
@@ -231,12 +125,14 @@ export class StoreLiveness<Message, Durable> {
   service(): Service | undefined {
     const { world } = this
     const { isByzantine, quorum } = this.parts.faultModel
-    const isHealthy = (id: NodeId): boolean => world.isUp(id) && this.takesPart(id) && !this.parts.liars.has(id)
+    const isHealthy = (id: NodeId): boolean =>
+      world.isUp(id) && this.coreSelection.takesPart(id) && !this.parts.liars.has(id)
     const statuses = [...world.nodes.keys()].filter(isHealthy).flatMap((id) => world.node(id).member?.status ?? [])
     const [bestInformed] = statuses.toSorted((a, b) => b.decided - a.decided)
+    if (bestInformed === undefined) return undefined
 
     // In Byzantine mode, an admin operation is a member's consent to a change, which may take effect at any later time.
-    if (bestInformed === undefined || (isByzantine && this.parts.plan.errands.length > 0)) return undefined
+    if (isByzantine && this.parts.plan.errands.length > 0) return undefined
 
     const { membership, decided, lastIndex } = bestInformed
     // An undecided entry may be a change, a joint membership is yet to end, and a joining member will become a voter.
@@ -261,15 +157,14 @@ export class StoreLiveness<Message, Durable> {
 
     const client = `probe of ${id}`
     const operation: StoreOperation = { type: 'put', key: 'probe', value: id }
+    const onAnswer = (how: Answer): void => {
+      if (how === 'ok') this.probes.set(id, 'ok')
+      else world.schedule.after(probeRetryDelay, () => this.probes.delete(id))
+    }
+    const submit = (): void => this.parts.submit(id, client, operation, onAnswer)
+
     // Submit the write in an event of its own at that member, which `world.act` runs.
-    world.schedule.after(0, () =>
-      world.act(id, () =>
-        this.parts.submit(id, client, operation, (how) => {
-          if (how === 'ok') this.probes.set(id, 'ok')
-          else world.schedule.after(pace / 4, () => this.probes.delete(id))
-        }),
-      ),
-    )
+    world.schedule.after(0, () => world.act(id, submit))
   }
 
   /** Describes a member's state, for the report of a liveness violation. */
@@ -289,10 +184,6 @@ export class StoreLiveness<Message, Durable> {
     if (this.probes.get(id) !== 'ok') text += ', its write is unanswered'
     return text
   }
-}
-
-function rotated(ids: readonly NodeId[], first: number): NodeId[] {
-  return [...ids.slice(first), ...ids.slice(0, first)]
 }
 
 function describeMembership(membership: Membership): string {

@@ -2,6 +2,10 @@ import { expect, test } from 'vitest'
 import { drawPlan, simulate } from '../../../simulator/index.ts'
 import { raftSubject } from '../../raft/index.ts'
 
+// A member reports its _tolerance_: how many more voters may fail before the quorum is lost. The simulator checks that
+// the report counts no voter that has stopped making progress. This test replays a seed in which that check must not
+// raise a false alarm.
+
 test('a candidate that waits for slow disks does not count as a failed voter', () => {
   // At the end of this run, every sync takes 14 election timeouts. The leader commits an entry while it hands over, and
   // its successor learns of that commit only after three syncs.
@@ -9,6 +13,6 @@ test('a candidate that waits for slow disks does not count as a failed voter', (
 
   const { violation } = simulate(raftSubject, plan)
 
-  expect(plan.slowdown).toEqual({ syncTime: 2836, crashesLeader: true })
+  expect(plan.slowdown, 'the seed still gives this scenario').toEqual({ syncTime: 2836, crashesLeader: true })
   expect(violation).toBeUndefined()
 })

@@ -2,6 +2,8 @@ import type { FaultModel, Index, Membership, Milliseconds, NodeId } from '../../
 import type { Member } from '../../../member/index.ts'
 import { declareCheck, roundTripWithProgress } from '../../../simulator/index.ts'
 import type { Check, RunContext, SimulatedNode, World } from '../../../simulator/index.ts'
+import { Facts } from './facts.ts'
+import { hasFault } from './has-fault.ts'
 import { checkNames } from './store-checks.ts'
 
 /** What the check reads of a member. */
@@ -105,7 +107,10 @@ export class ToleranceCheck<Simulated extends Checked> {
       this.check.fail(`${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`)
 
     // Tell the simulator if the check is put to the test. That needs a failed voter, or no report could be too high.
-    if (actual < this.spareVoters(membership, () => true)) this.check.markInForce()
+    const withoutFailures = this.spareVoters(membership, () => true)
+    if (actual < withoutFailures) this.check.markInForce()
+
+    // `actual` is negative if the quorum is lost, and a report of 0 is then not too high.
     if (tolerance > Math.max(0, actual)) {
       const reasons = [...failures].flatMap(([voter, failure]) => (failure === undefined ? [] : `${voter} ${failure}`))
       fail(reasons)
@@ -113,8 +118,9 @@ export class ToleranceCheck<Simulated extends Checked> {
 
     // A report that is too low is a violation only if it stays so for long.
     const isTooLow = tolerance < actual && this.areHealthy(voters)
-    if (isTooLow && facts.noteAndAge('too low') > this.inspectionsToNotice)
-      fail(members.map((peer) => `it regards ${peer.id} as ${peer.condition}`))
+    if (!isTooLow) return
+    const age = facts.noteAndAge('too low')
+    if (age > this.inspectionsToNotice) fail(members.map((peer) => `it regards ${peer.id} as ${peer.condition}`))
   }
 
   /** The number of inspections within which a member must notice a change other than silence. */
@@ -127,15 +133,16 @@ export class ToleranceCheck<Simulated extends Checked> {
     const { member, life, syncs, received } = this.world.node(id)
     // `received` counts a machine's messages from each peer. If the count stands still, that peer has sent nothing.
     const framesHeard = this.world.node(observer).received.get(id)
-    if (id !== observer && facts.noteAndAge(`${id} sent ${framesHeard}`) > timeoutsToNotice.silence) return 'is silent'
+    const isPeer = id !== observer
+    if (isPeer && facts.noteAndAge(`${id} sent ${framesHeard}`) > timeoutsToNotice.silence) return 'is silent'
+
     // The remaining failures are visible only through the voter's own reports. A Byzantine voter may lie in those.
     if (member === undefined || this.cluster.liars.has(id)) return undefined
 
     // These facts age only while the voter is able to notice and report them.
     const hasLongBeenTrue = (fact: string): boolean =>
       facts.noteAndAge(`${id} ${life} ${fact}`, this.isIdle(id)) > this.inspectionsToNotice
-    if (id !== observer && hasLongBeenTrue(`received ${received.get(observer)}`))
-      return `receives nothing from ${observer}`
+    if (isPeer && hasLongBeenTrue(`received ${received.get(observer)}`)) return `receives nothing from ${observer}`
 
     const lacksCommittedEntries = (this.stored.get(id)?.index ?? 0) < this.committed
     if (lacksCommittedEntries && hasLongBeenTrue(`synced ${syncs}`)) return 'stores no entries'
@@ -171,45 +178,5 @@ export class ToleranceCheck<Simulated extends Checked> {
   private spareVoters({ voters, outgoing }: Membership, works: (id: NodeId) => boolean): number {
     const halves = [voters, outgoing].filter(({ length }) => length > 0)
     return Math.min(...halves.map((half) => half.filter(works).length - this.cluster.faultModel.quorum(half.length)))
-  }
-}
-
-/** Whether a machine is down, or a fault is affecting it, its disk or its links to these peers right now. */
-export function hasFault<Simulated extends SimulatedNode>(
-  world: World<Simulated>,
-  id: NodeId,
-  peers: readonly NodeId[],
-): boolean {
-  const { disk, links, diskStalledUntil, turnTime, stalled } = world.node(id)
-  const { capacity, syncTime, noDescriptors } = disk.faults
-  // `turnTime` is the time that each event takes, which is 0 unless a fault slows the machine down.
-  if (!world.isUp(id) || stalled || turnTime > 0) return true
-  if (diskStalledUntil > world.now || noDescriptors === true) return true
-
-  const hasDiskFault = capacity !== undefined || syncTime !== undefined
-  return hasDiskFault || peers.some((peer) => links.get(peer)?.isImpaired === true)
-}
-
-/** The facts that hold at one inspection, each with the number of consecutive inspections at which it has held. */
-class Facts {
-  private readonly context: string
-  private readonly ages = new Map<string, number>()
-  /** The ages at the previous inspection, or undefined if all facts start again. */
-  private readonly earlier: ReadonlyMap<string, number> | undefined
-
-  /** The facts carry on from the `previous` inspection only if the text `context` is the same as it was then. */
-  constructor(context: string, previous: Facts | undefined) {
-    this.context = context
-    this.earlier = previous?.context === context ? previous.ages : undefined
-  }
-
-  /**
-   * Records that a fact holds, and returns its age: the number of consecutive inspections at which it has held. If
-   * `isAging` is false, this inspection is not counted.
-   */
-  noteAndAge(fact: string, isAging = true): number {
-    const age = (this.earlier?.get(fact) ?? 0) + (isAging ? 1 : 0)
-    this.ages.set(fact, age)
-    return age
   }
 }

@@ -52,7 +52,7 @@ export interface AsksReads {
 /**
  * Builds the history. The model checker calls `record` for each "output", which is a call that an engine makes to its
  * environment: `led` reports a leader, `decide` reports a decided entry, `readable` completes a read with its read
- * index, and `unreadable` fails a read.
+ * index, and `unreadable` fails a read. An output's `arguments` are untyped, so they are converted where they are used.
  */
 export const enginePast: HistoryFold<EnginePast> = {
   initial: { leaders: {}, decided: {} },

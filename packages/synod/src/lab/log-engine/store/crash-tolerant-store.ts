@@ -6,7 +6,7 @@
 
 import { majority, random, type Milliseconds, type NodeId, type RandomState } from '../../../core/index.ts'
 import { pick, type Subject } from '../../../simulator/index.ts'
-import { engineAdministration } from './admin-operations.ts'
+import { engineAdministration } from './draw-admin-operations.ts'
 import { drawOperation, pace } from './store-workload.ts'
 
 type SharedField =

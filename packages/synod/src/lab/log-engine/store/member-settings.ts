@@ -47,6 +47,18 @@ export function memberSettings({
   }
 }
 
+/** The maximum number of learners in runs with admin operations. */
+const learnersMax = 3
+
+/**
+ * Returns the member options for runs with admin operations. Each segment of the journal begins with all uncompacted
+ * memberships and their metadata. Such runs have many of those, so they need larger segments.
+ */
+export function optionsForAdminOperations({ segmentBytes = 0 }: Partial<MemberOptions>): Partial<MemberOptions> {
+  const changes = { ...defaultMemberOptions.changes, learners: learnersMax }
+  return { changes, segmentBytes: Math.max(segmentBytes, 128 * 1024) }
+}
+
 /**
  * Draws leader priorities for a third of the runs, and nothing for the others. There are only three values, so that
  * ties are common. The first member that a run adds later is named `n1`, and it gets a priority too.

@@ -141,22 +141,25 @@ export class Moments {
     const { membership, committedMembership } = previous.member.status
 
     // Comparing the objects is only a quick first test. `noteChange` compares the roles in them.
-    const mayHaveChanged = membership !== previous.membership
-    if (mayHaveChanged && this.noteChange(id, previous.membership, membership, this.loggedMemberships)) {
-      const { voters, learners } = membership
-      const leaving = this.current.voters.filter((voter) => !voters.includes(voter))
-      this.current = { ...this.current, voters, learners, leaving }
-      this.report('changeLogged', id)
+    if (membership !== previous.membership) {
+      const isMoment = this.noteChange(id, previous.membership, membership, this.loggedMemberships)
+      if (isMoment) {
+        this.updateRoles(membership)
+        this.report('changeLogged', id)
+      }
     }
     previous.membership = membership
 
-    const mayHaveCommitted = committedMembership !== previous.committedMembership
-    if (
-      mayHaveCommitted &&
-      this.noteChange(id, previous.committedMembership, committedMembership, this.committedMemberships)
-    )
-      this.report('changeCommitted', id)
+    if (committedMembership !== previous.committedMembership) {
+      const isMoment = this.noteChange(id, previous.committedMembership, committedMembership, this.committedMemberships)
+      if (isMoment) this.report('changeCommitted', id)
+    }
     previous.committedMembership = committedMembership
+  }
+
+  private updateRoles({ voters, learners }: Membership): void {
+    const leaving = this.current.voters.filter((voter) => !voters.includes(voter))
+    this.current = { ...this.current, voters, learners, leaving }
   }
 
   /**

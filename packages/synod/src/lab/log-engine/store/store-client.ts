@@ -1,36 +1,9 @@
-import { assert, decodeUtf8, encodeUtf8, Rejected, Writer, type Failure, type NodeId } from '../../../core/index.ts'
-import {
-  Recorder,
-  type Change,
-  type StoreCompare,
-  type StoreKeyValue,
-  type StoreOperation,
-  type StoreRequest,
-  type StoreResponse,
-  type StoreResult,
-} from '../../../history/index.ts'
+import { assert, Rejected, type Failure, type NodeId } from '../../../core/index.ts'
+import { Recorder, type Change, type StoreOperation, type StoreResult } from '../../../history/index.ts'
 import type { Answer } from '../../../simulator/index.ts'
-import {
-  checkTxn,
-  compareResults,
-  compareTargets,
-  encodeOperation,
-  errors,
-  putOf,
-  rangeOf,
-  type Compare,
-  type KeyValue,
-  type Operation,
-  type OperationResult,
-  type RangeRequest,
-  type RangeResult,
-  type ReplicatedStore,
-  type RequestOp,
-  type ResponseOp,
-  type Store,
-  type StoreContext,
-  type StoreError,
-} from '../../../store/index.ts'
+import { errors, type KeyValue, type ReplicatedStore, type StoreContext } from '../../../store/index.ts'
+import { encodeWrite } from './model-to-store.ts'
+import { changeOf, readFromStore, resultOf } from './store-to-model.ts'
 
 /** The two entry points of a member: `submit` for an encoded write, and `read` to wait until a read may be served. */
 interface StoreAccess {
@@ -43,9 +16,8 @@ interface StoreAccess {
  * checker judges at the end of the run.
  *
  * The checker has its own "model" of the store, with strings as keys and values, and the clients use that model's types
- * (`StoreOperation`, `StoreResult`). The real store uses bytes (`Operation`, `OperationResult`). The functions after
- * this class translate between the two. On both sides, a _response_ is what one get, put, delete or transaction
- * returns, also inside a transaction. A _result_ belongs to a whole operation, and adds the revision or is an error.
+ * (`StoreOperation`, `StoreResult`). The real store uses bytes (`Operation`, `OperationResult`). See
+ * model-to-store.ts and store-to-model.ts for the translation.
  */
 export class StoreClients {
   readonly recorder: Recorder<StoreOperation, StoreResult> = new Recorder('store')
@@ -115,7 +87,7 @@ export class StoreClients {
 
     this.waiting.set(client, context)
     if (operation.type === 'get') access.read(context)
-    else access.submit(encoded(operation, lease), context)
+    else access.submit(encodeWrite(operation, lease), context)
   }
 
   /** Ends the client's wait for the operation with these callbacks. Returns false if that wait is already over. */
@@ -154,148 +126,5 @@ export class StoreClients {
     this.onRevision?.(revision, modelChanges)
     this.recorder.observed(this.now(), revision, modelChanges)
     return undefined
-  }
-}
-
-/** Translates a change of the store for the model. The store marks a deleted key with version 0. */
-export function changeOf(kv: KeyValue): Change {
-  const key = decodeUtf8(kv.key)
-  return kv.version === 0 ? { type: 'delete', key } : { type: 'put', key, value: decodeUtf8(kv.value) }
-}
-
-// From the model to the store
-
-/** The buffer that `encoded` reuses. */
-const out = new Writer()
-
-/** Encodes an operation. The result is valid until the next call, which is enough because the member copies it. */
-function encoded(operation: StoreOperation, lease: bigint): Uint8Array {
-  out.reset()
-  encodeOperation(out, operationOf(operation, lease))
-  // The writer's `control` buffer holds the encoded bytes.
-  return out.control.subarray(0, out.length)
-}
-
-/** Translates a write of the model into the store's operation. */
-function operationOf(operation: StoreOperation, lease: bigint): Operation {
-  if (operation.type === 'compact') return { type: 'compact', revision: operation.revision, physical: false }
-  if (operation.type === 'observe' || operation.type === 'within')
-    throw new TypeError(`${operation.type} is not a client operation`)
-
-  const request = requestOf(operation, lease)
-  if (request === undefined || request.type === 'range') throw new TypeError('a read is not replicated')
-  if (request.type === 'txn') {
-    const refused = checkTxn(request)
-    if (refused !== undefined) throw new TypeError(`invalid transaction: ${refused.message}`)
-  }
-  return request
-}
-
-/** An empty range end selects a single key. */
-const noRangeEnd = new Uint8Array(0)
-
-function rangeRequest({ key, end, ...options }: Extract<StoreRequest, { type: 'get' }>): RangeRequest {
-  const { limit = 0, revision = 0, serializable = false } = options
-  const rangeEnd = end === undefined ? noRangeEnd : encodeUtf8(end)
-  return rangeOf(encodeUtf8(key), { rangeEnd, limit, revision, serializable })
-}
-
-/** Translates an operation that can also be part of a transaction. */
-function requestOf(operation: StoreRequest, lease: bigint): RequestOp {
-  switch (operation.type) {
-    case 'get':
-      return rangeRequest(operation)
-    case 'put':
-      return putOf(encodeUtf8(operation.key), encodeUtf8(operation.value), { lease })
-    case 'delete': {
-      const rangeEnd = operation.end === undefined ? noRangeEnd : encodeUtf8(operation.end)
-      return { type: 'deleteRange', key: encodeUtf8(operation.key), rangeEnd, prevKv: false }
-    }
-    case 'txn':
-      return {
-        type: 'txn',
-        compare: operation.compare.map(compareOf),
-        success: operation.success.map((request) => requestOf(request, lease)),
-        failure: operation.failure.map((request) => requestOf(request, lease)),
-      }
-  }
-}
-
-const comparisons = {
-  '=': compareResults.equal,
-  '!=': compareResults.notEqual,
-  '<': compareResults.less,
-  '>': compareResults.greater,
-} as const
-
-function compareOf(compare: StoreCompare): Compare {
-  const common = { result: comparisons[compare.is], key: encodeUtf8(compare.key), rangeEnd: noRangeEnd }
-  switch (compare.target) {
-    case 'value':
-      return {
-        ...common,
-        target: compareTargets.value,
-        operand: { field: 'value', bytes: encodeUtf8(compare.operand) },
-      }
-    case 'version':
-      return { ...common, target: compareTargets.version, operand: { field: 'version', number: compare.operand } }
-    case 'create':
-      return {
-        ...common,
-        target: compareTargets.createRevision,
-        operand: { field: 'createRevision', number: compare.operand },
-      }
-    case 'mod':
-      return {
-        ...common,
-        target: compareTargets.modRevision,
-        operand: { field: 'modRevision', number: compare.operand },
-      }
-  }
-}
-
-// From the store to the model
-
-function readFromStore(store: Store, operation: Extract<StoreRequest, { type: 'get' }>): StoreResult {
-  return resultOf(store.range(rangeRequest(operation)))
-}
-
-/** Translates a result of the store for the model. */
-function resultOf(result: OperationResult | RangeResult): StoreResult {
-  if (result.type === 'error') return errorResultOf(result)
-  if (result.type === 'compact') return { type: 'compact', revision: result.revision }
-  if (result.type === 'range' || result.type === 'put' || result.type === 'deleteRange' || result.type === 'txn')
-    return { ...responseOf(result), revision: result.revision }
-  throw new TypeError(`unexpected result type: ${result.type}`)
-}
-
-/** The model knows only the two errors that a valid operation can get, by naming a revision that is not available. */
-function errorResultOf(error: StoreError): StoreResult {
-  if (error.message === errors.compacted.message) return { type: 'error', error: 'compacted' }
-  if (error.message === errors.futureRevision.message) return { type: 'error', error: 'future-revision' }
-  throw new TypeError(`a validated operation failed: ${error.message}`)
-}
-
-/** Translates the result of an operation that can also be part of a transaction. */
-function responseOf(result: ResponseOp): StoreResponse {
-  switch (result.type) {
-    case 'range':
-      return { type: 'get', kvs: result.kvs.map(keyValueOf), count: result.count }
-    case 'put':
-      return { type: 'put' }
-    case 'deleteRange':
-      return { type: 'delete', deleted: result.deleted }
-    case 'txn':
-      return { type: 'txn', succeeded: result.succeeded, responses: result.responses.map(responseOf) }
-  }
-}
-
-function keyValueOf(kv: KeyValue): StoreKeyValue {
-  return {
-    key: decodeUtf8(kv.key),
-    value: decodeUtf8(kv.value),
-    createRevision: kv.createRevision,
-    modRevision: kv.modRevision,
-    version: kv.version,
   }
 }

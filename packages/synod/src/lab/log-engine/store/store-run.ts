@@ -1,12 +1,13 @@
-import { memberPartsOf, type MemberIdentity } from '../../../assembly/index.ts'
-import { membersOf, present, simpleMembership, Rejected } from '../../../core/index.ts'
+import { memberPartsOf } from '../../../assembly/index.ts'
+import { present, Rejected } from '../../../core/index.ts'
 import type { Invariant, Milliseconds, NodeId, Ports } from '../../../core/index.ts'
 import type { StoreOperation } from '../../../history/index.ts'
-import { defaultMemberOptions, writeContact, type MemberOptions } from '../../../member/index.ts'
+import { defaultMemberOptions } from '../../../member/index.ts'
 import { declareCheck, roundTripWithProgress, virtualDigests } from '../../../simulator/index.ts'
 import type { Answer, Check, Plan, RunContext, Service, Situation, SubjectRun } from '../../../simulator/index.ts'
 import { Budget, type ReplicatedStore, type StoreContext, type StoreObserver } from '../../../store/index.ts'
 import { removedStopped } from '../../raft/situations.ts'
+import { amongHonest } from '../checks/among-honest.ts'
 import { noHoleWithoutDamage, nothingUnwritten, type MayRepair } from '../checks/durability-invariants.ts'
 import type { HistoryJudge } from '../checks/judge-history.ts'
 import { MembershipChangesCheck } from '../checks/membership-changes-check.ts'
@@ -17,49 +18,21 @@ import { ReadChecks } from '../checks/read-checks.ts'
 import { checkReleasedVoters } from '../checks/released-voters.ts'
 import { checkNames, declareStoreChecks } from '../checks/store-checks.ts'
 import { StoreLiveness } from '../checks/store-liveness.ts'
+import { checkStoresAgree } from '../checks/stores-agree.ts'
 import { ToleranceCheck } from '../checks/tolerance-check.ts'
 import { countingDurable } from '../engine-observer.ts'
 import { settingsOf } from '../old-replay-files.ts'
 import type { ObservedEngine, StoreMember, StoreSettings, TestedEngine } from '../tested-engine.ts'
 import type { WatchesAndLocks } from '../watches-and-locks/watches-and-locks.ts'
 import { changesOf, type EngineAdminOperation } from './admin-operations.ts'
+import { Bootstrap } from './bootstrap.ts'
 import { DecidedMembership, type KnownMemberships } from './decided-membership.ts'
+import { optionsForAdminOperations } from './member-settings.ts'
 import { Reverts } from './reverts.ts'
 import { SimulatedStore } from './simulated-store.ts'
 import { StoreClients } from './store-client.ts'
 import { pace } from './store-workload.ts'
 import { StruckStore } from './struck-store.ts'
-
-/** The maximum number of learners in runs with admin operations. */
-const learnersMax = 3
-
-/**
- * Returns the member options for runs with admin operations. Each segment of the journal begins with all uncompacted
- * memberships and their metadata. Such runs have many of those, so they need larger segments.
- */
-function optionsForAdminOperations({ segmentBytes = 0 }: Partial<MemberOptions>): Partial<MemberOptions> {
-  const changes = { ...defaultMemberOptions.changes, learners: learnersMax }
-  return { changes, segmentBytes: Math.max(segmentBytes, 128 * 1024) }
-}
-
-/** Restricts an invariant to the honest nodes, because a Byzantine node's state is arbitrary. */
-function amongHonest<Node extends MayRepair>(invariant: Invariant<Node>, liars: ReadonlySet<NodeId>): Invariant<Node> {
-  return {
-    ...invariant,
-    watch: () => {
-      const checkInvariant = invariant.watch()
-      let honest: readonly Node[] = []
-      let nodeCount = 0
-      return (node, nodes) => {
-        if (liars.has(node.id)) return undefined
-        // A run only ever adds nodes, so the list needs updating only when their number changes.
-        if (nodes.length !== nodeCount) honest = nodes.filter(({ id }) => !liars.has(id))
-        nodeCount = nodes.length
-        return checkInvariant(node, honest)
-      }
-    },
-  }
-}
 
 /**
  * One simulated run of a cluster: production members that replicate the key-value store with a log engine (Raft,
@@ -110,6 +83,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   /** The clients that use watches, leases and locks. Undefined unless the settings ask for them. */
   private readonly extraClients: WatchesAndLocks | undefined
   private readonly liars: ReadonlySet<NodeId>
+  private readonly bootstrap: Bootstrap<StoreMember<Message, Durable>>
   private readonly reverts: Reverts
   private readonly readChecks: ReadChecks
   private readonly liveness: StoreLiveness<Message, Durable>
@@ -145,18 +119,21 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.strikeTarget = plan.strikes && new StruckStore(stage.world, this.reverts, this.liars)
 
     this.settings = settingsOf(plan) as StoreSettings
+    this.bootstrap = new Bootstrap(stage.world, plan.nodes, this.settings)
+
     const { electionTimeout, watermarks } = { ...defaultMemberOptions, ...this.settings.member }
     this.roundTripMax = roundTripWithProgress(electionTimeout)
     // These three checks rely on members sharing their health, which they do only with the `watermarks` option. Older
     // replay files have it turned off.
     if (watermarks === true) {
       const { faultModel } = tested.engine
-      this.quorumCheck = new QuorumAfterChange(
-        stage.world,
-        faultModel,
-        declareCheck(stage, checkNames.quorumAfterChange),
-      )
-      new ToleranceCheck(stage, { faultModel, electionTimeout, liars: this.liars }).run()
+      const check = declareCheck(stage, checkNames.quorumAfterChange)
+      this.quorumCheck = new QuorumAfterChange(stage.world, faultModel, check)
+
+      // `run` makes a check inspect the cluster at regular intervals, for the rest of the run.
+      const tolerance = new ToleranceCheck(stage, { faultModel, electionTimeout, liars: this.liars })
+      tolerance.run()
+
       const priorities = this.settings.leaderPriorities
       if (priorities !== undefined) {
         const placement = new PlacementCheck(stage, plan, { electionTimeout, priorities })
@@ -184,7 +161,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     // A goal's `watch` returns the function that says, after each event, whether the goal is reached.
     const repairDemanded = {
       name: 'a bare quorum had to finish a repair',
-      watch: () => () => this.liveness.demandedRepairs.length > 0,
+      watch: () => () => this.liveness.coreSelection.demandedRepairs.length > 0,
     }
     const situations = [...this.tested.situations, repairDemanded]
     if (this.plan.errands.length === 0) return situations
@@ -248,10 +225,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const currentObserver = this.reverts.hasUnnoticedLoss(id) ? this.tested.observe(id, this.settings) : observed
 
     const { engine } = this.tested
-    const machine = new SimulatedStore(
-      () => this.stage.world.spendApplyTime(id),
-      engine.faultModel.isByzantine ? new Budget() : undefined,
-    )
+    const budget = engine.faultModel.isByzantine ? new Budget() : undefined
+    const machine = new SimulatedStore(() => this.stage.world.spendApplyTime(id), budget)
     this.stores.set(id, machine)
 
     // Checks that all honest members make the same changes in each revision.
@@ -283,9 +258,9 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
         // Any cluster ID will do, as long as all members have the same.
         cluster: '00000000000000c1',
         self: id,
-        ...this.bootstrapOf(id),
+        ...this.bootstrap.optionsOf(id, this.decidedMembership.newest),
         leaderPriority: this.settings.leaderPriorities?.[id] ?? 0,
-        diskId: this.namedDisk(id) ?? diskId,
+        diskId: this.bootstrap.namedDisk(id) ?? diskId,
       },
     })
 
@@ -296,38 +271,6 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.reverts.started(id, member)
     this.strikeTarget?.started(id, member, machine)
     return member
-  }
-
-  /**
-   * Says how a node finds its cluster. An initial node knows the membership, and an added one asks the current members.
-   */
-  private bootstrapOf(id: NodeId): Pick<MemberIdentity, 'membership' | 'introducers'> {
-    const { nodes } = this.plan
-    if (nodes.includes(id)) {
-      const contacts: Record<NodeId, string> = {}
-      for (const node of nodes) {
-        const disk = this.namedDisk(node)
-        if (disk !== undefined) contacts[node] = writeContact({ disk })
-      }
-      return { membership: simpleMembership(nodes, contacts) }
-    }
-
-    const { newest } = this.decidedMembership
-    const members = newest === undefined ? nodes : membersOf(newest)
-    const peers = members.filter((other) => other !== id)
-    // A simulated peer needs no address, so each one's is empty.
-    return { introducers: Object.fromEntries(peers.map((peer) => [peer, ''])) }
-  }
-
-  /**
-   * Returns the disk ID that the initial membership lists for a node, which is that of the node's first disk. Returns
-   * undefined if it lists none, or if the disk was wiped since.
-   */
-  private namedDisk(id: NodeId): string | undefined {
-    const { world } = this.stage
-    const isNamed = this.settings.disksNamed === true && this.plan.nodes.includes(id)
-    const firstDisk = 1
-    return isNamed && !world.node(id).disk.suffered.has('wipe') ? world.diskIdOf(id, firstDisk) : undefined
   }
 
   /** Returns a node as the invariants see it, or undefined until its engine has started for the first time. */
@@ -423,7 +366,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
     // The leader may crash before it handles the request. So a timeout answers too, and the first answer counts.
     world.schedule.after(10 * pace, () => answer('unknown'))
-    world.act(leader, () => answer(world.node(leader).member?.transfer(to) === true ? 'ok' : 'rejected'))
+    world.act(leader, () => {
+      const isAccepted = world.node(leader).member?.transfer(to) === true
+      answer(isAccepted ? 'ok' : 'rejected')
+    })
   }
 
   /** Called when a client stops waiting for its operation. */
@@ -468,7 +414,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
   /** Chooses the core, which is a quorum. Returns undefined if there is none. */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
-    return this.liveness.core(candidates)
+    return this.liveness.coreSelection.choose(candidates)
   }
 
   /** The extra time that the core gets, for members that must catch up. */
@@ -478,12 +424,12 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
   /** Whether a member is working, and so can be in the core. */
   takesPart(id: NodeId): boolean {
-    return this.liveness.takesPart(id)
+    return this.liveness.coreSelection.takesPart(id)
   }
 
   /** Whether the plan has taken a member out for the rest of the run, so that its absence is no error. */
   mayBeMissing(id: NodeId): boolean {
-    return this.liveness.mayBeMissing(id)
+    return this.liveness.coreSelection.mayBeMissing(id)
   }
 
   /** Whether the core has made progress, and its members agree. */
@@ -504,43 +450,13 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   // The final checks
 
   judge(): void {
-    this.checkStores()
+    const isHonestAndRunning = (id: NodeId): boolean =>
+      !this.liars.has(id) && this.stage.world.node(id).member !== undefined
+    const comparedStores = [...this.stores].filter(([id]) => isHonestAndRunning(id))
+    checkStoresAgree(comparedStores, this.storesAgree)
+
     this.extraClients?.judge()
     this.changesCheck.judge(this.decidedMembership.newest, this.stage)
     this.judgeHistory(this.clients.recorder.history(), this.stage)
   }
-
-  /** Checks that the honest members' stores have the same hash, if they are at the same revision and compaction. */
-  private checkStores(): void {
-    const hashByProgress = new Map<string, string>()
-
-    for (const [id, { store }] of this.stores) {
-      if (this.liars.has(id) || this.stage.world.node(id).member === undefined) continue
-
-      const hash = hashOf(store)
-      if (hash === undefined) continue
-
-      // Two stores can be compared only if they have got equally far. Only then is the check put to the test.
-      const progress = `${store.revision} compacted ${store.compacted}`
-      if (hashByProgress.has(progress)) this.storesAgree.markInForce()
-
-      const expected = hashByProgress.get(progress) ?? hash
-      hashByProgress.set(progress, expected)
-      if (hash !== expected)
-        this.storesAgree.fail(`at revision ${progress}, the state of ${id} differs from that of other members`)
-    }
-  }
-}
-
-/** Returns the hash of a store's contents as text, or undefined if the store responds with an error. */
-function hashOf(store: ReplicatedStore['store']): string | undefined {
-  const newestRevision = 0
-  const hashing = store.hashKv(newestRevision)
-  const isError = 'type' in hashing
-  if (isError) return undefined
-
-  // The hash is computed in steps, and only the last step returns it.
-  let hash: number | undefined
-  while (hash === undefined) hash = hashing.step(1024 * 1024)
-  return `${hash}`
 }

@@ -135,7 +135,7 @@ export interface EngineMember<State, Message, Durable> extends EngineNode<State>
 
 /**
  * A small simulator for log engines, such as Raft, without the rest of a server. Only the engines are production code.
- * Their disks, links, clocks and state machines are simple stand-ins from this file. All invariants are checked after
+ * Their disks, links, clocks and state machines are simple stand-ins. All invariants are checked after
  * every event, and the same seed gives the same run.
  *
  * A test drives it directly: it calls `startAll`, acts with `propose`, `crash` or `partition`, and lets time pass with
@@ -151,7 +151,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   now: number = 0
   /** The read index of each completed read, by the read's ID. */
   readonly answered: Map<number, Index> = new Map()
-  /** The receiver of each deferrable message that has been sent. */
+  /** The receiver of each deferrable message ("news") that has been sent. No client waits for such a message. */
   readonly news: NodeId[] = []
   /** The IDs of the reads that an engine has abandoned. */
   readonly dropped: Set<number> = new Set()
@@ -206,6 +206,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
 
   /** Creates a stopped member, whose journal has only the record of this membership. */
   private createMember(id: NodeId, membership: Membership): void {
+    // The `shadow` is a second engine, which only restores the synced records, and so holds the durable state.
     const create = (): LogEngine<State, Message, Durable> => this.parts.create(this.environment(id))
     const engine = create()
     const bootstrap = engine.bootstrap(membership)
@@ -247,6 +248,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     return this.member(id).engine
   }
 
+  // The simulated disk, network and state machine
+
   /** Returns the environment of a member's engine, which connects it to the virtual disk, links and clock. */
   private environment(id: NodeId): EngineEnvironment<Message, Durable> & TakesSnapshots {
     // The first engine is created before its member, so look the member up only when it is needed.
@@ -285,7 +288,6 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
       // The engine completes a read with the index that must be applied before it is served.
       readable: (readId, index) => {
         const { floor } = present(this.readFloors.get(readId), `read ${readId} was not requested, or completed twice`)
-
         this.readFloors.delete(readId)
         assert(
           index >= floor,
@@ -295,7 +297,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
         this.listen({ type: 'readable', node: id, id: readId, index })
       },
       unreadable: (readId) => {
-        assert(this.readFloors.delete(readId), `read ${readId} was not requested, or completed twice`)
+        const wasInFlight = this.readFloors.delete(readId)
+        assert(wasInFlight, `read ${readId} was not requested, or completed twice`)
         this.dropped.add(readId)
         this.listen({ type: 'unreadable', node: id, id: readId })
       },
@@ -335,8 +338,11 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     if (lost) return
 
     const copies = chance(this.options.duplicated) ? 2 : 1
-    for (let copy = 0; copy < copies; copy++)
-      deliverAt(this.now + extraDelay + this.draw(this.options.delay) + this.slow({ from, to, message }))
+    for (let copy = 0; copy < copies; copy++) {
+      const networkDelay = this.draw(this.options.delay)
+      const delayByTest = this.slow({ from, to, message })
+      deliverAt(this.now + extraDelay + networkDelay + delayByTest)
+    }
   }
 
   private draw([min, max]: readonly [number, number]): number {
@@ -377,6 +383,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     const snapshot = present(pendingSnapshots.shift(), 'a snapshot must have been requested')
     engine.compact(snapshot, snapshot.index)
   }
+
+  // Starting and crashing members
 
   /** Starts a member with new engines, which recover their state from its journal. */
   start(id: NodeId): void {
@@ -423,6 +431,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
 
     for (const [read, asked] of this.readFloors) if (asked.id === id) this.readFloors.delete(read)
   }
+
+  // Letting time pass
 
   /**
    * Runs the next event: a message delivery, a completed sync or snapshot, or a timer. Returns false if none is due by
@@ -503,6 +513,8 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     }
     return true
   }
+
+  // Requests, faults and queries for tests
 
   /**
    * Proposes a command of `size` bytes at a member. `origin` is where its client waits. Returns whether it was

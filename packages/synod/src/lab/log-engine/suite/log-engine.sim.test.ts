@@ -33,7 +33,7 @@ describe.each([
   for (const { name, prove } of claims) test(name, () => expect(prove).not.toThrow())
 })
 
-/** The invariants that a disk violates by losing records. */
+/** The invariants that a disk violates by losing records. Runs with a damaged disk must ignore them. */
 const brokenByDamage = ['monotonicity', 'durable quorum']
 
 // Goal: no schedule of message loss, crashes and partitions violates an invariant, and the cluster makes progress once
@@ -83,8 +83,8 @@ describe.each([
   test('survive membership changes', () => {
     const met = runSeeds(60, { changes: true })
 
-    // Changes were accepted, and were also refused with each of these three codes.
-    for (const goal of ['changed', 'exists', 'unknown-member', 'pending'])
-      expect(met[goal] ?? 0, goal).toBeGreaterThan(5)
+    expect(met['changed'] ?? 0, 'accepted changes').toBeGreaterThan(5)
+    for (const refusal of ['exists', 'unknown-member', 'pending'])
+      expect(met[refusal] ?? 0, `changes refused as ${refusal}`).toBeGreaterThan(5)
   })
 })

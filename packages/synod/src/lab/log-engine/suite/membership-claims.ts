@@ -1,15 +1,15 @@
 // The part of the conformance suite for log engines that covers membership changes. Each claim is proved in a fresh
 // `World`, which is a small simulated cluster. `commit(world, n)` has all running members apply the command number n.
-// `world.until(condition)` runs the world until the condition holds, and returns false on timeout.
 //
 // Most engines change their membership when the leader is asked to. An engine that does not trust its leader uses
 // "consent" instead: each member publishes its approval through the log. That uses up command numbers, which must keep
 // increasing. This is why the numbers below jump ahead after each change, as from 1 to 10.
 
-import { assert, membersOf, present, type NodeId } from '../../../core/index.ts'
+import { assert, membersOf, present, type MembershipChange, type NodeId } from '../../../core/index.ts'
 import { electionTimeout } from './engine-world.ts'
 import {
   appliedCommands,
+  assertEventually,
   awaitLeader,
   commit,
   newNodeId,
@@ -57,10 +57,7 @@ function proveAddition(world: World): void {
   // With consent, the leader is not trusted to report that the new member has caught up either. The member shows that
   // itself, by publishing its metadata, which may be empty.
   if (world.suite.consentTo !== undefined) publish(world, [joining], '')
-  assert(
-    world.until(() => voters(world).includes(joining)),
-    `${joining} must become a voter`,
-  )
+  assertEventually(world, `${joining} must become a voter`, () => voters(world).includes(joining))
 
   commit(world, 30)
   assert(appliedCommands(world, joining) === appliedCommands(world, 'a'), 'the new member must have all commands')
@@ -82,10 +79,7 @@ function proveRemoval(world: World): void {
   const leaving = present(others(world, awaitLeader(world))[0], 'a follower')
 
   requestChange(world, 'remove', leaving)
-  assert(
-    world.until(() => hasOneVoterLess(world)),
-    'the removal must be committed',
-  )
+  assertEventually(world, 'the removal must be committed', () => hasOneVoterLess(world))
 
   world.run(5 * electionTimeout)
   assert(
@@ -104,11 +98,12 @@ function proveLeaderRemoval(world: World): void {
   requestChange(world, 'remove', leaving)
   const hasNewLeader = (): boolean =>
     world.leader() !== undefined && world.leader() !== leaving && hasOneVoterLess(world)
-  assert(world.until(hasNewLeader), 'another member must take over')
+  assertEventually(world, 'another member must take over', hasNewLeader)
 
-  assert(
-    world.until(() => !membersOf(world.engine(leaving).status.committedMembership).includes(leaving)),
+  assertEventually(
+    world,
     'the old leader must learn of its removal',
+    () => !membersOf(world.engine(leaving).status.committedMembership).includes(leaving),
   )
 
   world.crash(leaving)
@@ -120,30 +115,29 @@ function proveInvalidChangesRejected(world: World): void {
   const leader = awaitLeader(world)
   const follower = present(others(world, leader)[0], 'a follower')
 
-  const rejectionCode = (id: NodeId, ...changes: Parameters<World['change']>[1][]): string | undefined => {
+  const rejectionCode = (id: NodeId, ...changes: MembershipChange[]): string | undefined => {
     const outcome = world.change(id, ...changes)
     return 'code' in outcome ? outcome.code : undefined
   }
-  // Each pair is the code with which an invalid change is rejected, and the expected code.
-  const refusals = [
-    [rejectionCode(follower, { type: 'remove', id: leader }), 'not-leader'],
-    [rejectionCode(leader, { type: 'addVoter', id: follower, contact: '' }), 'exists'],
-    [rejectionCode(leader, { type: 'remove', id: 'z' }), 'unknown-member'],
-    [rejectionCode(leader, { type: 'promote', id: follower }), 'not-learner'],
-    [rejectionCode(leader, ...world.options.members.map((id) => ({ type: 'remove', id }) as const)), 'no-voters'],
-  ] as const
-  for (const [refused, expected] of refusals) assert(refused === expected, `${refused} instead of ${expected}`)
+  const assertRefused = (expected: string, id: NodeId, ...changes: MembershipChange[]): void => {
+    const code = rejectionCode(id, ...changes)
+    assert(code === expected, `${code} instead of ${expected}`)
+  }
+
+  assertRefused('not-leader', follower, { type: 'remove', id: leader })
+  assertRefused('exists', leader, { type: 'addVoter', id: follower, contact: '' })
+  assertRefused('unknown-member', leader, { type: 'remove', id: 'z' })
+  assertRefused('not-learner', leader, { type: 'promote', id: follower })
+  const removeAll = world.options.members.map((id) => ({ type: 'remove', id }) as const)
+  assertRefused('no-voters', leader, ...removeAll)
 
   // Only one change may be pending at a time. To keep the first one pending, crash the followers, so that it cannot be
   // committed. After half an election timeout, the leader has not stepped down yet.
   for (const id of others(world, leader)) world.crash(id)
   world.run(electionTimeout / 2)
-  assert(
-    rejectionCode(leader, { type: 'addLearner', id: newNodeId(world), contact: '' }) === undefined,
-    'adding a learner must be accepted',
-  )
-  assert(
-    rejectionCode(leader, { type: 'addLearner', id: newNodeId(world, 1), contact: '' }) === 'pending',
-    'a second concurrent change must be rejected',
-  )
+  const first = rejectionCode(leader, { type: 'addLearner', id: newNodeId(world), contact: '' })
+  assert(first === undefined, 'adding a learner must be accepted')
+
+  const second = rejectionCode(leader, { type: 'addLearner', id: newNodeId(world, 1), contact: '' })
+  assert(second === 'pending', 'a second concurrent change must be rejected')
 }

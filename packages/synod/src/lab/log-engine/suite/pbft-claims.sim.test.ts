@@ -2,7 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { consentTo, pbftParts } from '../../../../test/fixtures/pbft/pbft-parts.ts'
 import { logEngineClaims, type Claim } from './log-engine-suite.ts'
 
-/** A claim of the conformance suite for log engines (log-engine-suite.ts) that PBFT does not make. */
+// Runs the conformance suite for log engines (log-engine-suite.ts) on PBFT. The suite is a list of _claims_, each a
+// named test. Some of them assume a leader like Raft's, and are listed here as exceptions.
+
+/** A claim that PBFT does not make. */
 interface Exception {
   readonly claim: string
   readonly reason: string
@@ -107,7 +110,8 @@ test.each(cannotHold.filter(({ onlyWith }) => onlyWith === 4))('one more replica
   expect(listed?.prove).not.toThrow()
 })
 
-// The suite checks its own options: the number of members must be a whole number in its range, and a stride positive.
+// The suite checks its own options: the number of members must be an integer in its range, and the
+// `crashStride`, by which it steps through the crash points, must be positive.
 test.each([{ size: 2 }, { size: 25 }, { size: 3.5 }, { crashStride: 0 }])('the suite refuses %o', (options) => {
   expect(() => logEngineClaims(pbftParts([]), options)).toThrow(RangeError)
 })

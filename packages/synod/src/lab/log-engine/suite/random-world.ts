@@ -1,18 +1,14 @@
 import {
-  assert,
   choose,
-  isJoint,
-  membersOf,
   present,
   random,
   seeded,
-  voteResult,
-  type EngineStatus,
   type MembershipChange,
   type NodeId,
   type RandomState,
 } from '../../../core/index.ts'
-import { electionTimeout, EngineWorld, type EngineWorldOptions, type LogEngineParts } from './engine-world.ts'
+import { EngineWorld, type EngineWorldOptions, type LogEngineParts } from './engine-world.ts'
+import { Recovery } from './recovery.ts'
 
 // Random tests for a log engine, such as Raft. They run in an `EngineWorld`, a small simulator that checks the engine's
 // invariants after every event. A run has two phases: random requests and faults, and then a recovery without faults.
@@ -69,11 +65,12 @@ export function playRandomly<State, Message, Durable, Node>(
 ): Met {
   world.ignore(...(dangers.ignored ?? []))
   const run = new RandomRun(world, dangers)
-  for (let step = 0; step < 50; step++) run.step()
+  for (let step = 0; step < stepsPerRun; step++) run.step()
   run.settle()
   return run.met
 }
 
+const stepsPerRun = 50
 /** The names of the nodes that a membership change may add. */
 const spareNames = ['f', 'g', 'h']
 
@@ -190,11 +187,7 @@ class RandomRun<State, Message, Durable, Node> {
   }
 
   private startAll(): void {
-    this.startSome(() => true)
-  }
-
-  private startSome(isSelected: (id: NodeId) => boolean): void {
-    for (const id of this.knownNodes) if (!this.world.member(id).up && isSelected(id)) this.world.start(id)
+    for (const id of this.knownNodes) if (!this.world.member(id).up) this.world.start(id)
   }
 
   /** Requests one to three changes at once, for current members and for new nodes. */
@@ -251,36 +244,15 @@ class RandomRun<State, Message, Durable, Node> {
     }
   }
 
-  /**
-   * Ends all faults. The cluster must soon elect a leader, decide a new command on all members, and complete all
-   * changes.
-   */
+  /** Ends all faults, checks that the cluster recovers, and completes the counts in `met`. */
   settle(): void {
-    const { world } = this
-    world.heal()
-    world.options = { ...world.options, lost: 0, duplicated: 0 }
-    this.startAll()
-
-    const hasDecided = this.decideProbe()
-    if (this.lacksQuorum()) {
-      // No progress can be expected.
+    const { world, knownNodes, damaged, sequence } = this
+    const stopsRemoved = this.dangers.stopsRemoved === true
+    const outcome = new Recovery(world, { knownNodes, damaged, stopsRemoved, sequence }).run()
+    if (outcome === 'no quorum') {
       this.countMet('hopeless')
       return
     }
-    assert(hasDecided, 'liveness: once healed, the cluster elects a leader and decides')
-
-    const areChangesComplete = (): boolean => {
-      const { membership, committedMembership, leading } = this.leaderStatus()
-      // A joint membership, and a member that is still joining, are both in the middle of a change.
-      return leading && membership === committedMembership && !isJoint(membership) && membership.joining.length === 0
-    }
-    assert(this.runUntil(areChangesComplete), 'liveness: membership changes must complete')
-
-    const applied = (): string[] => this.currentMembers().map((id) => world.member(id).machine.commands.join())
-    assert(
-      this.runUntil(() => new Set(applied()).size === 1),
-      'agreement: all members have applied the same commands',
-    )
 
     // Add the world's own counts: the reads that completed, the reads that failed, and the snapshots installed.
     this.met['answered'] = world.answered.size
@@ -288,69 +260,5 @@ class RandomRun<State, Message, Durable, Node> {
     this.met['installed'] = world.installed
     // "Whole" means that the damaged member ends the run fully repaired.
     if (this.damaged !== undefined && !world.engine(this.damaged).status.repairing) this.countMet('whole')
-  }
-
-  /** The leader's status. While there is no leader, that of node a stands in for it. */
-  private leaderStatus(): EngineStatus {
-    return this.world.engine(this.world.leader() ?? 'a').status
-  }
-
-  private currentMembers(): NodeId[] {
-    return membersOf(this.leaderStatus().membership)
-  }
-
-  /** Proposes "probe" commands until all members have applied the latest one. Returns false if that never happens. */
-  private decideProbe(): boolean {
-    const { world } = this
-    let probe: number | undefined
-
-    // A state machine lists a command as its origin, which is one letter, followed by its number.
-    const hasAppliedProbe = (id: NodeId): boolean =>
-      world.member(id).machine.commands.some((command) => command.slice(1) === `${probe}`)
-    const isEverywhere = (): boolean => probe !== undefined && this.currentMembers().every(hasAppliedProbe)
-
-    for (let tries = 0; tries < 100 && !isEverywhere(); tries++) {
-      const leader = world.leader()
-      if (leader !== undefined && world.propose(leader, this.nextSequence())) probe = this.sequence
-      this.runUntil(isEverywhere, 1)
-    }
-    return isEverywhere()
-  }
-
-  /** Runs until `condition` holds. Returns false after `tries` periods of four election timeouts. */
-  private runUntil(condition: () => boolean, tries = 25): boolean {
-    for (let left = tries; left > 0; left--) {
-      if (this.dangers.stopsRemoved === true) this.stopRemoved()
-      if (this.world.until(condition, 4 * electionTimeout)) return true
-    }
-    return false
-  }
-
-  /**
-   * Keeps exactly the leader's members running. While there is no leader, any node may be needed, so all are started.
-   */
-  private stopRemoved(): void {
-    const { world } = this
-    const leader = world.leader()
-    if (leader === undefined) {
-      this.startAll()
-      return
-    }
-
-    const { membership, committedMembership } = world.engine(leader).status
-    const known = new Set([...membersOf(membership), ...membersOf(committedMembership)])
-    this.startSome((id) => known.has(id))
-    for (const { id, up } of world.members.values()) if (up && !known.has(id)) world.crash(id)
-  }
-
-  /** Whether the damaged member, which does not vote while under repair, is needed for a quorum of some membership. */
-  private lacksQuorum(): boolean {
-    const { damaged, world } = this
-    if (damaged === undefined || !world.engine(damaged).status.repairing) return false
-
-    // Hold a vote in which every other node says yes. If some node's membership would not let that vote win, the
-    // damaged member is needed.
-    const votes = Object.fromEntries(this.knownNodes.filter((id) => id !== damaged).map((id) => [id, true]))
-    return [...world.members.values()].some(({ engine }) => voteResult(engine.status.membership, votes) !== 'won')
   }
 }

@@ -1,6 +1,6 @@
 // What the proofs of the conformance suite for log engines share: their types, and the steps that they are built from.
 // Each proof runs in an `EngineWorld`, which is a small simulated cluster. There, a command is identified by its
-// sequence number, and `world.until(condition)` runs until the condition holds, or returns false on timeout.
+// sequence number.
 //
 // Engines change their membership in one of two ways. Usually the leader is asked. In an engine that does not trust its
 // leader, the members _consent_ instead: each publishes its approval in its own metadata, which is called its
@@ -42,12 +42,14 @@ export const names = 'abcdefghijklmnopqrstuvwxyz'
 /** Returns the integers from `from` to `to`, both included. */
 export const range = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
+/** Runs the world until the condition holds. On timeout, throws an error with the text `claim`. */
+export function assertEventually(world: World, claim: string, condition: () => boolean): void {
+  assert(world.until(condition), claim)
+}
+
 /** Runs the world until it has a leader, and returns that leader. */
 export function awaitLeader(world: World): NodeId {
-  assert(
-    world.until(() => world.leader() !== undefined),
-    'a leader must be elected',
-  )
+  assertEventually(world, 'a leader must be elected', () => world.leader() !== undefined)
   return present(world.leader(), 'a leader')
 }
 
@@ -87,9 +89,8 @@ export function commit(world: World, sequence: number): void {
 }
 
 export function awaitApplied(world: World, sequence: number, ids: readonly NodeId[] = running(world)): void {
-  assert(
-    world.until(() => ids.every((id) => hasApplied(world, id, sequence))),
-    `all members must apply command ${sequence}`,
+  assertEventually(world, `all members must apply command ${sequence}`, () =>
+    ids.every((id) => hasApplied(world, id, sequence)),
   )
 }
 

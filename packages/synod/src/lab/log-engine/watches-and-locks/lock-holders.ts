@@ -68,7 +68,8 @@ export class LockHolders {
       return
     }
 
-    const takeIfFree = ifCreatedAt(0, { type: 'put', key: lockKey, value: client })
+    const noKey = 0
+    const takeIfFree = ifCreatedAt(noKey, { type: 'put', key: lockKey, value: client })
     this.world.ask(client, takeIfFree, lease, (outcome, response) => {
       const result = resultOf(outcome, response)
       if (result?.succeeded === true) this.afterPause(() => this.write(client, result.revision))

@@ -8,12 +8,17 @@ import { raftSubject } from '../../raft/index.ts'
 // these clients and all kinds of faults. The clients make their own checks, so each test only expects no violation.
 // The mutants of watches that name this file (see verify/mutants) show that those checks can fail.
 
+// The engines' subjects differ only in their type of node, which these tests do not look at.
+const multiPaxos = multiPaxosSubject as unknown as typeof raftSubject
+const pbft = pbftSubject as unknown as typeof raftSubject
+
+/** Adds the watch, lease and lock clients to a plan. */
 function withClients(plan: Plan): Plan {
   return { ...plan, settings: { ...(plan.settings as object), watchesAndLocks: true } }
 }
 
 /** A run without faults, in which leadership is transferred every 4 s. An abandoned lease's TTL is longer: 5 s. */
-function withTransfers(subject: typeof raftSubject, seed: number, duration: number): Plan {
+function withTransfers(subject: typeof raftSubject, { seed, duration }: { seed: number; duration: number }): Plan {
   const plan = withClients(drawPlan(subject, seed, { duration, nodes: 3 }))
   const { nodes } = plan
   // `errands` are the plan's admin operations.
@@ -27,31 +32,35 @@ function withTransfers(subject: typeof raftSubject, seed: number, duration: numb
   return { ...plan, operations: [], faults: [], deviations: [], errands }
 }
 
-for (const subject of [raftSubject, multiPaxosSubject] as unknown as (typeof raftSubject)[]) {
+for (const subject of [raftSubject, multiPaxos]) {
   test(`${subject.name}: leases expire despite leader changes, and a leader honors the renewals of its predecessor`, () => {
-    for (const seed of [1, 2, 3])
-      expect(simulate(subject, withTransfers(subject, seed, 30_000)).violation).toBeUndefined()
+    for (const seed of [1, 2, 3]) {
+      const plan = withTransfers(subject, { seed, duration: 30_000 })
+
+      expect(simulate(subject, plan).violation).toBeUndefined()
+    }
   })
 }
 
-for (const subject of [raftSubject, multiPaxosSubject, pbftSubject] as unknown as (typeof raftSubject)[]) {
-  const expectNoViolation = (seed: number, duration: number): void => {
+for (const subject of [raftSubject, multiPaxos, pbft]) {
+  const expectNoViolation = ({ seed, duration }: { seed: number; duration: number }): void => {
     const outcome = simulate(subject, withClients(drawPlan(subject, seed, { duration })))
     expect(outcome.violation, `seed ${seed}`).toBeUndefined()
   }
 
   test(`${subject.name}: watches miss no event, no lease expires early, and stale lock holders are fenced`, () => {
-    expectNoViolation(4, 20_000)
+    expectNoViolation({ seed: 4, duration: 20_000 })
   })
 
   test(`${subject.name}: responses that arrive simultaneously keep their order`, () => {
-    // With this seed, rounding would swap two responses if each were bound to its own delivery event.
-    expectNoViolation(1_965_001_911, 5000)
+    // With this seed, two responses are due at the same time. If the simulator scheduled each on its own, a rounding
+    // error would deliver the second one first.
+    expectNoViolation({ seed: 1_965_001_911, duration: 5000 })
   })
 
   test(`${subject.name}: watches, leases and locks are correct in longer runs`, () => {
     const seeds = subject.name === 'pbft' ? 3 : 20
-    for (let seed = 1; seed <= seeds; seed++) expectNoViolation(seed, 30_000)
+    for (let seed = 1; seed <= seeds; seed++) expectNoViolation({ seed, duration: 30_000 })
   })
 }
 

@@ -40,6 +40,12 @@ interface Incarnation {
   readonly leasing: SimulatedLessor
 }
 
+/** How a lock holder's operation ended. If it succeeded, `response` is its result as JSON. */
+interface OperationOutcome {
+  readonly outcome: Answer
+  readonly response: string
+}
+
 /**
  * The extra clients of a simulated store, which `StoreRun` adds if the plan's settings have `watchesAndLocks`. This
  * class connects three groups to the members, and each group checks its own guarantee:
@@ -95,13 +101,7 @@ export class WatchesAndLocks {
     if (liars === undefined) this.abandoned = new AbandonedLeases(declareCheck(stage, checkNames.leaseExpiry))
     this.leaseHolders = new LeaseHolders(holders, {
       ...common,
-      // A holder has stopped renewing the lease `id`, which is promised for `seconds`. The current leader may already
-      // have renewed it, so the check counts only the time of leaders in later terms.
-      abandoned: (id, seconds) => {
-        const newestTerm = Math.max(...[...this.incarnations.values()].map(({ member }) => member.status.term))
-        const expiryLimitMs = seconds * 1000 + gracePeriod
-        this.abandoned?.add(id, newestTerm, expiryLimitMs)
-      },
+      abandoned: (id, seconds) => this.expectExpiry(id, seconds),
       check: declareCheck(stage, checkNames.leaseEnd),
       // `onTtl` receives the number of seconds for which the cluster has promised to keep the lease.
       grant: (id, ttl, onTtl: Promised) =>
@@ -124,6 +124,16 @@ export class WatchesAndLocks {
     }
   }
 
+  /**
+   * Called when a holder has stopped renewing a lease that is promised for `seconds`. The current leader may already
+   * have renewed it, so the check counts only the time of leaders in later terms.
+   */
+  private expectExpiry(id: bigint, seconds: number): void {
+    const newestTerm = Math.max(...[...this.incarnations.values()].map(({ member }) => member.status.term))
+    const expiryLimitMs = seconds * 1000 + gracePeriod
+    this.abandoned?.add(id, newestTerm, expiryLimitMs)
+  }
+
   /** Submits a lock holder's operation to a random running member, and records it in the clients' history. */
   private submit(
     clients: StoreClients,
@@ -132,25 +142,28 @@ export class WatchesAndLocks {
     lease: bigint,
     answer: (outcome: Answer, response: string) => void,
   ): void {
-    this.callRandomMember<{ readonly outcome: Answer; readonly response: string }>(
-      ({ member, machine }, respond) => {
-        clients.submit(member, machine, client, operation, (outcome, response) => respond({ outcome, response }), lease)
-      },
-      (result) => {
-        if (result === undefined) {
-          clients.abandoned(client)
-          answer('unknown', '')
-        } else {
-          answer(result.outcome, result.response)
-        }
-      },
-    )
+    const request = ({ member, machine }: Incarnation, respond: (result: OperationOutcome) => void): void => {
+      clients.submit(member, machine, client, operation, (outcome, response) => respond({ outcome, response }), lease)
+    }
+
+    this.callRandomMember<OperationOutcome>(request, (result) => {
+      if (result === undefined) {
+        clients.abandoned(client)
+        answer('unknown', '')
+      } else {
+        answer(result.outcome, result.response)
+      }
+    })
+  }
+
+  private isHonest(id: NodeId): boolean {
+    return this.liars?.includes(id) !== true
   }
 
   /** Returns the honest members that are running. */
   private runningMembers(): readonly NodeId[] {
     const { world } = this.stage
-    return [...world.nodes.keys()].filter((id) => world.isUp(id) && this.liars?.includes(id) !== true)
+    return [...world.nodes.keys()].filter((id) => world.isUp(id) && this.isHonest(id))
   }
 
   /**
@@ -206,8 +219,11 @@ export class WatchesAndLocks {
     if (abandoned !== undefined) leasing.every(probeInterval, () => abandoned.probe(leasing.member))
 
     // The lessor always follows its store. The clients' checks do so only at an honest member.
-    if (this.liars?.includes(id) === true) return [leasing.lessor]
-    return [this.watching.began(id, machine), leasing.lessor, { ended: (lease) => this.leaseHolders.ended(lease.id) }]
+    if (!this.isHonest(id)) return [leasing.lessor]
+
+    const watches = this.watching.began(id, machine)
+    const leaseExpiries: StoreObserver = { ended: (lease) => this.leaseHolders.ended(lease.id) }
+    return [watches, leasing.lessor, leaseExpiries]
   }
 
   /** Whether a member's store still has leases. No client renews one after the faults end, so all must expire. */
@@ -217,9 +233,7 @@ export class WatchesAndLocks {
 
   /** Checks that each watching client receives everything that the most advanced member has applied. */
   judge(): void {
-    const honest = [...this.incarnations].flatMap(([id, { machine }]) =>
-      this.liars?.includes(id) === true ? [] : [machine],
-    )
+    const honest = [...this.incarnations].filter(([id]) => this.isHonest(id)).map(([, { machine }]) => machine)
     const [newest] = honest.toSorted((a, b) => b.store.revision - a.store.revision)
     this.watching.judge(present(newest, 'a run has members'))
   }

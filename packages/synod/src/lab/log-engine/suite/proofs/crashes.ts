@@ -1,0 +1,81 @@
+import { assert, present } from '../../../../core/index.ts'
+import { electionTimeout, type EngineWorldOptions } from '../engine-world.ts'
+import {
+  appliedCommands,
+  awaitLeader,
+  commit,
+  hasApplied,
+  others,
+  proposerOf,
+  range,
+  running,
+  type World,
+} from '../suite-world.ts'
+
+// The conformance suite's tests that a crash loses nothing that a log engine has decided.
+//
+// A command is identified by its sequence number. `commit(world, number)` proposes a command, and waits until all
+// running members have applied it.
+
+/** Crashes are tried for at least this many events, and for longer if the scenario takes more. */
+const crashPointsMin = 60
+
+/** Runs a short scenario again and again, and crashes the leader or a follower a little later each time. */
+export function proveCrashSafety(startWorld: (options: Partial<EngineWorldOptions>) => World, stride: number): void {
+  for (const victim of ['leader', 'follower'] as const) {
+    // A follower's crash is tried at only a third as many points.
+    const step = victim === 'leader' ? stride : 3 * stride
+
+    // Each disk sync and each message takes a random number of milliseconds in these ranges.
+    const unevenTimes = { sync: [1, 3], delay: [1, 4] } as const
+
+    // Move the crash on until it comes after the end of the scenario, however many events the engine needs for that.
+    let wasAllApplied = false
+    for (let events = 1; events < crashPointsMin || !wasAllApplied; events += step)
+      wasAllApplied = crashAfter(startWorld(unevenTimes), events, victim)
+  }
+}
+
+/**
+ * Proposes three commands, crashes the victim after this many events, and checks that nothing decided is lost. Returns
+ * whether all members had applied the accepted commands before the crash.
+ */
+function crashAfter(world: World, events: number, victim: 'leader' | 'follower'): boolean {
+  const leader = awaitLeader(world)
+  commit(world, 1)
+  const accepted = range(2, 4).filter((sequence) => world.propose(proposerOf(world, sequence), sequence))
+
+  const deadline = world.now + 5 * electionTimeout
+  // With no time limit, each step runs exactly one event.
+  for (let i = 0; i < events; i++) world.step(Infinity)
+  const wasAllApplied = running(world).every((id) => accepted.every((sequence) => hasApplied(world, id, sequence)))
+  // The caller tries later and later crashes until all is applied. With an engine that never applies the commands, its
+  // loop would not end, so fail once both the number of events and the time should have been enough.
+  const isOverdue = events >= crashPointsMin && world.now >= deadline
+  assert(wasAllApplied || !isOverdue, 'accepted commands must be decided')
+
+  // Whatever any member has applied is decided, and must survive the crash.
+  const logs = [...world.members.values()].map(({ machine }) => machine.commands)
+  const [longestLog] = logs.toSorted((a, b) => b.length - a.length)
+  const id = victim === 'leader' ? leader : present(others(world, leader)[0], 'a follower')
+  world.crash(id)
+  world.run(5 * electionTimeout)
+  world.start(id)
+  commit(world, 5)
+
+  const decided = present(longestLog, 'the longest decided log').join()
+  assert(appliedCommands(world, id).startsWith(decided), `a crash after ${events} events lost a decided command`)
+  return wasAllApplied
+}
+
+export function proveBlackoutSafety(world: World): void {
+  for (const round of range(1, 5)) {
+    commit(world, round)
+    for (const id of world.members.keys()) world.crash(id)
+    world.startAll()
+  }
+
+  commit(world, 6)
+  for (const id of world.members.keys())
+    for (const sequence of range(1, 6)) assert(hasApplied(world, id, sequence), 'decided')
+}

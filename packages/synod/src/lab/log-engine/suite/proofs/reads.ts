@@ -1,0 +1,75 @@
+import { assert, present } from '../../../../core/index.ts'
+import { electionTimeout } from '../engine-world.ts'
+import {
+  allMembersAccept,
+  assertEventually,
+  awaitApplied,
+  awaitLeader,
+  commit,
+  hasApplied,
+  others,
+  range,
+  running,
+  type World,
+} from '../suite-world.ts'
+
+// The conformance suite's tests of a log engine's reads. The world itself checks that no completed read is stale.
+//
+// Commands and reads are identified by numbers. `world.read(member, number)` returns whether the member accepted the
+// read. `world.answered` has the reads that completed, and `world.dropped` those that failed. `commit(world, number)`
+// proposes a command, and waits until all running members have applied it.
+
+/** Each member in turn misses a decision, and then starts a read, which must include that decision. */
+export function proveAllRead(world: World): void {
+  for (const [i, reader] of running(world).entries()) {
+    const sequence = 1 + i
+    const rest = others(world, reader)
+
+    world.partition([reader], rest)
+    assert(world.propose(present(rest[0], 'another member'), sequence), 'another member must accept a command')
+    awaitApplied(world, sequence, rest)
+
+    world.heal()
+    const isLagging = !hasApplied(world, reader, sequence)
+    assert(isLagging && world.read(reader, sequence), `${reader} must accept a read while it lags`)
+    assertEventually(world, 'the read must complete', () => world.answered.has(sequence))
+
+    awaitApplied(world, sequence)
+  }
+}
+
+export function proveNoStaleRead(world: World): void {
+  const old = awaitLeader(world)
+  commit(world, 1)
+
+  world.partition([old], others(world, old))
+  const isReplaced = (): boolean => world.leader() !== undefined && world.leader() !== old
+  // The old leader is cut off, but has not noticed yet.
+  assert(world.engine(old).status.leading && world.read(old, 1), 'the old leader must accept the read')
+
+  // If every member accepts commands, the engine may replace a leader only when a command is waiting. So provide one.
+  if (allMembersAccept(world)) world.propose(present(others(world, old)[0], 'another member'), 2)
+  assertEventually(world, 'the majority must elect a leader', isReplaced)
+  world.run(10 * electionTimeout)
+  assert(!world.answered.has(1), 'a deposed leader must not serve a read')
+
+  // If only the leader serves, the read fails when it steps down. Otherwise the member keeps retrying the read.
+  if (!allMembersAccept(world)) {
+    assert(world.dropped.has(1), 'the read must be reported as failed')
+    return
+  }
+
+  world.heal()
+  assertEventually(world, 'the read must complete after the partition heals', () => world.answered.has(1))
+}
+
+export function proveFreshReads(world: World): void {
+  for (const sequence of range(1, 10)) {
+    commit(world, sequence)
+    const leader = awaitLeader(world)
+    assert(world.read(leader, sequence), 'the leader must accept a read')
+    assertEventually(world, 'the read must complete', () => world.answered.has(sequence))
+    // Some reads thus go to a leader that was just elected.
+    if (sequence % 3 === 0) world.engine(leader).resign()
+  }
+}
