@@ -1,5 +1,5 @@
-import { etcdFlags, featureGates, sharedEtcdFlags } from '../../packages/server/src/config/etcd-flags.ts'
-import type { Treatment } from '../../packages/server/src/config/etcd-flags.ts'
+import { etcdFlags, featureGates, sharedEtcdFlags } from '../../packages/server/src/config/etcd/etcd-flags.ts'
+import type { Treatment } from '../../packages/server/src/config/etcd/etcd-flags.ts'
 import { anchorOf } from '../links.ts'
 import { blocks, fromHelp, table } from './markdown.ts'
 

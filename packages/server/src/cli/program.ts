@@ -14,23 +14,17 @@ import { addLeaseCommands } from './lease/lease-program.ts'
 import { printableLines, printError, printLine, printWarning } from '../terminal/output.ts'
 import { addEtcd, withEtcdCommand } from './start/etcd-program.ts'
 import { applyDefaultDataDir, checkAbandonedDataDir } from '../config/default-data-dir.ts'
-import { addEtcdFlags, takeEtcdFlags } from '../config/etcd-flags.ts'
-import { checkEtcdctlVariables, checkEtcdVariables } from '../config/etcd-variables.ts'
+import { addEtcdFlags, takeEtcdFlags } from '../config/etcd/apply-etcd-flags.ts'
+import { checkEtcdctlVariables, checkEtcdVariables } from '../config/etcd/etcd-variables.ts'
 import { CommandError, exitCodes, UsageError } from '../base/exit.ts'
-import {
-  addSettings,
-  checkEnvironment,
-  coversEnvironment,
-  exitCodeOf,
-  integerIn,
-  expandBooleanFlags,
-} from '../config/options.ts'
+import { checkEnvironment, coversEnvironment } from '../config/environment.ts'
+import { addSettings, exitCodeOf, expandBooleanFlags, integerIn } from '../config/options.ts'
 import { sharedSettings, startSettingGroups, startSettings } from '../config/start-settings.ts'
 import type { StartOptions } from '../config/start-settings.ts'
 import { synodCommit, synodVersion } from '../base/version.ts'
 import { addDoctor } from './doctor/program.ts'
 import { addAudit } from './audit/audit-program.ts'
-import { addLab, addRegisteredProtocols } from '../study/program.ts'
+import { addStudyCommands, addRegisteredProtocols } from '../study/program.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -182,7 +176,7 @@ export function createProgram(argv: readonly string[], environment: Environment,
   addAudit(program, done)
 
   program.commandsGroup('Study and test protocols:')
-  addLab(program, done)
+  addStudyCommands(program, done)
 
   program.commandsGroup('Other commands:').helpCommand('help [command]', 'Show help for a command.')
   addCompletion(program, done)

@@ -4,7 +4,7 @@ import { UnavailableFile } from '../base/input.ts'
 import { readJwtKeys } from './jwt-keys.ts'
 import { integerIn, isYes, parseTime } from './options.ts'
 import { settingTable, type ValuesOf } from './setting-table.ts'
-import type { TlsOptions } from './tls-settings.ts'
+import type { TlsOptions } from './tls/tls-settings.ts'
 
 /** The flags for login tokens and passwords. They have etcd's names and defaults. `fallback` is a flag's default. */
 export const authSettings = settingTable([

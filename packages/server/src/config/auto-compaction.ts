@@ -8,8 +8,8 @@ export type AutoCompaction =
   | { readonly mode: 'revision'; readonly revisions: number }
 
 /**
- * The list's type determines the type of the option `autoCompactionMode`. It must be `string` rather than a union of
- * the two modes, because programs written for released versions pass any string there.
+ * The choices for `--auto-compaction-mode`. They are typed as `string`, and not as a union, because the public option
+ * `autoCompactionMode` takes its type from this list, and existing programs pass a plain `string`.
  */
 const modes: readonly string[] = ['periodic', 'revision']
 

@@ -50,7 +50,7 @@ export type BackupOptions = ValuesOf<typeof backupSettings>
 export function backupSettingsOf(options: BackupOptions, dataDirectory: string): BackupSettings | undefined {
   const { backupDir, backupInterval, backupKeep, backupCommand: command } = options
   if (backupDir === undefined) {
-    const hasOtherBackupFlags = (backupInterval ?? backupKeep ?? command) !== undefined
+    const hasOtherBackupFlags = [backupInterval, backupKeep, command].some((value) => value !== undefined)
     if (!hasOtherBackupFlags) return undefined
     throw new UsageError('--backup-interval, --backup-keep and --backup-command need --backup-dir')
   }

@@ -86,10 +86,11 @@ function clientListeners(text: string, flag: string, warnings: string[]): readon
  * the plaintext clients, which need no certificate.
  */
 function mustHaveOneScheme(addresses: readonly Address[], flag: string): void {
-  const withBothSchemes = addresses.find(
-    ({ host, port, secure }) =>
-      secure && port !== 0 && addresses.some((other) => !other.secure && other.host === host && other.port === port),
-  )
+  const alsoServesPlaintext = ({ host, port }: Address): boolean =>
+    addresses.some((other) => !other.secure && other.host === host && other.port === port)
+  // Port 0 stands for any free port, so it never conflicts.
+  const tlsAddresses = addresses.filter(({ secure, port }) => secure && port !== 0)
+  const withBothSchemes = tlsAddresses.find(alsoServesPlaintext)
 
   if (withBothSchemes === undefined) return
   throw new UsageError(

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { folderWith, recorded } from '../../test/fixtures/etcd-files.ts'
 import { freePorts } from '../../test/fixtures/ports.ts'
 import { runHere } from '../../test/fixtures/processes.ts'
+import { exitCodes } from '../base/exit.ts'
 
 // Goal: in the container image, data is never silently kept in another place than the operator has configured. Method:
 // run commands with SYNOD_DEFAULT_DATA_DIR, which the image sets. `folderWith` creates a temporary folder with the
@@ -12,29 +13,38 @@ import { runHere } from '../../test/fixtures/processes.ts'
 /** Writes a configuration file that sets this data directory, and returns the flag that names the file. */
 async function configFlag(directory: string): Promise<string> {
   const port = await freePorts(2)
-  const text = `data-dir: ${directory}\nlisten-client-urls: 127.0.0.1:${port}\nlisten-peer-urls: http://127.0.0.1:${port + 1}`
-  return `--config-file=${join(folderWith({ text }), 'text')}`
+  const config = [
+    `data-dir: ${directory}`,
+    `listen-client-urls: 127.0.0.1:${port}`,
+    `listen-peer-urls: http://127.0.0.1:${port + 1}`,
+  ].join('\n')
+  return `--config-file=${join(folderWith({ config }), 'config')}`
 }
 
 test("the image's directory is used unless a configuration file names another", async () => {
   const volume = folderWith({})
   const configured = folderWith({})
-  const restore = ['snapshot', 'restore', join(folderWith({ db: recorded('3.7-saved.db') }), 'db')]
+  const etcdSnapshot = join(folderWith({ db: recorded('3.7-saved.db') }), 'db')
+  const restore = ['snapshot', 'restore', etcdSnapshot]
   const hasData = (directory: string): boolean => existsSync(join(directory, 'identity'))
 
   await runHere([...restore, await configFlag(configured)], { SYNOD_DEFAULT_DATA_DIR: volume })
-  expect([hasData(volume), hasData(configured)]).toEqual([false, true])
+  expect(hasData(configured)).toBe(true)
+  expect(hasData(volume)).toBe(false)
 
   await runHere(restore, { SYNOD_DEFAULT_DATA_DIR: volume })
-  expect([hasData(volume), hasData(configured)]).toEqual([true, true])
+  expect(hasData(configured)).toBe(true)
+  expect(hasData(volume)).toBe(true)
 })
 
 test("a member does not start empty while its data is in the image's directory", async () => {
   const environment = { SYNOD_DEFAULT_DATA_DIR: folderWith({ identity: '' }) }
 
+  // `doctor` reads the settings as `start` does, but starts no member.
   const { code, stderr } = await runHere(['doctor', await configFlag(folderWith({}))], environment)
 
-  expect([code, stderr]).toEqual([2, expect.stringContaining("has a member's data")])
+  expect(code).toBe(exitCodes.usage)
+  expect(stderr).toContain("has a member's data")
 })
 
 test('a variable that overrides the configuration file is reported', async () => {

@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { UsageError } from '../base/exit.ts'
-import { defaultDataDirVariable, environmentName } from './options.ts'
+import { defaultDataDirVariable } from './environment.ts'
+import { environmentName } from './options.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 

@@ -7,7 +7,7 @@ import type { ServerConfig } from './server-config.ts'
 import type { SettingChecks } from './setting-lines.ts'
 import { signersIn, type SigningOptions } from './signers.ts'
 import type { StartOptions } from './start-settings.ts'
-import type { TlsSettings } from './tls-settings.ts'
+import type { TlsSettings } from './tls/tls-settings.ts'
 import { checkPeerTls } from './url-security.ts'
 
 // Reads `--initial-cluster` and the peer URLs. They determine the IDs of the cluster and of its initial members, and
@@ -70,11 +70,10 @@ function resolveCluster(
       ? undefined
       : peerAddressesIn(options.initialAdvertisePeerUrls, '--initial-advertise-peer-urls')
 
-  // Without --initial-cluster, this member is the only one. The second argument of `parseAddress` is the flag to name
-  // in an error, and the default URL has none.
+  // Without --initial-cluster, this member is the only one.
   const members =
     initialCluster === undefined
-      ? [memberWithAddresses(name, advertised ?? [parseAddress('http://127.0.0.1:2380', '')])]
+      ? [memberWithAddresses(name, advertised ?? [defaultPeerAddress()])]
       : parseInitialCluster(initialCluster)
 
   // With a Byzantine engine, members sign their messages, and their public keys are part of the cluster ID.
@@ -89,6 +88,10 @@ function resolveCluster(
     )
   }
   return { cluster, self, advertised }
+}
+
+function defaultPeerAddress(): Address {
+  return parseAddress('http://127.0.0.1:2380', 'the default peer URL')
 }
 
 /** Checks that `--initial-advertise-peer-urls` lists the same URLs as `--initial-cluster` does for this member. */
@@ -125,8 +128,11 @@ function peerAddressesIn(text: string, flag: string): PeerAddresses {
 }
 
 function mustBeDistinct(addresses: readonly Pick<Address, 'url'>[], flag: string): void {
-  const repeated = addresses.find(({ url }, i) => addresses.findIndex((other) => other.url === url) < i)
-  if (repeated !== undefined) throw new UsageError(`${flag}: ${repeated.url} appears twice`)
+  const seen = new Set<string>()
+  for (const { url } of addresses) {
+    if (seen.has(url)) throw new UsageError(`${flag}: ${url} appears twice`)
+    seen.add(url)
+  }
 }
 
 /** Sorts the URLs, so that members which list them in different orders compute the same IDs and membership. */
@@ -139,12 +145,14 @@ function memberWithAddresses(name: string, addresses: PeerAddresses): Unidentifi
 function parseInitialCluster(text: string): UnidentifiedMember[] {
   const pairs = text.split(',').map((part) => {
     const equals = part.indexOf('=')
-    if (equals <= 0 || part.slice(equals + 1).trim() === '')
+    const hasName = equals > 0
+    const urlText = part.slice(equals + 1).trim()
+    if (!hasName || urlText === '')
       throw new UsageError(
         `--initial-cluster: ${JSON.stringify(part)}: expected name=http://host:port or name=https://host:port, separated by commas`,
       )
 
-    const address = parseAddress(part.slice(equals + 1).trim(), '--initial-cluster')
+    const address = parseAddress(urlText, '--initial-cluster')
     checkReachable(address, '--initial-cluster')
     return { name: part.slice(0, equals).trim(), url: address.url }
   })

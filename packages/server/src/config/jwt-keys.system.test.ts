@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { runHere, temporaryFolder } from '../../test/fixtures/processes.ts'
 import { Jwt } from '../users/jwt.ts'
-import { authSettingsOf } from './auth-settings.ts'
+import { authSettingsOf, type AuthSettings } from './auth-settings.ts'
 import { UsageError } from '../base/exit.ts'
 import { UnavailableFile } from '../base/input.ts'
 
@@ -36,6 +36,10 @@ for (const [name, content] of Object.entries(secrets)) writeFileSync(join(folder
 /** The value of `--auth-token`, with the key files' full paths. */
 const authToken = (options: string): string => `jwt,sign-method=${options.replaceAll('-key=', `-key=${folder.path}/`)}`
 
+/** The JWT settings that a member derives from these options of `--auth-token`. */
+const jwtSettings = (options: string): AuthSettings['jwt'] =>
+  authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: authToken(options) }).jwt
+
 test.each([
   'HS256,priv-key=secret',
   // Any file that is long enough and is not public can serve as a shared secret, even a private key.
@@ -45,14 +49,13 @@ test.each([
   'ES256,priv-key=ec.key,pub-key=ec.pub',
   'EdDSA,priv-key=ed.key,pub-key=ed.pub',
 ])('%s is accepted, and the member reads its own tokens', (options) => {
-  const { jwt: settings } = authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: authToken(options) })
-  const jwt = settings && new Jwt(settings)
+  const jwt = new Jwt(jwtSettings(options) ?? expect.unreachable())
   const authRevision = 1
   const now = 0
 
-  const token = jwt?.make('root', authRevision, now) ?? ''
+  const token = jwt.make('root', authRevision, now) ?? expect.unreachable()
 
-  expect(jwt?.read(token, now)).toMatchObject({ username: 'root' })
+  expect(jwt.read(token, now)).toMatchObject({ username: 'root' })
 })
 
 test.each([
@@ -69,13 +72,15 @@ test.each([
   ['EdDSA,priv-key=ec.key,pub-key=ed.pub', 'needs an Ed25519 key'],
   ['RS256,priv-key=weak.key', 'needs an RSA key of at least 2048 bits'],
   ['RS256,priv-key=rsa.pub', 'is not an unencrypted private key'],
-  ['RS256,priv-key=missing', 'cannot be read'],
   ['RS256,ttl', 'expected an option as name=value'],
 ])('%s is refused: %s', (options, message) => {
-  const read = (): unknown => authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: authToken(options) })
+  expect(() => jwtSettings(options)).toThrow(UsageError)
+  expect(() => jwtSettings(options)).toThrow(message)
+})
 
-  expect(read).toThrow(message === 'cannot be read' ? UnavailableFile : UsageError)
-  expect(read).toThrow(message)
+test('a missing key file is reported as unavailable', () => {
+  expect(() => jwtSettings('RS256,priv-key=missing')).toThrow(UnavailableFile)
+  expect(() => jwtSettings('RS256,priv-key=missing')).toThrow('cannot be read')
 })
 
 test('doctor also reports an empty key file', async () => {

@@ -1,7 +1,8 @@
 import { Command } from 'commander'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { UsageError } from '../base/exit.ts'
-import { addSettings, checkEnvironment, expandBooleanFlags, yesOrNo } from './options.ts'
+import { checkEnvironment } from './environment.ts'
+import { addSettings, expandBooleanFlags, yesOrNo } from './options.ts'
 
 // Goal: a command gets the settings of the command line and of the environment; variables of other programs are
 // ignored. Method: a command with three settings.

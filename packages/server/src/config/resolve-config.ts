@@ -1,34 +1,28 @@
 import { existsSync } from 'node:fs'
 import { present } from 'synod/internal/core'
-import { contactLengthMax, writeContact } from 'synod/internal/member'
 import { messageOf, UsageError } from '../base/exit.ts'
-import { peerUrlsOf, type FirstMember } from '../base/identity.ts'
 import { memoryHere, quotaOf, quotaWarning, storeHeapMax } from '../base/memory.ts'
-import type { Address } from './addresses.ts'
 import { auditLogSettingsOf } from './audit-settings.ts'
 import { authSettingsOf } from './auth-settings.ts'
 import { autoCompaction } from './auto-compaction.ts'
 import { backupSettingsOf } from './backup-settings.ts'
 import {
   checkLeaderPriority,
+  checkQuota,
   checkRequestLimits,
   checkRevertedMajority,
-  checkQuota,
   resolveSigning,
 } from './byzantine-settings.ts'
-import { resolveClients } from './client-urls.ts'
 import { corsOriginsOf } from './cors.ts'
 import { corruptionCheckSettingsOf } from './corruption-checks.ts'
 import { checkDataDir } from './data-dir.ts'
-import { checkName, resolvePeers } from './initial-members.ts'
-import { metricsAddresses } from './metrics-addresses.ts'
+import { checkName } from './initial-members.ts'
 import { isYes, parseTime } from './options.ts'
-import { copiedSettingsOf, peerAddressesOf, type ServerConfig } from './server-config.ts'
+import { resolveNetwork } from './resolve-network.ts'
+import { copiedSettingsOf, type ServerConfig } from './server-config.ts'
 import { SettingChecks } from './setting-lines.ts'
 import { withDefaults } from './setting-table.ts'
 import { startSettings, type StartOptions, type StartValues } from './start-settings.ts'
-import { autoTlsOf, clientTls, peerTls } from './tls-settings.ts'
-import { checkSchemesMatchTls } from './url-security.ts'
 
 /** The options of `synod start`, with every default filled in. */
 type Options = StartOptions & StartValues
@@ -85,7 +79,7 @@ export function resolveConfig(given: StartOptions): ServerConfig {
     autoCompaction: compaction,
     snapshotEntries: options.snapshotCount,
     watchProgressInterval: present(watchProgressInterval, noError),
-    // For these two flags, 0 means no limit.
+    // For these two flags, 0 means no limit, as does leaving them out.
     maxConcurrentStreams: options.maxConcurrentStreams === 0 ? Infinity : (options.maxConcurrentStreams ?? Infinity),
     userRateLimit: options.userRateLimit === 0 ? undefined : options.userRateLimit,
     auth: present(auth, noError),
@@ -95,43 +89,6 @@ export function resolveConfig(given: StartOptions): ServerConfig {
     corsOrigins: present(corsOrigins, noError),
     warnings,
   }
-}
-
-type Network = ReturnType<typeof resolveClients> &
-  ReturnType<typeof resolvePeers> &
-  Pick<ServerConfig, 'metricsAddresses' | 'tls' | 'autoTls'>
-
-/** Resolves all addresses and their TLS settings. Returns undefined if an error prevents checking them together. */
-function resolveNetwork(options: Options, checks: SettingChecks, warnings: string[]): Network | undefined {
-  // The TLS settings are wrapped in an object to tell two cases apart: a port without a certificate gives
-  // `{ tls: undefined }`, whereas a failed check gives undefined.
-  const clientPort = checks.run(() => ({ tls: clientTls(options, checks) }))
-  const peerPort = checks.run(() => ({ tls: peerTls(options, checks) }))
-  const autoTls = autoTlsOf(options, checks, warnings)
-  const clients = checks.run(() => resolveClients(options, warnings))
-  const peers = checks.run(() => resolvePeers(options, peerPort, warnings, checks))
-  if (clientPort === undefined || peerPort === undefined || clients === undefined || peers === undefined)
-    return undefined
-
-  // `httpAddresses` are those of `--listen-client-http-urls`.
-  const { clientAddresses, httpAddresses, advertisedClientUrls } = clients
-  const peerAddresses = peerAddressesOf(peers)
-  const publishedUrls = advertisedClientUrls ?? clientAddresses.map(({ url }) => url)
-  checks.run(() => checkMetadataLength(peers.self, publishedUrls))
-  checks.run(() => checkPortsDiffer(clientAddresses, peerAddresses))
-
-  const tls = { clients: clientPort.tls, peers: peerPort.tls }
-  const hasCertificate = (tls.clients ?? autoTls.clients) !== undefined
-  const otherAddresses = [...clientAddresses, ...httpAddresses, ...peerAddresses]
-  const metrics = metricsAddresses(options.listenMetricsUrls, hasCertificate, otherAddresses, warnings)
-
-  // These addresses all use the client port's certificate. An https:// URL needs a certificate, and a certificate must
-  // be used by some https:// URL. The check is skipped if `--auto-tls` generates the certificate.
-  const certificateAddresses = [...clientAddresses, ...httpAddresses, ...metrics]
-  if (autoTls.clients === undefined)
-    checks.run(() => checkSchemesMatchTls(tls.clients, certificateAddresses, '--listen-client-urls'))
-
-  return { ...clients, ...peers, metricsAddresses: metrics, tls, autoTls }
 }
 
 /** The store lives in memory, so its limits depend on the machine. */
@@ -180,26 +137,4 @@ export function progressInterval(text: string): number {
 
   if (intervalMs >= 1) return intervalMs
   throw new UsageError(`${setting}: at least 1ms is expected`)
-}
-
-/** Clients and peers need different ports. Port 0 stands for any free port, so it never conflicts. */
-function checkPortsDiffer(clientAddresses: readonly Address[], peerAddresses: readonly Address[]): void {
-  const clashing = clientAddresses.find(({ port }) => port !== 0 && peerAddresses.some((peer) => peer.port === port))
-  if (clashing === undefined) return
-  throw new UsageError(
-    `--listen-client-urls and --listen-peer-urls are both on port ${clashing.port}: use different ports`,
-  )
-}
-
-/**
- * A member publishes its name, its URLs and the ID of its disk to the cluster, in a text of limited length (its
- * "contact"). This checks that the text will fit. The disk's ID is not known yet, so zeros stand in for it.
- */
-function checkMetadataLength(self: FirstMember, clientUrls: readonly string[]): void {
-  const { length } = writeContact({ name: self.name, peerUrls: peerUrlsOf(self), clientUrls, disk: '0'.repeat(64) })
-  if (length <= contactLengthMax) return
-  throw new UsageError(
-    `--advertise-client-urls: this member's metadata would have ${length} characters, but the limit is ` +
-      `${contactLengthMax}: use fewer or shorter URLs`,
-  )
 }

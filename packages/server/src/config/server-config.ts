@@ -8,7 +8,7 @@ import type { BackupSettings } from './backup-settings.ts'
 import type { CorruptionCheckSettings } from './corruption-checks.ts'
 import type { SigningSettings } from './signers.ts'
 import type { StartValues } from './start-settings.ts'
-import type { AutoTls, TlsSettings } from './tls-settings.ts'
+import type { AutoTls, TlsSettings } from './tls/tls-settings.ts'
 
 /**
  * The settings that need no conversion. Each is copied to `ServerConfig` from the flag of the same name, such as

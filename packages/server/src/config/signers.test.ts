@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { identify } from '../base/identity.ts'
 import { readSigningKey } from '../tls/certificates/signing-keys.ts'
 import { keysOf } from '../member/member-keys.ts'
@@ -24,7 +24,7 @@ const cluster = identify(
 )
 
 function idOf(name: string): string {
-  return cluster.members.find((member) => member.name === name)?.node ?? ''
+  return cluster.members.find((member) => member.name === name)?.node ?? expect.unreachable()
 }
 
 /** Writes a file, and returns its path. */
@@ -53,7 +53,7 @@ test.each([
 })
 
 // The settings derive the IDs of the cluster and its members from their addresses, while the data directory has the IDs
-// from the first start. The two differ if members have "moved" to other addresses since.
+// from the first start. The two differ if members have moved to other addresses since.
 test('after a move, a configured key does not count for the member that had the address before', () => {
   const signing = resolveSigners(
     { signingKeyFile: keyFileOf('m2'), signersFile: file('moved', lines.join('\n')) },
@@ -83,19 +83,28 @@ test('mistakes in a signers file are reported with their line', () => {
   expect(() => read('m1 bm8ga2V5')).toThrow(/line 1: expected a public key in base64/)
 })
 
-test('a key that is wrong or missing is reported', () => {
+describe('a key is reported', () => {
   const signersFile = file('good', lines.join('\n'))
 
-  const keys = { signingKeyFile: keyFileOf('m1'), signersFile }
-  expect(() => readSigningKey(resolveSigners(keys, cluster), idOf('m2'))).toThrow(/is not the key that .* names/)
+  test('if it belongs to another member', () => {
+    const signing = resolveSigners({ signingKeyFile: keyFileOf('m1'), signersFile }, cluster)
+    expect(() => readSigningKey(signing, idOf('m2'))).toThrow(/is not the key that .* names/)
+  })
 
-  const notAKey = { signingKeyFile: signersFile, signersFile }
-  expect(() => readSigningKey(resolveSigners(notAKey, cluster), idOf('m1'))).toThrow(/no private key in PEM/)
+  test('if its file has something else', () => {
+    const signing = resolveSigners({ signingKeyFile: signersFile, signersFile }, cluster)
+    expect(() => readSigningKey(signing, idOf('m1'))).toThrow(/no private key in PEM/)
+  })
 
-  expect(() => resolveSigners({ signersFile }, cluster)).toThrow(/needs --signing-key-file and --signers-file/)
+  test('if its flag is missing', () => {
+    expect(() => resolveSigners({ signersFile }, cluster)).toThrow(/needs --signing-key-file and --signers-file/)
+  })
 
-  const three = { ...keys, signersFile: file('three', lines.slice(0, 3).join('\n')) }
-  expect(() => resolveSigners(three, cluster)).toThrow(/has no key for member m4/)
+  test('if the signers file lacks it', () => {
+    const withoutM4 = file('three', lines.slice(0, 3).join('\n'))
+    const files = { signingKeyFile: keyFileOf('m1'), signersFile: withoutM4 }
+    expect(() => resolveSigners(files, cluster)).toThrow(/has no key for member m4/)
+  })
 })
 
 test('different keys give a different cluster ID', () => {

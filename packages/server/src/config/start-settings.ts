@@ -1,4 +1,3 @@
-import { InvalidArgumentError } from 'commander'
 import { defaultEngine, engineNames } from 'synod/internal/assembly/names'
 import { auditLogSettings } from './audit-settings.ts'
 import { authSettings } from './auth-settings.ts'
@@ -6,12 +5,13 @@ import { compactionSettings } from './auto-compaction.ts'
 import { backupSettings } from './backup-settings.ts'
 import { corsSettings } from './cors.ts'
 import { corruptionCheckSettings } from './corruption-checks.ts'
+import { loggingSettings } from './log-settings.ts'
 import { integerIn } from './options.ts'
 import type { Setting } from './options.ts'
 import type { SettingLines } from './setting-lines.ts'
 import { settingTable, withDefaults, type MergedValues } from './setting-table.ts'
 import { signingSettings } from './signers.ts'
-import { tlsSettings } from './tls-settings.ts'
+import { tlsSettings } from './tls/tls-settings.ts'
 
 // The settings of `synod start`. They have etcd's names where the meaning is the same.
 //
@@ -22,24 +22,6 @@ import { tlsSettings } from './tls-settings.ts'
 
 /** Parses the value of `--bump-revision`. */
 export const parseRevisionBump: (text: string) => number = integerIn(1, 1_000_000_000_000)
-
-const logFormats = ['auto', 'text', 'json'] as const
-
-/** etcd calls the text format `console`. */
-function parseLogFormat(text: string): string {
-  if (text === 'console') return 'text'
-  if (logFormats.some((format) => format === text)) return text
-  throw new InvalidArgumentError(`Allowed choices are ${logFormats.join(', ')}.`)
-}
-
-const logLevels = ['debug', 'info', 'warn', 'error'] as const
-
-/** etcd has three more levels above `error`. They are accepted, and treated as `error`. */
-function parseLogLevel(text: string): string {
-  if (['dpanic', 'panic', 'fatal'].includes(text)) return 'error'
-  if (logLevels.some((level) => level === text)) return text
-  throw new InvalidArgumentError(`Allowed choices are ${logLevels.join(', ')}.`)
-}
 
 const defaultSnapshotCount = 100_000
 
@@ -288,46 +270,6 @@ const insecurePeerSettings = settingTable([
     flag: '--insecure-peers',
     description:
       'Allow peer connections from other machines without TLS, or with --peer-auto-tls. Any process that can reach the peer port can then take control of the cluster',
-  },
-])
-
-const loggingSettings = settingTable([
-  {
-    flag: '--log-level',
-    argument: 'level',
-    fallback: 'info',
-    choices: logLevels,
-    parse: parseLogLevel,
-    description: 'Lowest severity to log',
-  },
-  {
-    flag: '--log-format',
-    argument: 'format',
-    fallback: 'auto',
-    choices: logFormats,
-    parse: parseLogFormat,
-    description: 'Log format. auto means text on a terminal and JSON elsewhere',
-  },
-  {
-    flag: '--log-outputs',
-    argument: 'list',
-    fallback: 'stderr',
-    description: 'Comma-separated destinations of the log: stderr, stdout, or files to append to',
-  },
-  {
-    flag: '--slow-request-threshold',
-    argument: 'ms',
-    fallback: 100,
-    parse: integerIn(0, 3_600_000),
-    description:
-      'Log reads and writes that take longer than this, with a breakdown of the time, at most once a second. 0 turns this off',
-  },
-  {
-    flag: '--slow-sync-threshold',
-    argument: 'ms',
-    fallback: 50,
-    parse: integerIn(0, 3_600_000),
-    description: 'Log journal syncs that take longer than this, at most once a second. 0 turns this off',
   },
 ])
 

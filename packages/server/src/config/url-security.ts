@@ -8,7 +8,7 @@ import { UsageError } from '../base/exit.ts'
 import { peerUrlsOf, type ClusterIdentity, type FirstMember } from '../base/identity.ts'
 import { isYes } from './options.ts'
 import type { StartOptions } from './start-settings.ts'
-import type { TlsSettings } from './tls-settings.ts'
+import type { TlsSettings } from './tls/tls-settings.ts'
 
 /**
  * Throws a `UsageError` if a port has an https:// URL but no certificate, or a certificate that none of its URLs uses.

@@ -1,29 +1,22 @@
 import { faultModels } from 'synod/internal/assembly/names'
 import type { EngineName } from 'synod/internal/assembly/names'
 import type { FaultModel } from 'synod/internal/core'
-import { membersOf, present, Rejected, Writer } from 'synod/internal/core'
+import { membersOf, Rejected, Writer } from 'synod/internal/core'
 import type { Failure, Membership } from 'synod/internal/core'
 import { defaultOperationBytes, readContact } from 'synod/internal/member'
-import { Budget, encodeOperation, levels, levelTooLow, raiseTo, rowOf, withoutCaller } from 'synod/internal/store'
-import type { Operation, Store, StoreContext, StoreError } from 'synod/internal/store'
+import { encodeOperation } from 'synod/internal/store'
+import type { Operation, Store, StoreContext } from 'synod/internal/store'
 import type { OpenedMember } from './opened-member.ts'
 import type { Member } from '../proto/message-types.ts'
 import { features, membersWithout } from './cluster/features.ts'
-import { membersLacking, nextAutomaticLevel } from './cluster/raise-conditions.ts'
+import { checkAndRaiseLevel } from './proposal-checks.ts'
 
 /** The parts of a running member from which a `LocalMember` is made. */
 export type Replicated = Pick<OpenedMember, 'identity' | 'replica' | 'machine' | 'applied' | 'mayLackUsersChange'>
 
-/** Ignores the outcome of a raise of the cluster level. If the raise fails, so does the operation that needs it. */
-const ignoreOutcome: StoreContext = { applied: () => {}, readable: () => {}, failed: () => {} }
-
 /**
  * The member that this process runs, as the handlers of etcd's API see it. Gives access to its replicated state, and
  * proposes operations.
- *
- * Members of different releases can run side by side. The "cluster level" is a number in the store that says which
- * operations all of them can apply. A newer kind of operation needs a minimum level, so `submit` first raises the level
- * if necessary. The store's README describes the levels.
  */
 export class LocalMember {
   readonly startedAt: number = performance.now()
@@ -93,7 +86,8 @@ export class LocalMember {
    * error of the store arrives through `applied`, as if the store had produced it, and a rejection through `failed`.
    */
   submit(operation: Operation, context: StoreContext): void {
-    const refused = this.checkAndRaiseLevel(operation)
+    // A newer kind of operation may first need a higher "cluster level", which says what all members can apply.
+    const refused = checkAndRaiseLevel(this, operation)
     if (refused !== undefined) {
       setImmediate(() => context.applied(refused))
       return
@@ -111,59 +105,6 @@ export class LocalMember {
 
     // The encoded operation is at the start of the writer's buffer, which is named `control`.
     this.replica.submit(out.control.subarray(0, out.length), context)
-  }
-
-  /**
-   * Checks an operation before it is proposed, and raises the cluster level if it needs that. Returns why the operation
-   * is refused, or undefined if it may be proposed.
-   */
-  private checkAndRaiseLevel(operation: Operation): StoreError | undefined {
-    // An operation may be wrapped with the name of its user. `rowOf` looks up the requirements of the one inside: the
-    // cluster level that it needs (0 for none), and its limits.
-    const bare = withoutCaller(operation)
-    const { level, budget } = rowOf(bare)
-
-    // The storage quota does not count everything that takes memory, such as users. `Budget` has the limits for those
-    // things. It also adds up the work of the operations that it sees, so a new one judges this operation alone.
-    const overBudget = budget.isOutsideQuota === true ? new Budget().refuse(this.store, bare) : undefined
-    if (overBudget !== undefined) return overBudget
-
-    const needsHigherLevel = level > 0 && level > this.store.level
-    return needsHigherLevel ? this.raiseFor(operation, level) : undefined
-  }
-
-  /**
-   * Makes sure that the cluster will have `level` when the operation is applied, or returns why that is not possible.
-   * In the table of levels, the field `raise` says in which of three ways a level is reached:
-   *
-   * - An `implicit` level needs no entry in the log. It is enough that all members support it.
-   * - An `automatic` level is raised by the leader, as soon as all members support it.
-   * - Any other level is raised here, by proposing an entry. The operation follows that entry without waiting for it.
-   *   That is safe: if the raise is lost or overtaken, every member rejects the operation.
-   */
-  private raiseFor(operation: Operation, level: number): StoreError | undefined {
-    const { store } = this
-    const { adds: featureName, raise } = present(levels[level], 'every operation has a level from the table')
-
-    // Every release that has Byzantine mode supports the implicit levels. The members' own claims are not consulted,
-    // because a faulty member could lie.
-    if (raise === 'implicit' && this.faultModel.isByzantine) return undefined
-
-    const lacking = membersLacking(this, level)
-    if (lacking.length > 0) return unsupported(featureName, lacking)
-    if (raise === 'implicit') return undefined
-
-    // Only the leader may raise the cluster to an automatic level. If `level` is one, or lies beyond one that has not
-    // been reached, the operation is refused for now. All members support that level, so the leader will raise it soon.
-    const automaticLevel = nextAutomaticLevel(store.level)
-    if (automaticLevel !== undefined && automaticLevel <= level) return levelTooLow(level, store.level)
-
-    // A raise cannot be undone, so a request that is going to be rejected must not cause one.
-    const forbidden = store.checkPermission(operation) ?? store.checkAlarms(operation)
-    if (forbidden !== undefined) return forbidden
-
-    this.submit(raiseTo(level), ignoreOutcome)
-    return undefined
   }
 
   /**
@@ -200,15 +141,5 @@ export class LocalMember {
       const isLearner = membership.learners.includes(node)
       return { id: BigInt(`0x${node}`), name, peerUrls, clientUrls, isLearner }
     })
-  }
-}
-
-function unsupported(featureName: string, members: readonly string[]): StoreError {
-  const failedPrecondition = 9
-  const reason = `${members.join(', ')} was not started yet, or runs an older release`
-  return {
-    type: 'error',
-    code: failedPrecondition,
-    message: `synod: ${featureName} needs the support of all members: ${reason}`,
   }
 }

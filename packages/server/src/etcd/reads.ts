@@ -3,7 +3,8 @@ import type { Failure } from 'synod/internal/core'
 import type { Unary } from 'synod/internal/grpc'
 import { startTimeout } from 'synod/internal/runtime'
 import type { RangeRequest, StoreContext } from 'synod/internal/store'
-import { answerNow, failCall, notForLearners, refuse } from './failures.ts'
+import { answerNow, failCall, refuse } from './failures.ts'
+import { notForLearners } from './statuses.ts'
 import type { LocalMember } from './local-member.ts'
 
 // Before a read runs, the store must be recent enough. The functions here wait for that, and then call `run`. From the

@@ -3,16 +3,9 @@ import { errors } from 'synod/internal/store'
 import { TooDeep, TooMany, WireError } from 'synod/internal/wire'
 import type { Right } from './auth/access.ts'
 import { waitingStream } from './cluster/leader-loss.ts'
-import {
-  noLeader,
-  notForLearners,
-  outcomeTrailersOf,
-  overloadRefusal,
-  refuse,
-  refuseTooMany,
-  serverStopped,
-} from './failures.ts'
-import type { Status } from './failures.ts'
+import { outcomeTrailersOf, overloadRefusal, refuse, refuseTooMany } from './failures.ts'
+import { noLeader, notForLearners, serverStopped } from './statuses.ts'
+import type { Status } from './statuses.ts'
 import type { EtcdParts } from './parts.ts'
 import { rpcs } from './rpcs.ts'
 import type { Rpc, ServedBy, StreamRpc, UnaryRpc } from './rpc-row.ts'

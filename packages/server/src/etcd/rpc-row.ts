@@ -1,9 +1,10 @@
 import type { Streaming, StreamHandler, Unary } from 'synod/internal/grpc'
 import type { ProtoReader } from 'synod/internal/wire'
 import type { Right } from './auth/access.ts'
-import type { Status } from './failures.ts'
+import type { Status } from './statuses.ts'
 import type { EtcdParts } from './parts.ts'
-import type { Fields, SummarizeBytes, Summarizer } from './summaries.ts'
+import type { SummarizeBytes, Summarizer } from './summaries.ts'
+import type { Fields } from './summary-fields.ts'
 
 // rpcs.ts has a table with one row for each RPC, and this file defines the columns of that table. To treat some RPCs
 // differently from the others, add a column here.

@@ -7,7 +7,8 @@ import { startedNode } from '../../test/fixtures/started-node.ts'
 import { method } from '../proto/interface.ts'
 import type { MethodPath } from '../proto/message-types.ts'
 import { gatewayRoutes, rpcs } from './rpcs.ts'
-import { methodOf, methodOnly } from './summaries.ts'
+import { methodOnly } from './summaries.ts'
+import { methodOf } from './summary-fields.ts'
 
 // Goal: the properties of the table in rpcs.ts that the compiler cannot check. auth/access.system.test.ts checks the
 // permissions.
@@ -22,8 +23,11 @@ test('no two rows have the same JSON path', () => {
 /** The string literals that name an RPC or a service, by gRPC path, by its name in logs, or by JSON path. */
 function rpcNamesIn(source: string): string[] {
   const names = new Set([...rpcs].flatMap(([path, { json }]) => json.concat(methodOf({ path }))))
-  const withoutComments = source.replaceAll(/^\s*(?:\/\/|\/?\*).*$/gm, '')
-  const literals = Array.from(withoutComments.matchAll(/['`]([\w./]+)['`$]/g), ([, text = '']) => text)
+  const commentLine = /^\s*(?:\/\/|\/?\*).*$/gm
+  // A name or path between quotes, or at the start of a template literal, up to its first `$`.
+  const quotedName = /['`]([\w./]+)['`$]/g
+  const withoutComments = source.replaceAll(commentLine, '')
+  const literals = Array.from(withoutComments.matchAll(quotedName), ([, text = '']) => text)
 
   const grpcPath = /^\/(?:grpc|\w+pb)\./
   return literals.filter((text) => grpcPath.test(text) || names.has(text.replace(/^\/v3\//, '')))
@@ -48,6 +52,7 @@ test.each(['/v3lockpb.Lock/Lock', '/grpc.', 'KV/Put', 'kv/range', '/v3/kv/txn'])
 )
 
 test('every write whose request has fields is summarized', () => {
+  // `methodOnly` is the summary that logs the method's name and nothing of the request.
   const unsummarized = [...rpcs]
     .filter(([, { kind, summary }]) => kind === 'write' && summary === methodOnly)
     .map(([path]) => path as MethodPath)

@@ -31,6 +31,8 @@ import {
 } from './summaries.ts'
 import { WatchStream } from './watch/watch-stream.ts'
 import * as auth from './auth/auth-service.ts'
+import * as roles from './auth/role-service.ts'
+import * as users from './auth/user-service.ts'
 import * as cluster from './cluster/member-service.ts'
 import * as kv from './kv/kv-service.ts'
 import * as lease from './lease/lease-service.ts'
@@ -346,66 +348,78 @@ const table: Table = {
       isLogin: true,
       console: 'read',
     },
-    UserAdd: { ...rootWrite, check: 'local', handler: auth.userAdd, json: ['auth/user/add'], summary: ofUser },
+    UserAdd: { ...rootWrite, check: 'local', handler: users.userAdd, json: ['auth/user/add'], summary: ofUser },
     UserGet: {
       ...userRead,
       check: 'local',
-      handler: auth.userGet,
+      handler: users.userGet,
       json: ['auth/user/get'],
       summary: ofUser,
       console: 'read',
     },
-    UserList: { ...rootRead, check: 'local', handler: auth.userList, json: ['auth/user/list'], summary: methodOnly },
-    UserDelete: { ...rootWrite, check: 'local', handler: auth.userDelete, json: ['auth/user/delete'], summary: ofUser },
+    UserList: { ...rootRead, check: 'local', handler: users.userList, json: ['auth/user/list'], summary: methodOnly },
+    UserDelete: {
+      ...rootWrite,
+      check: 'local',
+      handler: users.userDelete,
+      json: ['auth/user/delete'],
+      summary: ofUser,
+    },
     UserChangePassword: {
       ...rootWrite,
       check: 'local',
-      handler: auth.userChangePassword,
+      handler: users.userChangePassword,
       json: ['auth/user/changepw'],
       summary: ofUser,
     },
     UserGrantRole: {
       ...rootWrite,
       check: 'local',
-      handler: auth.userGrantRole,
+      handler: users.userGrantRole,
       json: ['auth/user/grant'],
       summary: ({ user, role }) => ofUser({ name: user, role }),
     },
     UserRevokeRole: {
       ...rootWrite,
       check: 'local',
-      handler: auth.userRevokeRole,
+      handler: users.userRevokeRole,
       json: ['auth/user/revoke'],
       summary: ofUser,
     },
     RoleAdd: {
       ...rootWrite,
       check: 'local',
-      handler: auth.roleAdd,
+      handler: roles.roleAdd,
       json: ['auth/role/add'],
       summary: ({ name }) => ofRole({ role: name }),
     },
     RoleGet: {
       ...userRead,
       check: 'local',
-      handler: auth.roleGet,
+      handler: roles.roleGet,
       json: ['auth/role/get'],
       summary: ofRole,
       console: 'read',
     },
-    RoleList: { ...rootRead, check: 'local', handler: auth.roleList, json: ['auth/role/list'], summary: methodOnly },
-    RoleDelete: { ...rootWrite, check: 'local', handler: auth.roleDelete, json: ['auth/role/delete'], summary: ofRole },
+    RoleList: { ...rootRead, check: 'local', handler: roles.roleList, json: ['auth/role/list'], summary: methodOnly },
+    RoleDelete: {
+      ...rootWrite,
+      check: 'local',
+      handler: roles.roleDelete,
+      json: ['auth/role/delete'],
+      summary: ofRole,
+    },
     RoleGrantPermission: {
       ...rootWrite,
       check: 'local',
-      handler: auth.roleGrantPermission,
+      handler: roles.roleGrantPermission,
       json: ['auth/role/grant'],
       summary: ofGrantedPermission,
     },
     RoleRevokePermission: {
       ...rootWrite,
       check: 'local',
-      handler: auth.roleRevokePermission,
+      handler: roles.roleRevokePermission,
       json: ['auth/role/revoke'],
       summary: ofRevokedPermission,
     },

@@ -1,42 +1,14 @@
-import { isUtf8 } from 'node:buffer'
 import type { TxnRequest } from 'synod/internal/store'
 import { noBytes, TooMany, WireError } from 'synod/internal/wire'
 import { hexadecimal } from '../base/identity.ts'
 import { decodeTxn, type TxnSettings } from '../config/decoding-limits.ts'
 import { decode } from '../proto/codec.ts'
 import type { Decoded, MessageName } from '../proto/message-types.ts'
+import { keyFields, textLengthMax, type Keys, type Summary, type TxnOperation } from './summary-fields.ts'
 
-// A summary has the parts of a request that may appear in the audit log, in warnings and in the load report. The table
-// of methods in rpcs.ts gives each method a `Summarizer`, which is usually one of the `of…` functions below. They list
+// Picks the parts of a request that may appear in the audit log, in warnings and in the load report. The table of
+// methods in rpcs.ts gives each method a `Summarizer`, which is usually one of the `of…` functions below. They list
 // each field by name, so that values, passwords and tokens cannot reach a log.
-
-export type Fields = Readonly<Record<string, unknown>>
-
-/** One key, or the keys from `key` up to `rangeEnd`. */
-export interface Keys {
-  readonly key: Uint8Array
-  readonly rangeEnd: Uint8Array
-}
-
-export interface TxnOperation extends Keys {
-  readonly type: 'compare' | 'get' | 'put' | 'delete'
-}
-
-export interface Summary {
-  /** The keys that the request reads or writes. */
-  readonly keys?: Keys
-  /** The operations of a transaction. */
-  readonly operations?: readonly TxnOperation[]
-  /** Anything else, as it should appear in the log line. */
-  readonly fields?: Fields
-  /** Set if this request only reads, although its method can write. */
-  readonly isRead?: boolean
-}
-
-/** Longer keys and names are truncated, so that no request makes a huge log line. */
-const textLengthMax = 1024
-/** For the same reason, a transaction's operations beyond this many are only counted. */
-const operationsMax = 256
 
 /** Summarizes an encoded request. For a transaction whose outcome is known, `succeeded` says which branch has run. */
 export type SummarizeBytes = (config: TxnSettings, message: Uint8Array, succeeded?: boolean) => Summary
@@ -66,6 +38,7 @@ export function withDecoding<Name extends MessageName>(
   }
 }
 
+/** Shortens a name for the log. */
 const truncate = (name: string): string => name.slice(0, textLengthMax)
 
 /** The method's name says everything about the request that a log needs. */
@@ -163,35 +136,4 @@ function operationsOf({ compare, success, failure }: TxnRequest, succeeded?: boo
 
 function operationOn(type: TxnOperation['type'], { key = noBytes, rangeEnd = noBytes }: Partial<Keys>): TxnOperation {
   return { type, key, rangeEnd }
-}
-
-/** A summary as the fields of a log line. */
-export function fieldsOf({ keys, operations, fields }: Summary): Fields {
-  const line: Record<string, unknown> = keys === undefined ? {} : { ...keyFields(keys) }
-  if (operations !== undefined) {
-    line['operations'] = operations.slice(0, operationsMax).map(operationFields)
-    if (operations.length > operationsMax) line['operationsOmitted'] = operations.length - operationsMax
-  }
-  return { ...line, ...fields }
-}
-
-function operationFields(operation: TxnOperation): Fields {
-  return { type: operation.type, ...keyFields(operation) }
-}
-
-function keyFields({ key, rangeEnd }: Keys): Fields {
-  const keyField = bytesField('key', key)
-  return rangeEnd.length > 0 ? { ...keyField, ...bytesField('rangeEnd', rangeEnd) } : keyField
-}
-
-/** Shows bytes as text if they are UTF-8, and otherwise in base64 under another name, such as `keyBase64`. */
-function bytesField(name: string, bytes: Uint8Array): Fields {
-  const shown = Buffer.from(bytes.subarray(0, textLengthMax))
-  const field = isUtf8(shown) ? { [name]: shown.toString() } : { [`${name}Base64`]: shown.toString('base64') }
-  return bytes.length > textLengthMax ? { ...field, truncated: true } : field
-}
-
-/** The method as logs show it: KV/Put for the path /etcdserverpb.KV/Put. */
-export function methodOf({ path }: { readonly path: string }): string {
-  return path.slice(path.lastIndexOf('.') + 1)
 }

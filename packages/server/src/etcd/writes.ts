@@ -13,7 +13,7 @@ import type {
 import { write } from '../proto/codec.ts'
 import { writeDeleteRangeResult, writePutResult, writeTxnResult } from 'synod/internal/wire'
 import { failCall, failInDoubt, failTooLong, refuse } from './failures.ts'
-import type { Status } from './failures.ts'
+import type { Status } from './statuses.ts'
 import type { Needs } from './parts.ts'
 import type { Responses } from './responses.ts'
 

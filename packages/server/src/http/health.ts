@@ -1,6 +1,7 @@
 import { assert } from 'synod/internal/core'
 import type { Needs } from '../etcd/parts.ts'
-import { failedReadMessage, timedOut } from '../etcd/failures.ts'
+import { failedReadMessage } from '../etcd/failures.ts'
+import { timedOut } from '../etcd/statuses.ts'
 import { tryToCatchUp } from '../etcd/reads.ts'
 import { catchUpRefusal, repairRefusal } from '../proto/status-errors.ts'
 import { answer, answerNotFound, answerText, onlyGet } from './exchange.ts'

@@ -14,7 +14,7 @@ import { Credentials } from './credentials.ts'
 import { hostCheck, type CertificateCheck } from './material.ts'
 import { openCredentials } from './open.ts'
 import { readRevocations } from './revocations.ts'
-import type { TlsSettings } from '../config/tls-settings.ts'
+import type { TlsSettings } from '../config/tls/tls-settings.ts'
 
 // Goal: a bad file is reported at startup with its flag and advice, and files that are replaced at runtime are used
 // unless they are bad. Method: files of each kind, on disk.

@@ -8,7 +8,7 @@ import { isOpenToAll } from '../base/file-modes.ts'
 import { readMaterial, allowListProblem, type CertificateCheck, type Material, type ReadFile } from './material.ts'
 import { revocationProblem } from './revocations.ts'
 import { filesOf, readFiles } from './tls-files.ts'
-import type { TlsSettings } from '../config/tls-settings.ts'
+import type { TlsSettings } from '../config/tls/tls-settings.ts'
 
 /** How often the log repeats that a certificate has to be renewed. */
 const reminderMs = 86_400_000

@@ -6,7 +6,7 @@ import { CommandError, messageOf } from '../base/exit.ts'
 import { commonNameOf, subjectText, type Purpose } from './certificates/certificate.ts'
 import { namesIn } from './certificates/names.ts'
 import { pemOf, purposesOf, readTlsFile } from './certificates/reading.ts'
-import type { NamedFile, TlsProtocol, TlsSettings } from '../config/tls-settings.ts'
+import type { NamedFile, TlsProtocol, TlsSettings } from '../config/tls/tls-settings.ts'
 import { readRevocations, type Revocations } from './revocations.ts'
 
 /** The checked contents of one port's certificate, key, CA and revocation files. */

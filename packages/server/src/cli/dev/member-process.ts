@@ -6,7 +6,7 @@ import { printable } from 'synod/internal/core'
 import { type Resolvers, withResolvers } from 'synod/internal/runtime'
 import { messageOf } from '../../base/exit.ts'
 import { isExecutable } from '../../base/package-files.ts'
-import { parseLogLine, readableLine } from '../start/logging.ts'
+import { parseLogLine, readableLine } from '../start/readable-line.ts'
 
 /** Receives events from a member's process. */
 export interface MemberWatcher {

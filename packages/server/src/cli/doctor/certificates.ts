@@ -9,7 +9,7 @@ import { pemOf, daysLeft, expiresSoon, readTlsFile } from '../../tls/certificate
 import { hasFileModes, isOpenToAll } from '../../base/file-modes.ts'
 import { CommandError, messageOf } from '../../base/exit.ts'
 import { quoted } from '../../base/shell.ts'
-import type { TlsSettings } from '../../config/tls-settings.ts'
+import type { TlsSettings } from '../../config/tls/tls-settings.ts'
 import { readMaterial } from '../../tls/material.ts'
 import { revocationProblem } from '../../tls/revocations.ts'
 import { ok, problem, unknown, warning } from './finding.ts'

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { applyConfigFile } from '../../config/config-file.ts'
-import { addEtcdFlags } from '../../config/etcd-flags.ts'
+import { addEtcdFlags } from '../../config/etcd/apply-etcd-flags.ts'
 import { addSettings } from '../../config/options.ts'
 import { errorInFile } from '../../config/setting-lines.ts'
 import { startSettings } from '../../config/start-settings.ts'

@@ -39,7 +39,10 @@ export function withEtcdCommand(argv: readonly string[]): readonly string[] {
   return argv
 }
 
-/** Adds `synod etcd`. `readConfigFile` fills in a parsed command's options from its `--config-file`. */
+/**
+ * Adds `synod etcd`. `readConfigFile` fills in a parsed command's options from its `--config-file`, and `done`
+ * receives the exit code.
+ */
 export function addEtcd(
   program: Command,
   environment: Environment,
@@ -54,6 +57,8 @@ export function addEtcd(
     .action(async (args: readonly string[]) => {
       // commander has not parsed these flags, so it has not seen a request for help. `help()` does not return.
       if (args.some((word) => /^--?h(elp)?$/.test(word))) command.help()
-      done(await (await import('./etcd.ts')).runAsEtcd(args, environment, readConfigFile))
+
+      const { runAsEtcd } = await import('./etcd.ts')
+      done(await runAsEtcd(args, environment, readConfigFile))
     })
 }

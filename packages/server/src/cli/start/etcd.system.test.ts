@@ -1,26 +1,22 @@
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
-import { TestAuthority, writePair } from '../../../test/fixtures/certificates.ts'
-import { despiteSpawns, freePorts } from '../../../test/fixtures/ports.ts'
-import { main, runHere, Running, temporaryFolder } from '../../../test/fixtures/processes.ts'
-import { takeEtcdFlags } from '../../config/etcd-flags.ts'
+import type { Command } from 'commander'
+import { expect, test } from 'vitest'
+import { runHere, temporaryFolder } from '../../../test/fixtures/processes.ts'
+import { takeEtcdFlags } from '../../config/etcd/apply-etcd-flags.ts'
 import type { StartOptions } from '../../config/start-settings.ts'
 import { etcdOptions } from './etcd.ts'
-import { checkLogOutputs } from './log-outputs.ts'
-import { createLogger } from './logging.ts'
 
-// Goal: a command line and an environment that were written for etcd mean the same here. Method: compare the resulting
-// settings, and start kubeadm's command line through a link.
-//
-// `runHere` runs a `synod` command in this process, and returns its exit code and output. `said` waits until the output
-// of a process matches.
+// A command line and an environment that were written for etcd give the same settings under `synod etcd`. No member is
+// started. `runHere` runs a `synod` command in this process, and returns its exit code and output.
 
-/** The settings that `synod etcd` derives from a command line and an environment. */
+/** The settings that `synod etcd` derives from a command line and an environment. `ignored` lists its warnings. */
 async function settings(line: string, environment: Readonly<Record<string, string>> = {}): Promise<StartOptions> {
-  return etcdOptions(line.split(' ').filter(Boolean), environment, async (command) => {
+  // In the real command, this step also reads the configuration file.
+  const applyEtcdFlags = async (command: Command): Promise<void> => {
     command.setOptionValue('ignored', takeEtcdFlags(command))
-  })
+  }
+  return etcdOptions(line.split(' ').filter(Boolean), environment, applyEtcdFlags)
 }
 
 test("the defaults are etcd's", async () => {
@@ -34,12 +30,22 @@ test('--version and -h work as in etcd', async () => {
 })
 
 test("flags follow Go's rules", async () => {
-  // One dash is enough, and the last of two values counts. An empty value or 0 selects the default. A value may begin
-  // with a dash, as the token `-t` does. Synod has no log level `fatal`, and uses `error` in its place.
-  const found = await settings(
-    '-name a -client-cert-auth --force-new-cluster=false --cert-file=x --cert-file= --pre-vote -log-level=fatal ' +
-      '--snapshot-count 0 --initial-cluster-token -t --max-wals 5',
-  )
+  const flags = [
+    // One dash is enough.
+    '-name a -client-cert-auth',
+    // A boolean flag may have a value, or stand alone.
+    '--force-new-cluster=false --pre-vote',
+    // The last of two values counts. An empty value or 0 selects the default.
+    '--cert-file=x --cert-file= --snapshot-count 0',
+    // A value may begin with a dash.
+    '--initial-cluster-token -t',
+    // Synod has no log level `fatal`, and uses `error` in its place.
+    '-log-level=fatal',
+    // A flag that has no effect still takes its value.
+    '--max-wals 5',
+  ]
+
+  const found = await settings(flags.join(' '))
 
   expect(found).toMatchObject({ name: 'a', clientCertAuth: true, forceNewCluster: false, logLevel: 'error' })
   expect(found).toMatchObject({ snapshotCount: 100_000, initialClusterToken: '-t' })
@@ -95,65 +101,13 @@ test("a configuration file replaces etcd's flags and variables", async () => {
 
   expect(found).toMatchObject({ configFile: 'f', dataDir: 'default.etcd', insecurePeers: true })
   expect(found.ignored).toEqual([expect.stringMatching(/^ignoring ETCD_DATA_DIR, --name: --config-file/)])
+})
 
-  // The error shows that the name comes from the file, and not from the flag.
+test('the name in a configuration file takes precedence over --name', async () => {
+  // The name in the file is invalid, so no member starts, and the error shows which name was used.
   using folder = temporaryFolder()
   const file = join(folder.path, 'etcd.yaml')
   writeFileSync(file, 'name: "a/b"')
   const { stderr } = await runHere(['etcd', '--name=a'], { ETCD_CONFIG_FILE: file })
   expect(stderr).toMatch(/^synod: --name: "a\/b"/)
-})
-
-test("the log has etcd's fields, and is appended to every file once", async () => {
-  using folder = temporaryFolder()
-  const first = join(folder.path, '1')
-  const second = join(folder.path, '2')
-
-  const json = createLogger('info', 'json', { outputs: `${first},${second},${first}`, asEtcd: true })
-  json.warn('late', { by: 2 })
-  const line = /^\{"level":"warn","ts":"\d{4}-[^"]+Z","caller":"synod","pid":\d+,"by":2,"msg":"late"\}\n$/
-  for (const file of [first, second]) await expect.poll(() => readFileSync(file, 'utf8')).toMatch(line)
-
-  createLogger('info', 'text', { outputs: first, asEtcd: true }).info('again')
-  await expect.poll(() => readFileSync(first, 'utf8')).toMatch(/"late"\}\n[\d:.]+ info {2}again\n$/)
-
-  expect(() => checkLogOutputs(join(first, 'x'))).toThrow(/^--log-outputs .* cannot be opened/)
-})
-
-/** The flags with which kubeadm starts etcd. The metrics and the probes are at `port + 2`. */
-function kubeadmFlags(folder: string, port: number): string[] {
-  const clients = `https://127.0.0.1:${port}`
-  const peers = `https://127.0.0.1:${port + 1}`
-  return `--advertise-client-urls=${clients} --cert-file=${folder}/server.crt --client-cert-auth=true
-    --data-dir=${folder}/data --feature-gates=InitialCorruptCheck=true --initial-advertise-peer-urls=${peers}
-    --initial-cluster=node1=${peers} --key-file=${folder}/server.key --listen-client-urls=${clients}
-    --listen-metrics-urls=http://127.0.0.1:${port + 2} --listen-peer-urls=${peers} --name=node1
-    --peer-cert-file=${folder}/peer.crt --peer-client-cert-auth=true --peer-key-file=${folder}/peer.key
-    --peer-trusted-ca-file=${folder}/ca.crt --snapshot-count=10000 --trusted-ca-file=${folder}/ca.crt
-    --watch-progress-notify-interval=5s`.split(/\s+/)
-}
-
-test("kubeadm's command line starts through a link named etcd, and passes kubeadm's probes", async () => {
-  using folder = temporaryFolder()
-  const authority = new TestAuthority()
-  writeFileSync(join(folder.path, 'ca.crt'), authority.pem)
-  for (const file of ['server', 'peer'])
-    writePair(folder.path, file, authority.issue({ name: 'node1', hosts: ['node1', 'localhost', '127.0.0.1', '::1'] }))
-  const link = join(folder.path, 'etcd')
-  symlinkSync(main, link)
-
-  const port = await freePorts(3)
-  const member = await despiteSpawns(async () => {
-    const started = new Running(process.execPath, [link, ...kubeadmFlags(folder.path, port)])
-    onTestFinished(async () => started.kill())
-    await started.said(/\{"level":"info","ts":.*"msg":"ready to serve client requests"\}/)
-    return started
-  })
-
-  expect(member.stderr).not.toContain('has no effect')
-  const probes = ['livez', 'readyz', 'health?exclude=NOSPACE&serializable=true']
-  for (const path of probes) expect((await fetch(`http://127.0.0.1:${port + 2}/${path}`)).status).toBe(200)
-
-  member.signal('SIGTERM')
-  expect((await member.ended()).code).toBe(0)
 })

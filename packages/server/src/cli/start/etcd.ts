@@ -1,6 +1,6 @@
 import { Command } from 'commander'
-import { translateCommandLine } from '../../config/etcd-command-line.ts'
-import { addEtcdFlags } from '../../config/etcd-flags.ts'
+import { translateCommandLine } from '../../config/etcd/etcd-command-line.ts'
+import { addEtcdFlags } from '../../config/etcd/apply-etcd-flags.ts'
 import { exitCodes } from '../../base/exit.ts'
 import { addSettings } from '../../config/options.ts'
 import { startSettings } from '../../config/start-settings.ts'

@@ -4,7 +4,8 @@ import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from 'vitest'
 import { folderWith } from '../../../test/fixtures/etcd-files.ts'
 import { AuditFile } from '../../observe/request-log/audit-file.ts'
-import { createLogger, readableLine } from './logging.ts'
+import { createLogger } from './logging.ts'
+import { readableLine } from './readable-line.ts'
 
 // Goal: text that a peer or a client supplies cannot forge log lines, control the terminal, or flood the log.
 
@@ -12,8 +13,8 @@ test('untrusted text can neither start a log line nor control the terminal', () 
   // A line break with a forged log line, and the escape sequence that sets a terminal's title.
   const from = 'x\n10:00:00.000 error forged\u001b]0;title\u0007'
 
-  // Level 40 is a warning.
-  const line = readableLine(JSON.stringify({ level: 40, time: 0, msg: `refused ${from}`, from })) ?? ''
+  const warnLevel = 40
+  const line = readableLine(JSON.stringify({ level: warnLevel, time: 0, msg: `refused ${from}`, from })) ?? ''
 
   const shown = 'x\\u000a10:00:00.000 error forged\\u001b]0;title\\u0007'
   expect(stripVTControlCharacters(line)).toBe(`00:00:00.000 warn  refused ${shown} from=${shown}`)

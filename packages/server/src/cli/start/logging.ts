@@ -1,19 +1,13 @@
-import { stripVTControlCharacters, styleText } from 'node:util'
+import { stripVTControlCharacters } from 'node:util'
 import { pino, stdSerializers } from 'pino'
-import { isError, printable } from 'synod/internal/core'
+import { isError } from 'synod/internal/core'
 import type { Logger } from 'synod/internal/core'
 import { finishesWithin } from '../../base/output/finishes-within.ts'
 import { jsonLine } from '../../base/output/json-line.ts'
 import { logDestinations, openLogOutput } from './log-outputs.ts'
+import { readableLine } from './readable-line.ts'
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
-
-/** One line of the log, as pino writes it. */
-export interface LogLine {
-  readonly level: number
-  readonly time: number
-  readonly msg: string
-}
 
 interface LogOptions {
   /** The value of `--log-outputs`. */
@@ -86,48 +80,4 @@ export function createLogger(
 /** Copies an error's message and stack to a plain object. They are not enumerable, so JSON would leave them out. */
 function serializeIfError(value: unknown): unknown {
   return isError(value) ? stdSerializers.err(value) : value
-}
-
-/** The label for each of pino's numeric levels. */
-const levelNames: Readonly<Record<number, string>> = {
-  20: styleText('gray', 'debug'),
-  30: styleText('green', 'info '),
-  40: styleText('yellow', 'warn '),
-  50: styleText('red', 'error'),
-  60: styleText('red', 'fatal'),
-}
-
-/** Parses one line of the JSON log. Returns undefined for any other text. */
-export function parseLogLine(line: string): LogLine | undefined {
-  if (!line.startsWith('{')) return undefined
-  try {
-    const value: unknown = JSON.parse(line)
-    return isLogLine(value) ? value : undefined
-  } catch {
-    // Not JSON: another part of the process has written to the same stream. The caller prints it as it is.
-    return undefined
-  }
-}
-
-function isLogLine(value: unknown): value is LogLine {
-  return typeof value === 'object' && value !== null && 'msg' in value && 'level' in value && 'time' in value
-}
-
-/**
- * Formats a JSON log line as time, level, message and name=value pairs. Returns undefined if it is no such line. Some
- * of the text comes from peers, so `printable` escapes its control characters before they can reach a terminal.
- */
-export function readableLine(line: string): string | undefined {
-  const parsed = parseLogLine(line)
-  if (parsed === undefined) return undefined
-
-  const { level, time, msg, ...fields } = parsed
-  const shownFields = Object.entries(fields).filter(([name]) => name !== 'pid')
-  const pairs = shownFields.map(([name, value]) => {
-    const text = typeof value === 'string' ? value : JSON.stringify(value)
-    return styleText('gray', printable(` ${name}=${text}`))
-  })
-  // For example, 12:34:56.789.
-  const timeOfDay = new Date(time).toISOString().slice(11, 23)
-  return `${styleText('gray', timeOfDay)} ${levelNames[level] ?? String(level)} ${printable(msg)}${pairs.join('')}`
 }

@@ -1,16 +1,7 @@
-// `synod start`: the life of a member's process. member/server.ts runs the member itself. This file adds the log, the
-// signals, systemd's notifications, garbage collector settings and the exit.
-//
-// `synod cluster dev` runs each of its members as a child process, with a message channel to the parent. In such a
-// child, `process.connected` is true. It reports to its parent instead of systemd, and stops if the parent goes away.
-
 import { statSync, writeFileSync } from 'node:fs'
 import { faultModels } from 'synod/internal/assembly/names'
 import type { Attack } from 'synod/internal/lab/pbft'
-import { CachedBundle } from '../code-cache/cached-bundle.ts'
 import { isLoopback } from '../../config/addresses.ts'
-import { collectGarbage } from '../../base/garbage.ts'
-import { adaptHeapGrowth } from './heap-growth.ts'
 import { peerAddressesOf } from '../../config/server-config.ts'
 import { resolveConfig } from '../../config/resolve-config.ts'
 import type { ServerConfig } from '../../config/server-config.ts'
@@ -18,26 +9,26 @@ import type { StartOptions } from '../../config/start-settings.ts'
 import { exitCodes, messageOf, UsageError } from '../../base/exit.ts'
 import { isOpenToOthers } from '../../base/file-modes.ts'
 import { memoryHere } from '../../base/memory.ts'
-import { exitAfter, exitNow } from './force-exit.ts'
 import { refuseForeignData } from '../../snapshots/foreign-directory.ts'
 import type { ServerLogger } from './logging.ts'
 import { openProcessLog } from './process-log.ts'
 import { capacityText } from '../cluster/capacity.ts'
 import { ServiceManager } from './service-manager.ts'
 import { quoted } from '../../base/shell.ts'
-import { onStopSignals, serverStopSignals } from '../../terminal/stop-signals.ts'
 import { loadLateFiles } from './load-late-files.ts'
 import { MemberHalted } from '../../member/open-member.ts'
 import { findEtcdRun, keepEtcdOut } from '../../snapshots/directory-markers.ts'
 import { startServer } from '../../member/server.ts'
 import type { RunningServer } from '../../member/server.ts'
+import { exitAtOnceIfParentLeaves, exitAtOnceOn, reload, setUpSighup, untilStopRequested } from './signals.ts'
+import { prepareExit, stopGracefully, stopServer } from './stop-server.ts'
+import { collectAfterStartup, collectLessOften } from './tune-collector.ts'
 
-/** How long requests in progress may take after the stop signal. */
-const graceMs = 5000
-/** How long closing files and connections may take after that. Without a limit, a hanging disk would take forever. */
-const closingMs = 5000
-/** How long the process may outlive the member. Nothing that is still pending then is needed. */
-const lingerMs = 500
+// `synod start`: the life of a member's process. member/server.ts runs the member itself. This file adds the log, the
+// signals, systemd's notifications and the exit.
+//
+// `synod cluster dev` runs each of its members as a child process, with a message channel to the parent. In such a
+// child, `process.connected` is true, and the member reports to its parent instead of systemd.
 
 /** What differs when another command runs the member: `synod etcd`, `kubernetes start` or `cluster adversary`. */
 interface Variant {
@@ -79,7 +70,8 @@ function withPbftAdvice(message: string): string {
 
 async function runMember(options: StartOptions, variant: Variant): Promise<number> {
   const { attack, asEtcd = false, beforeStop } = variant
-  const config = attack === undefined ? resolveConfig(options) : asByzantine(resolveConfig(options), attack)
+  const honestConfig = resolveConfig(options)
+  const config = attack === undefined ? honestConfig : asByzantine(honestConfig, attack)
   refuseForeignData(config.directory, options)
 
   // 1. Set up the process: its log, its name and its signals.
@@ -95,7 +87,7 @@ async function runMember(options: StartOptions, variant: Variant): Promise<numbe
   // With an empty environment, `ServiceManager` finds no systemd, and does nothing.
   const systemd = new ServiceManager(process.connected ? {} : process.env, log)
 
-  // The signal handlers are installed before the member exists.
+  // The signal handlers are installed before the member exists. Until it serves, a stop signal exits at once.
   let serverOnceStarted: RunningServer | undefined
   const stopSignals = setUpSighup(config, systemd, () => reload(serverOnceStarted, log))
   const removeStartupHandlers = exitAtOnceOn(stopSignals)
@@ -192,124 +184,4 @@ function announceServing(
     ...(server.metricsUrls.length === 0 ? {} : { metrics: server.metricsUrls.join(', ') }),
   })
   if (asEtcd) void server.ready.then(() => log.info('ready to serve client requests'))
-}
-
-// Stopping. During startup, a request to stop ends the process at once: there are no requests to finish, and the
-// startup may hang. Once the member serves clients, `untilStopRequested` takes over, and a stop is graceful.
-
-function exitWithFailure(): void {
-  exitNow(exitCodes.failed)
-}
-
-function exitAtOnceIfParentLeaves(): void {
-  if (!process.connected) return
-
-  process.once('disconnect', exitWithFailure)
-  // Listening on the channel must not keep the process alive.
-  process.channel?.unref()
-}
-
-/**
- * Makes sure that these signals end the process, and returns the function that removes the handlers. An ordinary
- * process needs none, because a signal kills it by default. But the first process of a container (PID 1) ignores every
- * signal that it has no handler for.
- */
-function exitAtOnceOn(signals: readonly NodeJS.Signals[]): () => void {
-  const signalsThatNeedHandler = process.pid === 1 ? signals : []
-  return onStopSignals(() => exitNow(exitCodes.ok), exitWithFailure, signalsThatNeedHandler)
-}
-
-/**
- * Resolves at the first stop signal. A second one exits at once. In a member of `cluster dev`, it also resolves when
- * the channel to the parent closes, because the member's terminal is then gone.
- */
-async function untilStopRequested(signals: readonly NodeJS.Signals[]): Promise<void> {
-  return new Promise((resolve) => {
-    onStopSignals(resolve, exitWithFailure, signals)
-    if (process.connected) {
-      process.off('disconnect', exitWithFailure)
-      process.on('disconnect', resolve)
-      process.channel?.unref()
-    }
-  })
-}
-
-/**
- * Decides what SIGHUP does, and returns all signals that stop the member. SIGHUP has two customary meanings: the
- * terminal has closed, or a service should reload its files. So it is a stop signal for a member that runs on a
- * terminal, unless that member is a systemd service or has certificates. In all other cases, it calls `onReload`.
- */
-function setUpSighup(config: ServerConfig, systemd: ServiceManager, onReload: () => void): readonly NodeJS.Signals[] {
-  const hasCertificates = config.tls.clients !== undefined || config.tls.peers !== undefined
-  const stopSignals = serverStopSignals({ reloading: systemd.isService || hasCertificates })
-  if (!stopSignals.includes('SIGHUP')) process.on('SIGHUP', onReload)
-  return stopSignals
-}
-
-/** Reopens the log files, and reads the certificates again. `server` is undefined during startup. */
-function reload(server: RunningServer | undefined, log: ServerLogger): void {
-  log.reopen()
-  server?.reloadCertificates({ inBackground: true })
-}
-
-async function stopGracefully(server: RunningServer, log: ServerLogger): Promise<void> {
-  log.info(`stopping: transferring leadership and finishing requests in progress, for at most ${graceMs / 1000} s`)
-  await stopServer(server, graceMs, log)
-}
-
-/** Stops the member, and makes sure that its process exits, whatever hangs or is left behind. */
-async function stopServer(server: RunningServer, gracePeriodMs: number, log: ServerLogger): Promise<void> {
-  const limitMs = gracePeriodMs + closingMs
-  const giveUpTimer = setTimeout(() => {
-    log.error(`the member has not stopped within ${limitMs / 1000} s, so it exits now: check its disk`)
-    void log.flush().then(exitWithFailure)
-  }, limitMs)
-
-  try {
-    await server.stop(gracePeriodMs)
-    // A member that has halted gets no grace period. Its last line should be the reason for the halt, not "stopped".
-    const isGraceful = gracePeriodMs > 0
-    if (isGraceful) log.info('stopped')
-  } finally {
-    clearTimeout(giveUpTimer)
-    await prepareExit(log)
-  }
-}
-
-/** Flushes the log, and schedules a forced exit, because a file operation that hangs would keep the process alive. */
-async function prepareExit(log: ServerLogger): Promise<void> {
-  await log.flush()
-  exitAfter(lingerMs)
-}
-
-// Garbage collection.
-
-/**
- * Lets the heap grow further between full collections. With V8's own limits, those would take nearly half of a
- * follower's CPU time.
- *
- * This changes a V8 flag, and V8 then rejects the cached compiled code of every module that is loaded later. So wait a
- * second, until the modules are loaded, and save the code cache just before the change. By then, the cache also has the
- * code for an election and for the first requests.
- */
-function collectLessOften(log: ServerLogger): void {
-  setTimeout(() => {
-    void CachedBundle.running?.save(log)
-    adaptHeapGrowth()
-  }, 1000).unref()
-}
-
-/**
- * The collection after startup waits this long, so that it does not delay the first election and the first requests.
- */
-const startupCollectionDelayMs = 2000
-/** That collection is skipped if the heap is larger than this, because its pause would be noticeable. */
-const startupCollectionHeapMax = 32 * 2 ** 20
-
-/**
- * Collects garbage once, soon after startup. Recovery has read whole journal files into memory, and an idle member
- * allocates too little to trigger the collection that would free them.
- */
-function collectAfterStartup(): void {
-  setTimeout(() => collectGarbage(startupCollectionHeapMax), startupCollectionDelayMs).unref()
 }

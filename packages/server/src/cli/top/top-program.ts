@@ -6,6 +6,7 @@ import type { Done } from '../../terminal/add-command.ts'
 import { clientSettings, clusterSetting } from '../client-settings.ts'
 import type { TopOptions } from './top-command.ts'
 
+/** The flags of `synod top`. `fallback` is a flag's default, and no environment variable sets any of them. */
 const settings: readonly Setting[] = [
   {
     flag: '--sort',
@@ -49,5 +50,8 @@ export function addTop(program: Command, done: Done): void {
     ...clientSettings,
   ])
     .addHelpText('after', help)
-    .action(async (options: TopOptions) => done(await (await import('./top-command.ts')).top(options)))
+    .action(async (options: TopOptions) => {
+      const { top } = await import('./top-command.ts')
+      done(await top(options))
+    })
 }

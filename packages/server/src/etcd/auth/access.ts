@@ -14,7 +14,8 @@ import type {
 import type { AuthSettings } from '../../config/auth-settings.ts'
 import { catchUpRefusal } from '../../proto/status-errors.ts'
 import { Jwt } from '../../users/jwt.ts'
-import { beingRepaired, failCall, noLeader, refuse } from '../failures.ts'
+import { failCall, refuse } from '../failures.ts'
+import { beingRepaired, noLeader } from '../statuses.ts'
 import { isLocalToken, LocalTokens } from './local-tokens.ts'
 import type { LocalMember } from '../local-member.ts'
 import { SessionTokens } from './session-tokens.ts'
@@ -26,7 +27,7 @@ type Member = Pick<LocalMember, 'store' | 'submit' | 'read' | 'replica' | 'knows
 export type Rule = (store: Store, caller: Caller | undefined) => StoreError | undefined
 
 /** The parts of a call that identify its user. */
-export type Asking = Pick<Unary, 'metadata' | 'certificateName'>
+export type CallCredentials = Pick<Unary, 'metadata' | 'certificateName'>
 
 /**
  * The permission that a call requires while authentication is enabled.
@@ -92,7 +93,7 @@ export class Access {
    * - An error, if the token is invalid. Test for it with `'type' in result`, because a `Caller` has no `type`.
    * - Undefined, if the call has no credentials or authentication is disabled.
    */
-  callerOf(call: Asking): Caller | StoreError | undefined {
+  callerOf(call: CallCredentials): Caller | StoreError | undefined {
     const { users } = this.member.store
     if (!users.enabled) return undefined
 
@@ -113,7 +114,7 @@ export class Access {
   }
 
   /** Keeps a token from expiring while a stream that uses it is open, even if the stream is idle. */
-  keepTokenAlive(call: Asking & Pick<Streaming, 'isOver'>): void {
+  keepTokenAlive(call: CallCredentials & Pick<Streaming, 'isOver'>): void {
     const usesSimpleTokens = this.jwt === undefined && this.member.store.users.enabled
     if (!usesSimpleTokens) return
 
@@ -126,7 +127,7 @@ export class Access {
   }
 
   /** Proposes a validated operation in the caller's name. The members check the permissions when they apply it. */
-  submitFor(call: Asking, operation: BareOperation, context: StoreContext): void {
+  submitFor(call: CallCredentials, operation: BareOperation, context: StoreContext): void {
     const caller = this.callerOf(call)
 
     if (caller === undefined) {
@@ -140,12 +141,12 @@ export class Access {
   }
 
   /** Returns the reason if the caller's current permissions forbid this request. */
-  checkRequest(call: Asking, request: RangeRequest | PutRequest | TxnRequest): StoreError | undefined {
+  checkRequest(call: CallCredentials, request: RangeRequest | PutRequest | TxnRequest): StoreError | undefined {
     return this.checkRule(call, (store, caller) => refuseRequest(store, caller, request))
   }
 
   /** Returns why `rule` refuses the caller in the store's current state, or undefined if the caller is allowed. */
-  checkRule(call: Asking, rule: Rule): StoreError | undefined {
+  checkRule(call: CallCredentials, rule: Rule): StoreError | undefined {
     if (!this.member.knowsPermissions) return this.unknownPermissions()
 
     const caller = this.callerOf(call)
@@ -155,7 +156,7 @@ export class Access {
   }
 
   /** Returns why the caller lacks `right` in this member's possibly stale state, or undefined if the caller has it. */
-  checkRight(call: Asking, right: Right): StoreError | undefined {
+  checkRight(call: CallCredentials, right: Right): StoreError | undefined {
     const { users } = this.member.store
     if (right === 'anybody' || (!users.enabled && this.member.knowsPermissions)) return undefined
 
@@ -286,7 +287,7 @@ export class Access {
 /** HTTP libraries and proxies put this scheme before a token (RFC 6750). */
 const bearer = /^bearer +/i
 
-function tokenOf(call: Asking): string | undefined {
+function tokenOf(call: CallCredentials): string | undefined {
   const value = call.metadata('token') ?? call.metadata('authorization')
   return value?.replace(bearer, '')
 }

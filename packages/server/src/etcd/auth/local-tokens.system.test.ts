@@ -44,11 +44,12 @@ test('a local token is refused if it was edited, has expired, or the password ha
   const { node, client, token } = await withoutQuorum()
   const status = async (given: string): Promise<unknown> => client.call('Maintenance/Status', {}, { token: given })
 
-  // The expiry is the part with 13 digits. Put a 9 in front of it.
+  // The token's parts are separated by dots. The expiry is the one with 13 digits, and gets a 9 in front of it.
   const withLaterExpiry = token.replace(/\.(\d{13})\./, '.9$1.')
   for (const edited of ['local.', token.slice(0, -1), withLaterExpiry])
     expect(await status(edited)).toMatchObject(invalidToken)
 
+  // The token's TTL passes.
   const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + node.config.auth.tokenTtlMs)
   expect(await status(token)).toMatchObject(invalidToken)
   clock.mockRestore()

@@ -22,6 +22,7 @@ function changesUsers({ bytes }: Command): boolean {
   const operations = new Operations(bytes)
   while (!operations.done) {
     const operation = operations.take()
+    // The store does not apply a malformed operation, so it changes nothing.
     if (operation instanceof Malformed) continue
 
     // An operation may be wrapped with the name of the user who sent it.

@@ -1,7 +1,8 @@
 import type { Streaming, StreamHandler, Unary } from 'synod/internal/grpc'
 import { decode, encode } from '../../proto/codec.ts'
 import { enums } from '../../proto/schema.ts'
-import { refuse, serverStopped } from '../failures.ts'
+import { refuse } from '../failures.ts'
+import { serverStopped } from '../statuses.ts'
 import type { Needs } from '../parts.ts'
 import type { PresenceWatcher } from './leader-presence.ts'
 

@@ -1,6 +1,7 @@
 import type { Streaming, StreamHandler } from 'synod/internal/grpc'
 import { startInterval } from 'synod/internal/runtime'
-import { noLeader, refuse } from '../failures.ts'
+import { refuse } from '../failures.ts'
+import { noLeader } from '../statuses.ts'
 import type { LeaderPresence } from './leader-presence.ts'
 
 /**

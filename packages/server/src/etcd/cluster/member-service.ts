@@ -12,17 +12,8 @@ import { decode } from '../../proto/codec.ts'
 import type { Member } from '../../proto/message-types.ts'
 import { noBytes } from 'synod/internal/wire'
 import type { Needs } from '../parts.ts'
-import {
-  badKey,
-  badTransferee,
-  failCall,
-  invalidUrls,
-  memberNotFound,
-  notLeader,
-  refuse,
-  slowTransfer,
-  urlTaken,
-} from '../failures.ts'
+import { failCall, refuse } from '../failures.ts'
+import { badKey, badTransferee, invalidUrls, memberNotFound, notLeader, slowTransfer, urlTaken } from '../statuses.ts'
 import { readLinearizable } from '../reads.ts'
 
 // The handlers of etcdserverpb.Cluster, and of MoveLeader. The API has member IDs as 64-bit integers, and the engine as

@@ -5,7 +5,7 @@ import type { KeyValue, RangeRequest, RangeResult, Steps, Store, StoreError, Unr
 import { readRange, writeRangeResult, RequestReader } from 'synod/internal/wire'
 import type { Needs } from '../parts.ts'
 import { refuse } from '../failures.ts'
-import type { Status } from '../failures.ts'
+import type { Status } from '../statuses.ts'
 import { readForRange } from '../reads.ts'
 import { runHeldSteps } from './held-steps.ts'
 

@@ -9,8 +9,9 @@ import type {
 } from 'synod/internal/store'
 import type { ProtoWriter } from 'synod/internal/wire'
 import type { Needs } from '../parts.ts'
-import { answerNow, failCall, refuse, requestTooLarge } from '../failures.ts'
-import type { Status } from '../failures.ts'
+import { answerNow, failCall, refuse } from '../failures.ts'
+import { requestTooLarge } from '../statuses.ts'
+import type { Status } from '../statuses.ts'
 import { chooseLeaseId } from '../lease/lease-service.ts'
 import { refuseSpace } from '../writes.ts'
 

@@ -5,7 +5,8 @@ import type { Watch, Watches, WatchEvent, WatchReader } from 'synod/internal/sto
 import { noBytes } from 'synod/internal/wire'
 import { decode } from '../../proto/codec.ts'
 import type { Needs } from '../parts.ts'
-import { failCall, failInDoubt, refuse, serverStopped } from '../failures.ts'
+import { failCall, failInDoubt, refuse } from '../failures.ts'
+import { serverStopped } from '../statuses.ts'
 import { firstUnder, keysOf } from './queue-keys.ts'
 
 type Parts = Needs<'member' | 'responses' | 'access' | 'watches'>

@@ -5,7 +5,7 @@ import { decode, write } from '../../proto/codec.ts'
 import { StoreDatabase } from '../../snapshots/store-database.ts'
 import type { Needs } from '../parts.ts'
 import { refuse } from '../failures.ts'
-import type { Status } from '../failures.ts'
+import type { Status } from '../statuses.ts'
 import { acceptsStale, tryToCatchUp } from '../reads.ts'
 import { etcdClusterVersion } from '../../base/version.ts'
 

@@ -7,8 +7,9 @@ import { readWatchRequest, watchFilters, writeWatchAnswer, RequestReader, TooLon
 import type { WatchAnswer, WatchCreate } from 'synod/internal/wire'
 import { memoryHere } from '../../base/memory.ts'
 import type { Needs } from '../parts.ts'
-import { methodOf } from '../summaries.ts'
-import { failCall, refuse, serverStopped } from '../failures.ts'
+import { methodOf } from '../summary-fields.ts'
+import { failCall, refuse } from '../failures.ts'
+import { serverStopped } from '../statuses.ts'
 import type { OpenWatch } from './member-watches.ts'
 import { encodedInParts, encodedTogether, fragmentsOf } from './watch-encoding.ts'
 

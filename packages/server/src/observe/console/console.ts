@@ -5,7 +5,7 @@ import { backupState } from '../../backups/backup-state.ts'
 import type { ScheduledBackups } from '../../backups/scheduled-backups.ts'
 import type { BackupSettings } from '../../config/backup-settings.ts'
 import { messageOf } from '../../base/exit.ts'
-import type { Asking } from '../../etcd/auth/access.ts'
+import type { CallCredentials } from '../../etcd/auth/access.ts'
 import type { Needs } from '../../etcd/parts.ts'
 import { afterMeasuring } from '../../etcd/maintenance/size-in-use.ts'
 import { readSerializable, tryToCatchUp } from '../../etcd/reads.ts'
@@ -179,7 +179,7 @@ class Console implements ConsolePages {
 }
 
 /** The credentials of an HTTP request, in the form in which a gRPC call presents them. */
-function credentialsOf(exchange: Exchange): Asking {
+function credentialsOf(exchange: Exchange): CallCredentials {
   return { metadata: (name) => exchange.header(name), certificateName: exchange.certificateName }
 }
 

@@ -1,5 +1,5 @@
 import type { Unary } from 'synod/internal/grpc'
-import type { Status } from '../../etcd/failures.ts'
+import type { Status } from '../../etcd/statuses.ts'
 import type { SideJob } from '../../base/side-job.ts'
 
 export type Trailers = Readonly<Record<string, string>> | undefined

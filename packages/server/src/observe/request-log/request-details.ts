@@ -1,5 +1,5 @@
 import { WireError } from 'synod/internal/wire'
-import type { Access, Asking } from '../../etcd/auth/access.ts'
+import type { Access, CallCredentials } from '../../etcd/auth/access.ts'
 import { decode } from '../../proto/codec.ts'
 
 // Extracts the details of a call that logging, sampling and rate limits need, and decodes no more than necessary.
@@ -22,7 +22,7 @@ export function isForOneKey(message: Uint8Array): boolean {
 }
 
 /** Undefined if authentication is disabled, or the call has no valid credentials. */
-export function userOf(access: Access, call: Asking): string | undefined {
+export function userOf(access: Access, call: CallCredentials): string | undefined {
   const caller = access.callerOf(call)
   // A result with a `type` is an error.
   return caller === undefined || 'type' in caller ? undefined : caller.user

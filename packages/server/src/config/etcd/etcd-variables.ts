@@ -1,8 +1,10 @@
 import type { Command, Option } from 'commander'
-import { etcdFlags, isWithoutEffect, ownFlagOf } from './etcd-flags.ts'
-import { UsageError } from '../base/exit.ts'
-import { environmentName, isServiceLink, takesValue, yesOrNo } from './options.ts'
-import { startSettings } from './start-settings.ts'
+import { isWithoutEffect, ownFlagOf } from './apply-etcd-flags.ts'
+import { etcdFlags } from './etcd-flags.ts'
+import { UsageError } from '../../base/exit.ts'
+import { isServiceLink } from '../environment.ts'
+import { environmentName, takesValue, yesOrNo } from '../options.ts'
+import { startSettings } from '../start-settings.ts'
 
 // Except for `synod etcd`, Synod's commands do not read the environment variables of etcd and etcdctl. These checks
 // tell the user which ones are ignored. No message contains a variable's value, which may be a password.
@@ -41,7 +43,10 @@ export function checkEtcdVariables(
  */
 function wouldChangeMember(command: Command, { flag, value }: Variable): boolean {
   const isSetting = Object.hasOwn(etcdFlags, flag) || startSettings.some((setting) => setting.flag === flag)
-  if (!isSetting || isWithoutEffect(flag, value) || flag.startsWith('--log-')) return false
+  if (!isSetting) return false
+
+  const isHarmless = isWithoutEffect(flag, value) || flag.startsWith('--log-')
+  if (isHarmless) return false
 
   // Some of etcd's flags have another name in Synod, which `ownFlagOf` gives.
   const option = optionOf(command, ownFlagOf(flag))
@@ -66,7 +71,8 @@ export function checkEtcdctlVariables(command: Command, environment: Environment
   })
 
   const endpoints = unread.find(({ flag }) => flag === '--endpoints')
-  const isElsewhere = endpoints !== undefined && !/^(http:\/\/)?(127\.0\.0\.1|localhost):2379$/.test(endpoints.value)
+  const defaultEndpoint = /^(http:\/\/)?(127\.0\.0\.1|localhost):2379$/
+  const isElsewhere = endpoints !== undefined && !defaultEndpoint.test(endpoints.value)
   if (isElsewhere && connectsToCluster(command)) {
     throw new UsageError(
       'Synod does not read ETCDCTL_ENDPOINTS, and would connect to 127.0.0.1:2379 instead. ' +

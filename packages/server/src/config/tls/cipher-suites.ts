@@ -1,5 +1,5 @@
 import { present } from 'synod/internal/core'
-import { UsageError } from '../base/exit.ts'
+import { UsageError } from '../../base/exit.ts'
 
 export type TlsVersion = 'TLSv1.2' | 'TLSv1.3'
 
@@ -49,6 +49,7 @@ export function cipherList(text: string, min: TlsVersion, max: TlsVersion | unde
       `--cipher-suites: none of ${names.join(', ')} belongs to an allowed TLS version: ${allowedVersions.join(', ')}`,
     )
 
+  // Node.js takes the suites of both versions in one list.
   return [...openSslNames('TLSv1.3', names), ...openSslNames('TLSv1.2', names)].join(':')
 }
 

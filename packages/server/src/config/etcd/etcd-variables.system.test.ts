@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { runHere } from '../../test/fixtures/processes.ts'
-import { startedNode } from '../../test/fixtures/started-node.ts'
+import { runHere } from '../../../test/fixtures/processes.ts'
+import { startedNode } from '../../../test/fixtures/started-node.ts'
 
-// Goal: no variable of etcd or etcdctl is ignored silently. Method: `runHere` runs a `synod` command with the given
-// environment. Each command also has another error, so that it never starts a member. Exit code 2 is a usage error.
+// No variable of etcd or etcdctl is ignored silently. `runHere` runs a `synod` command with the given environment. Each
+// command also has another error, so that it never starts a member. Exit code 2 is a usage error.
 
 /** Conflicts with the default election timeout, so that no member starts. */
 const invalidHeartbeat = '--heartbeat-interval=900'
@@ -13,7 +13,8 @@ test.each([`start ${invalidHeartbeat}`, 'cluster dev --engine=pbft', 'snapshot r
   async (command) => {
     const { code, stderr } = await runHere(command.split(' '), { ETCD_DATA_DIR: '/var/lib/etcd' })
 
-    expect([code, stderr]).toEqual([2, expect.stringContaining('ETCD_DATA_DIR to SYNOD_DATA_DIR')])
+    expect(code).toBe(2)
+    expect(stderr).toContain('ETCD_DATA_DIR to SYNOD_DATA_DIR')
   },
 )
 

@@ -1,9 +1,10 @@
 import { InvalidArgumentError } from 'commander'
 import type { Command, Option } from 'commander'
 import { isEtcdFlag } from './etcd-flags.ts'
-import { UsageError } from '../base/exit.ts'
-import { defaultDataDirVariable, environmentName, isServiceLink, takesValue, yesOrNo } from './options.ts'
-import { closest } from '../base/suggestions.ts'
+import { UsageError } from '../../base/exit.ts'
+import { defaultDataDirVariable, isServiceLink } from '../environment.ts'
+import { environmentName, takesValue, yesOrNo } from '../options.ts'
+import { closest } from '../../base/suggestions.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -87,7 +88,8 @@ function readFlags(args: readonly string[], options: ReadonlyMap<string, Option>
     const option = options.get(flag)
     if (option === undefined) throw unknownFlag(name, options)
 
-    const value = attachedValue ?? (isValueOf(option, rest[0]) ? rest.shift() : undefined)
+    let value = attachedValue
+    if (value === undefined && isValueOf(option, rest[0])) value = rest.shift()
     if (option.required && value === undefined) throw new UsageError(`${flag} needs a value`)
     flags.push({ flag, value, source: flag })
   }
@@ -140,8 +142,9 @@ function whyUnread(variable: string, known: readonly string[]): string {
   if (withRightPrefix !== undefined)
     return `use ${withRightPrefix}. ETCD_* variables set etcd's flags, and SYNOD_* variables set the others`
 
-  const suggestion = knownByName.get(closest(name, knownByName.keys()) ?? '')
-  return `the variable is unknown${suggestion === undefined ? '' : `; did you mean ${suggestion}?`}`
+  const similarName = closest(name, knownByName.keys())
+  if (similarName === undefined) return 'the variable is unknown'
+  return `the variable is unknown; did you mean ${knownByName.get(similarName)}?`
 }
 
 function withoutPrefix(variable: string): string {

@@ -1,0 +1,91 @@
+import type { Command, Option } from 'commander'
+import { UsageError } from '../base/exit.ts'
+import { closest } from '../base/suggestions.ts'
+import { optionsOf, takesValue, variablePrefix, yesOrNo } from './options.ts'
+
+// Checks the `SYNOD_…` variables before commander, our command-line parser, reads them. Each option names its variable
+// in `option.envVar`.
+
+/** The only variable without a flag. The container image sets it. */
+export const defaultDataDirVariable = 'SYNOD_DEFAULT_DATA_DIR'
+
+type Environment = Readonly<Record<string, string | undefined>>
+
+/**
+ * Prepares the commands under `root` for reading Synod's variables. Throws a `UsageError` for an unknown variable or an
+ * invalid boolean, and disconnects options from the variables that must not set them.
+ */
+export function checkEnvironment(environment: Environment, root: Command): void {
+  const options = optionsOf(root)
+  refuseUnknownVariables(environment, options)
+  for (const option of options) detachUnusedVariable(option, environment)
+}
+
+/**
+ * A misspelled variable is an error: a cluster that silently starts with a default is worse than one that does not
+ * start.
+ */
+function refuseUnknownVariables(environment: Environment, options: readonly Option[]): void {
+  const known = new Set(options.flatMap(({ envVar }) => envVar ?? [])).add(defaultDataDirVariable)
+  for (const [name, value = ''] of Object.entries(environment)) {
+    if (!name.startsWith(variablePrefix) || known.has(name) || isServiceLink(name, value)) continue
+
+    // Compare without the common prefix, which would make all short names look similar.
+    const byShortName = new Map([...known].map((variable) => [variable.slice(variablePrefix.length), variable]))
+    const suggestion = byShortName.get(closest(name.slice(variablePrefix.length), byShortName.keys()) ?? '')
+    const hint =
+      suggestion === undefined ? 'see `synod <command> --help` for the known ones' : `did you mean ${suggestion}?`
+    throw new UsageError(`the environment variable ${name} is unknown: ${hint}`)
+  }
+}
+
+/**
+ * commander sets an option whenever the variable named in `option.envVar` exists, whatever its value. Where that would
+ * be wrong, this deletes `envVar`.
+ */
+function detachUnusedVariable(option: Option, environment: Environment): void {
+  const { envVar, negate } = option
+  const value = envVar === undefined ? undefined : environment[envVar]
+  if (envVar === undefined || value === undefined) return
+
+  // As in etcd, an empty variable sets nothing.
+  if (value === '') {
+    delete option.envVar
+    return
+  }
+
+  // Neither does a variable that Kubernetes has set, and that only happens to have the name of one of ours.
+  if (isServiceLink(envVar, value)) delete option.envVar
+
+  // The rest concerns only boolean flags.
+  if (takesValue(option)) return
+
+  const isOn = yesOrNo(value)
+  if (isOn === undefined) throw new UsageError(`${envVar} is ${JSON.stringify(value)}: expected true or false`)
+
+  // A boolean has two options that read the same variable: `--flag`, and `--no-flag`, for which `negate` is true. Keep
+  // only the one that agrees with the value: detach `--no-flag` if the value is true, and `--flag` if it is false.
+  if (isOn === negate) delete option.envVar
+}
+
+/**
+ * Whether each of Synod's variables in the environment belongs to one of the commands under `root`. To start faster,
+ * the program first builds only some of its commands. If this is false, it needs the others too, to tell their
+ * variables from misspelled ones.
+ */
+export function coversEnvironment(environment: Environment, root: Command): boolean {
+  const isKnown = (name: string): boolean =>
+    name === defaultDataDirVariable || optionsOf(root).some(({ envVar }) => envVar === name)
+  return Object.keys(environment).every((name) => !name.startsWith(variablePrefix) || isKnown(name))
+}
+
+/**
+ * Whether Kubernetes has set this variable, rather than the operator. Kubernetes gives each pod variables that describe
+ * the services in its namespace, and that begin with the service's name. A service named `synod-client` thus produces
+ * variables that look like ours, such as `SYNOD_CLIENT_PORT=tcp://10.0.0.7:2379`.
+ */
+export function isServiceLink(name: string, value: string): boolean {
+  if (/_SERVICE_(HOST|PORT(_\w+)?)$/.test(name) || /_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/.test(name))
+    return true
+  return name.endsWith('_PORT') && /^(tcp|udp|sctp):\/\//.test(value)
+}
